@@ -18,6 +18,7 @@ case "${1:-}" in
 esac
 
 SECONDS=0
+scripts/verifier.sh
 cargo build "${what[@]}"
 has_changed=no
 for contract in eventdb billing; do

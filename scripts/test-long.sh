@@ -70,6 +70,16 @@ rounds() { # how many at once, number of rounds, then as round() but for the see
 rounds 1 "${E2L_ROUNDS:-5}" tampering E2L_TAMPER_EDITS 2000 edits E2L_ROUNDS
 rounds 1 "${E2L_FUZZ_ROUNDS:-10}" fuzzed_admission E2L_FUZZ_CASES 100000 components E2L_FUZZ_ROUNDS
 rounds "${E2L_JOBS:-4}" "${E2L_FAULT_ROUNDS:-20}" collector_faults E2L_ROUNDS 50 faults E2L_FAULT_ROUNDS
+# Statements that say something false, signed by their issuer.
+E2L_CHANGES=100000 cargo test --workspace --locked --test billing
+# The FinOps Foundation's validator needs Python 3.12 or later: E2L_NEW_PYTHON names one. It does not run with newer versions of pyarrow.
+focus=$(realpath -m "${CARGO_TARGET_DIR:-target}/focus")
+if "${E2L_NEW_PYTHON:-python3}" -m venv "$focus" && "$focus/bin/pip" install --quiet focus-validator==2.2.1 'pyarrow<22'; then
+    E2L_FOCUS_PYTHON=$focus/bin/python cargo test --workspace --locked --test networks billing::a_bill -- --nocapture
+else
+    echo "test-long: SKIPPED the FOCUS validator: set E2L_NEW_PYTHON to a Python 3.12 or later" >&2
+    rm -rf "$focus"
+fi
 # What `make test` leaves out.
 cargo test --workspace --locked "${runner[@]}" --test reproducible --test cli --test networks -- --ignored
 CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-target}/fuzz" cargo test --manifest-path fuzz/Cargo.toml --lib --locked

@@ -50,6 +50,11 @@ impl SignedChain {
         self.sequence
     }
 
+    /// Goes on after a batch that is on the ledger, with so many events before and in it.
+    pub fn go_on_after(&mut self, sequence: u64, digest: Digest, events: u64) {
+        (self.sequence, self.previous, self.events) = (sequence, digest, events);
+    }
+
     /// The next batch, as it is submitted. Numbers the events.
     pub fn next(&mut self, events: Vec<Event>) -> Vec<u8> {
         let calls = events.into_iter().map(|event| {

@@ -79,31 +79,12 @@ impl Stage {
     /// No component, no ports, or the directory cannot be used.
     pub fn with_collectors(count: u32, named: Option<&Path>) -> CliResult<Self> {
         let (temporary, directory) = place(named)?;
-        let mut collectors = BTreeMap::new();
-        for index in 0..count {
-            *collectors.entry(actor_of(index).to_owned()).or_insert(0) += 1;
-        }
-        let mut addresses = free_addresses(2 * ACTORS.len())?;
-        let metrics = addresses.split_off(ACTORS.len());
-        let options = NetworkOptions {
-            name: "bench".to_owned(),
-            actors: ACTORS.map(str::to_owned).into(),
-            addresses,
-            collectors,
-            finality: Policy::Majority,
-            lifecycle: Policy::All,
-            // A benchmark writes as much in minutes as others do in weeks.
-            limits: Limits {
-                actor_daily_bytes: 1 << 50,
-                ..Limits::default()
-            },
-            chaincode: Some(ContractFile::find(None)?),
-            is_demo: false,
+        let (network, metrics) = if NetworkDir::exists(&directory) {
+            // Kept from an earlier run. Its metrics are not looked at.
+            (NetworkDir::open(&directory)?, Vec::new())
+        } else {
+            new_network(&directory, count)?
         };
-        let network = create(&directory, &options)?;
-        for (actor, address) in network.actors().iter().zip(&metrics) {
-            serve_metrics(&network, actor, address)?;
-        }
         let settings = Settings {
             place: Place::Network(network.clone()),
             actor: None,
@@ -265,6 +246,37 @@ impl Process {
     pub fn disk(&self) -> DiskUse {
         DiskUse::of(&self.directory.join("data"))
     }
+}
+
+/// Makes a network with so many collectors' identities. Returns it with the addresses of its peers' metrics.
+fn new_network(directory: &Path, count: u32) -> CliResult<(NetworkDir, Vec<String>)> {
+    let mut collectors = BTreeMap::new();
+    for index in 0..count {
+        *collectors.entry(actor_of(index).to_owned()).or_insert(0) += 1;
+    }
+    let mut addresses = free_addresses(2 * ACTORS.len())?;
+    let metrics = addresses.split_off(ACTORS.len());
+    let options = NetworkOptions {
+        labels: Default::default(),
+        name: "bench".to_owned(),
+        actors: ACTORS.map(str::to_owned).into(),
+        addresses,
+        collectors,
+        finality: Policy::Majority,
+        lifecycle: Policy::All,
+        // A benchmark writes as much in minutes as others do in weeks.
+        limits: Limits {
+            actor_daily_bytes: 1 << 50,
+            ..Limits::default()
+        },
+        chaincode: Some(ContractFile::find(None)?),
+        is_demo: false,
+    };
+    let network = create(directory, &options)?;
+    for (actor, address) in network.actors().iter().zip(&metrics) {
+        serve_metrics(&network, actor, address)?;
+    }
+    Ok((network, metrics))
 }
 
 /// As an operator would have them served: on loopback.

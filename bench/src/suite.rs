@@ -49,6 +49,9 @@ pub struct SuiteArgs {
     /// Events on the ledger before it is read, and that a peer misses [default: 1000000; quick: 2000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(10..))]
     pub events: Option<u64>,
+    /// Keep the network of the part `month` in this directory. What is there from an earlier run is completed
+    #[arg(long, value_name = "DIR")]
+    pub keep: Option<PathBuf>,
     /// Also a long run of so many events, to see whether it slows down
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(10..))]
     pub sustained: Option<u64>,

@@ -2,14 +2,15 @@
 
 use crate::CHAINCODE;
 use crate::error::BillingError;
-use crate::lines::{Book, RunPart, lines, parts, scopes};
+use crate::lines::{Book, RunPart, Sum, lines, parts, scopes};
 use crate::money::{self, Exact, fixed, parse, round};
 use crate::record::{Record, TariffName};
-use crate::statement::{Correction, RULES, Reporting, Statement};
+use crate::reporting::Words;
+use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement};
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued, logs};
 use e2l_reader::{
-    DAY, End, Gathered, Gatherer, Interval, Question, Source, Unproven, Verifier, Watch, actors_of, rfc3339,
+    Container, Gathered, Gatherer, Interval, Question, Source, Unproven, Verifier, actors_of, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,6 +47,7 @@ pub struct Biller<'a, S> {
 struct Billed {
     time: Interval,
     height: u64,
+    rules: u32,
 }
 
 impl<'a, S: Source> Biller<'a, S> {
@@ -85,6 +87,15 @@ impl<'a, S: Source> Biller<'a, S> {
     /// # Errors
     /// As for [`record`](Self::record); nobody has agreed to the tariff, or there is nothing to bill.
     pub async fn draft(&self, record: &Record, draft: &Draft) -> Result<Statement, BillingError<S::Error>> {
+        self.draft_by(RULES, record, draft).await
+    }
+
+    async fn draft_by(
+        &self,
+        rules: u32,
+        record: &Record,
+        draft: &Draft,
+    ) -> Result<Statement, BillingError<S::Error>> {
         if record.height < draft.height {
             // A version, or a statement, may have come since.
             let (shown, newest) = (record.height, draft.height);
@@ -92,11 +103,7 @@ impl<'a, S: Source> Biller<'a, S> {
         }
         let number = u32::try_from(record.exchange.statements.len() + 1).unwrap_or(u32::MAX);
         let versions = self.versions(record, number)?;
-        let since = match (record.exchange.billed_until(), versions.first()) {
-            (Some(until), _) => until,
-            (None, Some(first)) => first.from,
-            (None, None) => return Err(self.nobody_agreed(record)),
-        };
+        let since = begin(record, number, &versions).ok_or_else(|| self.nobody_agreed(record))?;
         let until = match draft.until {
             Until::Moment(until) => until,
             Until::Reported => self.reported(&versions, draft.height).await?,
@@ -110,6 +117,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let billed = Billed {
             time: Interval::new(since, until),
             height: draft.height,
+            rules,
         };
         self.statement(record, number, billed, &draft.extras).await
     }
@@ -120,8 +128,10 @@ impl<'a, S: Source> Biller<'a, S> {
     /// As for [`record`](Self::record); there is no such statement.
     pub async fn again(&self, record: &Record, number: u32) -> Result<Statement, BillingError<S::Error>> {
         let issued = self.issued(record, number)?;
-        self.statement(record, number, billed(issued), &issued.extras)
-            .await
+        let billed = billed(record, issued, &self.versions(record, number)?);
+        let billed =
+            billed.ok_or_else(|| BillingError::Question(format!("statement {number} bills no time")))?;
+        self.statement(record, number, billed, &issued.extras).await
     }
 
     /// Computes what a statement that somebody shows must be: as it was issued, or else the next one up to its end.
@@ -143,7 +153,8 @@ impl<'a, S: Source> Biller<'a, S> {
             height: shown.height,
             extras: shown.extras.clone(),
         };
-        self.draft(record, &draft).await
+        self.draft_by(shown.rules.clamp(FIRST_RULES, RULES), record, &draft)
+            .await
     }
 
     /// The runs behind every line of a statement, in the order of the lines.
@@ -158,8 +169,35 @@ impl<'a, S: Source> Biller<'a, S> {
         let versions = self.versions(record, statement.number)?;
         let time = statement.time().unwrap_or(Interval::new(0, 0));
         let scopes = scopes(&versions, time);
-        let read = self.read(&versions, statement.height).await?;
+        let read = self.read(&versions, statement.height, statement.rules).await?;
         Ok(parts(&scopes, &Book::of(&versions, &read)))
+    }
+
+    /// The statements that later ones correct, each with the number of the last that does. Only statements that have more lines than their
+    /// tariff are computed for this.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn corrected(&self, record: &Record) -> Result<BTreeMap<u32, u32>, S::Error> {
+        let has_corrections = |number: u32| {
+            let (issued, versions) = (record.issued(number)?.0, record.agreed(number).ok()?);
+            let scopes = scopes(&versions, billed(record, issued, &versions)?.time);
+            let priced: usize = scopes.iter().map(|scope| scope.terms.lines.len()).sum();
+            Some(issued.lines as usize > priced + issued.extras.len())
+        };
+        let mut corrected = BTreeMap::new();
+        for number in record
+            .valid_before(u32::MAX)
+            .filter(|number| has_corrections(*number) == Some(true))
+        {
+            match self.again(record, number).await {
+                Ok(later) => corrected.extend(later.corrections.iter().map(|one| (one.statement, number))),
+                Err(BillingError::Source(error)) => return Err(error),
+                // A statement that cannot be computed corrects nothing.
+                Err(_) => {}
+            }
+        }
+        Ok(corrected)
     }
 
     /// Whether statements can be computed by a version of the tariff.
@@ -191,9 +229,9 @@ impl<'a, S: Source> Biller<'a, S> {
         let issued = issued
             .ok_or_else(|| BillingError::Question(format!("{} has no statement {number}", self.name)))?;
         match issued.rules {
-            RULES => Ok(issued),
+            FIRST_RULES..=RULES => Ok(issued),
             other => Err(BillingError::Question(format!(
-                "statement {number} was computed by version {other} of the rules, and this release has version {RULES}: use a release of its time"
+                "statement {number} was computed by version {other} of the rules, and this release has version {RULES}: use a later release"
             ))),
         }
     }
@@ -223,12 +261,12 @@ impl<'a, S: Source> Biller<'a, S> {
         let Some(last) = scopes.last().map(|scope| &scope.terms.tariff) else {
             return Err(self.nobody_agreed(record));
         };
-        let read = self.read(&versions, billed.height).await?;
+        let read = self.read(&versions, billed.height, billed.rules).await?;
         let book = Book::of(&versions, &read);
         let sums = lines(&scopes, &book);
         let corrections = match record.before(number) {
             Some(before) => {
-                let then = self.read(&versions, before.height).await?;
+                let then = self.read(&versions, before.height, billed.rules).await?;
                 self.corrections(record, number, (&Book::of(&versions, &then), &book))?
             }
             None => Vec::new(),
@@ -240,11 +278,12 @@ impl<'a, S: Source> Biller<'a, S> {
         // Corrections may have more decimals than the tariff has now.
         let decimals = decimals(&versions);
         let total = round(&(&amounts + corrected + extra), decimals, last.rounding);
-        let events: BTreeMap<_, u64> = read
+        let recordings: BTreeMap<_, &Container> = read
             .iter()
             .flat_map(Gathered::recordings)
-            .map(|(one, _)| ((&one.recorder, &one.id), one.events()))
+            .map(|(one, _)| ((&one.recorder, &one.id), one))
             .collect();
+        let events = (billed.rules > FIRST_RULES).then(|| count_events(recordings.values().copied(), &sums));
         Ok(Statement {
             network: *self.verifier.anchor().network(),
             issuer: self.name.issuer.clone(),
@@ -255,23 +294,34 @@ impl<'a, S: Source> Biller<'a, S> {
             since: rfc3339(billed.time.from),
             until: rfc3339(billed.time.to),
             height: billed.height,
-            rules: RULES,
+            rules: billed.rules,
             currency: last.currency.clone(),
             lines: sums.into_iter().map(|sum| sum.line).collect(),
             corrections,
             rounding: money::exact(&(amounts - exact)),
             extras: extras.to_vec(),
             total: fixed(&total, decimals),
-            containers_read: events.keys().map(|(_, id)| id).collect::<BTreeSet<_>>().len() as u64,
-            events_read: events.values().sum(),
-            reporting: reporting(&read, &book, billed.time),
+            containers_read: recordings.keys().map(|(_, id)| id).collect::<BTreeSet<_>>().len() as u64,
+            events_read: recordings.values().map(|one| one.events()).sum(),
+            events,
+            reporting: Words::of(&read, &versions).reporting(billed.time.to),
         })
     }
 
     /// All that was recorded of the customer's containers up to a height, for each version's selectors.
-    async fn read(&self, versions: &[Terms], height: u64) -> Result<Vec<Gathered>, BillingError<S::Error>> {
+    async fn read(
+        &self,
+        versions: &[Terms],
+        height: u64,
+        rules: u32,
+    ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
         let progress = |_: &'static str, _: u64, _: u64| {};
         let gatherer = Gatherer::new(self.verifier, self.events, None, &progress).up_to(height);
+        let gatherer = if rules == FIRST_RULES {
+            gatherer.reading_everything()
+        } else {
+            gatherer
+        };
         let mut read: Vec<Gathered> = Vec::new();
         let mut asked: BTreeSet<(&str, String)> = BTreeSet::new();
         for terms in versions {
@@ -296,15 +346,11 @@ impl<'a, S: Source> Biller<'a, S> {
 
     /// Up to when all collectors have reported that matter.
     async fn reported(&self, versions: &[Terms], height: u64) -> Result<i64, BillingError<S::Error>> {
-        let read = self.read(versions, height).await?;
-        let watches = read.iter().flat_map(Gathered::watches);
-        let words: Vec<i64> = watches.filter_map(|(_, watch)| watch.last_word()).collect();
-        // One that has been silent for a day is not waited for.
-        let newest = words.iter().max().copied().unwrap_or_default();
-        let reported = words.into_iter().filter(|word| newest - word < DAY).min();
+        let read = self.read(versions, height, RULES).await?;
+        let reported = Words::of(&read, versions).all();
         reported.ok_or_else(|| {
             BillingError::Question(format!(
-                "no collector has recorded any container of tariff {}, so it is not known up to when they have reported",
+                "no collector has recorded both a container of tariff {} and a heartbeat, so it is not known how far they have reported",
                 self.name
             ))
         })
@@ -320,7 +366,10 @@ impl<'a, S: Source> Biller<'a, S> {
         let mut corrections = Vec::new();
         for earlier in record.valid_before(number) {
             let versions = self.versions(record, earlier)?;
-            let scopes = scopes(&versions, billed(self.issued(record, earlier)?).time);
+            let Some(billed) = billed(record, self.issued(record, earlier)?, &versions) else {
+                continue;
+            };
+            let scopes = scopes(&versions, billed.time);
             let decimals = decimals(&versions);
             let (then, now) = (lines(&scopes, then), lines(&scopes, now));
             let changed = then
@@ -340,11 +389,20 @@ impl<'a, S: Source> Biller<'a, S> {
     }
 }
 
-fn billed(issued: &Issued) -> Billed {
-    Billed {
-        time: Interval::new(issued.since_nano, issued.until_nano),
+/// The first moment that a statement bills: where the one before it ends, or where the tariff begins. `None` if nobody has agreed to one.
+fn begin(record: &Record, number: u32, versions: &[Terms]) -> Option<i64> {
+    let before = record.before(number).map(|issued| issued.until_nano);
+    before.or_else(|| versions.first().map(|first| first.from))
+}
+
+/// What a statement bills. Its issuer says only where that ends. `None` if it is no time.
+fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<Billed> {
+    let since = begin(record, issued.number, versions).filter(|since| *since < issued.until_nano)?;
+    Some(Billed {
+        time: Interval::new(since, issued.until_nano),
         height: issued.height,
-    }
+        rules: issued.rules,
+    })
 }
 
 /// Decimals of the amounts: the most of all versions.
@@ -353,24 +411,14 @@ fn decimals(versions: &[Terms]) -> u8 {
     each.max().unwrap_or_default()
 }
 
-/// How far the collectors of the customer's containers have reported. One is awaited if it was heard on the last day and not past the end, or
-/// if something of its may still run.
-fn reporting(read: &[Gathered], book: &Book<'_>, time: Interval) -> Vec<Reporting> {
-    let watches: BTreeMap<_, &Watch> = read.iter().flat_map(Gathered::watches).collect();
-    let reporting = watches.into_iter().map(|(recorder, watch)| {
-        let last = watch.last_word();
-        let is_behind = last.is_none_or(|last| last < time.to);
-        let is_recent = last.is_some_and(|last| last >= time.to.saturating_sub(DAY));
-        let runs_on = book.all().any(|ran| {
-            let last = ran.life.runs.last();
-            let is_open = last.is_some_and(|run| run.end == End::Open && run.time.to < time.to);
-            is_open && ran.container.recorder == *recorder
-        });
-        Reporting {
-            collector: recorder.to_string(),
-            until: last.map(rfc3339),
-            is_awaited: is_behind && (is_recent || runs_on),
+fn count_events<'a>(recordings: impl Iterator<Item = &'a Container>, lines: &[Sum]) -> EventCounts {
+    let mut counts = EventCounts::default();
+    for one in recordings {
+        counts.routine += one.probes();
+        match lines.iter().any(|line| line.billed.contains(&one.begun())) {
+            true => counts.counted += one.events() - one.probes(),
+            false => counts.not_billed += one.events() - one.probes(),
         }
-    });
-    reporting.collect()
+    }
+    counts
 }

@@ -9,8 +9,9 @@ use serde_json::{Map, Value, json};
 /// Decimals of a quantity. What is listed is this quantity times the price; `x_ExactCost` has all of it.
 const DECIMALS: u8 = 12;
 
-/// All columns, in their order. Those with `x_` are ours.
-pub const COLUMNS: [&str; 31] = [
+/// All columns, in their order. Those with `x_` are ours. `ProviderName` and `PublisherName` are for tools that read FOCUS 1.2, such as the
+/// FinOps Foundation's validator.
+pub const COLUMNS: [&str; 36] = [
     "BilledCost",
     "BillingAccountId",
     "BillingAccountName",
@@ -20,6 +21,7 @@ pub const COLUMNS: [&str; 31] = [
     "ChargeCategory",
     "ChargeClass",
     "ChargeDescription",
+    "ChargeFrequency",
     "ChargePeriodEnd",
     "ChargePeriodStart",
     "ConsumedQuantity",
@@ -34,20 +36,24 @@ pub const COLUMNS: [&str; 31] = [
     "ListUnitPrice",
     "PricingQuantity",
     "PricingUnit",
+    "ProviderName",
+    "PublisherName",
     "ServiceCategory",
     "ServiceName",
     "ServiceProviderName",
+    "ServiceSubcategory",
     "SkuId",
     "SkuPriceId",
     "x_Digest",
     "x_ExactCost",
+    "x_ExactQuantity",
     "x_Height",
 ];
 
 /// One row for each line, correction and extra. `BilledCost` is 0 unless whoever exports the rows issues the bill.
 pub fn rows(statement: &Statement, is_issuer: bool) -> Vec<Value> {
     let lines = statement.lines.iter().map(|line| {
-        let quantity = shortened(&line.quantity, DECIMALS);
+        let quantity = decimal(&shortened(&line.quantity, DECIMALS));
         let price = parse(&line.price).unwrap_or_else(nothing);
         let cost = exact(&(parse(&quantity).unwrap_or_else(nothing) * price));
         let own = [
@@ -59,13 +65,14 @@ pub fn rows(statement: &Statement, is_issuer: bool) -> Vec<Value> {
             ("ConsumedUnit", json!(unit(line.per))),
             ("PricingQuantity", json!(quantity)),
             ("PricingUnit", json!(unit(line.per))),
-            ("ListUnitPrice", json!(line.price)),
+            ("ListUnitPrice", json!(decimal(&line.price))),
             ("SkuId", json!(sku(statement, line))),
             (
                 "SkuPriceId",
                 json!(format!("{}/{}", sku(statement, line), line.tariff_version)),
             ),
             ("InvoiceDetailId", json!(line.number.to_string())),
+            ("x_ExactQuantity", json!(line.quantity)),
             ("x_ExactCost", json!(line.exact)),
         ];
         row(statement, is_issuer, (&line.amount, &cost), own.into())
@@ -87,6 +94,7 @@ pub fn rows(statement: &Statement, is_issuer: bool) -> Vec<Value> {
         };
         let own = [
             ("ChargeCategory", json!(category)),
+            ("ChargeFrequency", json!("One-Time")),
             ("ChargeDescription", json!(extra.text)),
         ];
         row(statement, is_issuer, (&extra.amount, &extra.amount), own.into())
@@ -101,8 +109,13 @@ fn row(
     own: Vec<(&'static str, Value)>,
 ) -> Value {
     let period = [second(&statement.since), second(&statement.until)];
+    let cost = decimal(cost);
     let common = [
-        ("BilledCost", json!(if is_issuer { billed } else { "0" })),
+        ("ChargeFrequency", json!("Usage-Based")),
+        ("ProviderName", json!(statement.issuer)),
+        ("PublisherName", json!(statement.issuer)),
+        ("ServiceSubcategory", json!("Containers")),
+        ("BilledCost", json!(decimal(if is_issuer { billed } else { "0" }))),
         ("BillingAccountId", json!(statement.customer)),
         ("BillingAccountName", json!(statement.customer)),
         ("BillingCurrency", json!(statement.currency)),
@@ -132,6 +145,14 @@ fn row(
     Value::Object(Map::from_iter(
         fields.map(|(name, value)| (name.to_owned(), value)),
     ))
+}
+
+/// A number with a decimal point. Tools that guess the types of a CSV's columns would take `5` for an integer.
+fn decimal(number: &str) -> String {
+    match number.contains('.') {
+        true => number.to_owned(),
+        false => format!("{number}.0"),
+    }
 }
 
 fn nothing() -> Exact {

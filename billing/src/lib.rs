@@ -6,12 +6,14 @@
 //! - [`Record`]: what the ledger has of a tariff and its statements.
 //! - [`Statement`]: what is to be paid, line by line.
 //! - [`Biller`]: computes statements from verified reading.
+//! - [`StatementFile`]: a statement with all that proves it.
 //! - [`reconcile`]: compares somebody else's bill with a statement.
 //!
 //! Money is counted in exact fractions and rounded once, at the end of a line.
 
 mod biller;
 mod error;
+mod file;
 pub mod focus;
 mod lines;
 mod money;
@@ -19,17 +21,19 @@ mod page;
 mod quantity;
 mod reconcile;
 mod record;
+mod reporting;
 mod statement;
 mod terms;
 
 pub use biller::{Biller, Draft, Until};
 pub use error::BillingError;
+pub use file::{NotValid, StatementFile, Verified, confirm};
 pub use lines::RunPart;
 pub use money::{Exact, exact, parse as parse_exact, shortened};
 pub use page::page;
 pub use reconcile::{BilledRow, Difference, What, reconcile};
 pub use record::{Record, Said, TariffName};
-pub use statement::{Correction, Line, Reporting, Statement};
+pub use statement::{Correction, EventCounts, Line, Reporting, Statement};
 pub use terms::{Terms, unit_name};
 
 /// What the contract keeps, and the names of its logs.

@@ -4,9 +4,9 @@ use crate::money::{Exact, exact, fixed, round};
 use crate::quantity::Quantity;
 use crate::statement::Line;
 use crate::terms::{Priced, Terms};
-use billing_terms::Bills;
+use billing_terms::{Bills, Rounding};
 use e2l_reader::{
-    Container, Filter, Gathered, Interval, Life, Recorder, Run, Watch, Why, compared_life, rfc3339,
+    Container, EventRef, Filter, Gathered, Interval, Life, Recorder, Run, Watch, Why, compared_life, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,6 +20,14 @@ pub struct Ran<'a> {
 }
 
 impl<'a> Ran<'a> {
+    /// The events from the start of a run up to the start of the next.
+    fn events_of(&self, run: &Run) -> Vec<EventRef> {
+        let runs = &self.life.runs;
+        let next = runs.get(runs.partition_point(|other| other.time.from <= run.time.from));
+        let time = Interval::new(run.time.from, next.map_or(i64::MAX, |next| next.time.from));
+        self.container.deciding_events(time).to_vec()
+    }
+
     fn of(recordings: &[(&'a Container, &'a Watch)]) -> Option<Self> {
         let (container, watch) = recordings.first()?;
         let life = compared_life(recordings);
@@ -73,11 +81,6 @@ impl<'a> Book<'a> {
         Self(books)
     }
 
-    /// All containers, each as one or more versions of the tariff count it.
-    pub fn all(&self) -> impl Iterator<Item = &Ran<'a>> {
-        self.0.values().flatten()
-    }
-
     /// Those that a line of a version is about, and that ran within a time or shortly before.
     fn selected<'b>(&'b self, scope: Scope<'b>, priced: &'b Priced) -> impl Iterator<Item = &'b Ran<'a>> {
         let ran = self
@@ -98,15 +101,18 @@ impl<'a> Book<'a> {
 pub struct Scope<'a> {
     pub terms: &'a Terms,
     pub time: Interval,
+    /// When the tariff's first version began.
+    since: i64,
 }
 
 /// When each version holds within a time: from its first day up to that of the next one.
 pub fn scopes(versions: &[Terms], time: Interval) -> Vec<Scope<'_>> {
     let nexts = versions.iter().skip(1).map(|terms| terms.from);
     let held = versions.iter().zip(nexts.chain([i64::MAX]));
+    let since = versions.first().map_or(i64::MAX, |first| first.from);
     let scopes = held.filter_map(|(terms, until)| {
         let time = Interval::new(terms.from, until).common(time)?;
-        Some(Scope { terms, time })
+        Some(Scope { terms, time, since })
     });
     scopes.collect()
 }
@@ -122,6 +128,8 @@ pub struct RunPart {
     pub recorder: String,
     /// The run; `None` for one that a gap may hide.
     pub run: Option<Run>,
+    /// The events that show the run.
+    pub events: Vec<EventRef>,
     /// The part of it that the line bills; `None` for one that a gap may hide, and where runs are counted and not their time.
     pub time: Option<Interval>,
     /// How long it was paused in that part, nanoseconds.
@@ -130,6 +138,8 @@ pub struct RunPart {
     pub exact: Exact,
     /// Price of one unit.
     pub price: Exact,
+    /// How the line's amount is rounded.
+    pub rounding: Rounding,
 }
 
 impl RunPart {
@@ -146,6 +156,8 @@ pub struct Sum {
     pub exact: Exact,
     /// Rounded.
     pub amount: Exact,
+    /// The recordings that add to it, each by the place of its first event.
+    pub billed: BTreeSet<(u64, u32)>,
 }
 
 /// Each line of each version, with the scope of that version.
@@ -174,7 +186,7 @@ fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPart> 
     for ran in book.selected(scope, priced) {
         for (run, quantity) in priced
             .measure
-            .of_runs(&ran.life, ran.watch, (scope.terms.from, scope.time))
+            .of_runs(&ran.life, ran.watch, (scope.since, scope.time))
         {
             if quantity.is_nothing() {
                 continue;
@@ -189,9 +201,11 @@ fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPart> 
                 recorder: ran.container.recorder.to_string(),
                 paused: pauses.map(Interval::length).sum(),
                 run: run.cloned(),
+                events: run.map(|run| ran.events_of(run)).unwrap_or_default(),
                 time,
                 exact: billed(quantity, scope.terms, priced),
                 price: priced.price.clone(),
+                rounding: scope.terms.tariff.rounding,
             });
         }
     }
@@ -207,19 +221,19 @@ fn billed(quantity: Quantity, terms: &Terms, priced: &Priced) -> Exact {
 }
 
 fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum {
-    let (mut all, mut containers, mut runs) = (Quantity::default(), 0, 0);
+    let (mut all, mut containers, mut runs) = (Quantity::default(), BTreeSet::new(), 0);
     let mut reasons: BTreeSet<&Why> = BTreeSet::new();
     for ran in book.selected(scope, priced) {
         let mut of_container = Quantity::default();
         for (run, quantity) in priced
             .measure
-            .of_runs(&ran.life, ran.watch, (scope.terms.from, scope.time))
+            .of_runs(&ran.life, ran.watch, (scope.since, scope.time))
         {
             of_container += quantity;
             runs += u64::from(run.is_some() && !quantity.is_nothing());
         }
         all += of_container;
-        containers += u64::from(!of_container.is_nothing());
+        containers.extend((!of_container.is_nothing()).then(|| ran.container.begun()));
         let (least, most) = of_container.in_units(&priced.measure);
         if least != most {
             let unknown = ran
@@ -251,7 +265,7 @@ fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum 
         amount: fixed(&amount, tariff.decimals),
         lowest: fixed(&of(&least), tariff.decimals),
         highest: fixed(&of(&most), tariff.decimals),
-        containers,
+        containers: containers.len() as u64,
         runs,
         reasons: reasons.into_iter().map(Why::code).collect(),
     };
@@ -259,5 +273,6 @@ fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum 
         line,
         exact: sum,
         amount,
+        billed: containers,
     }
 }

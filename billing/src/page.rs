@@ -87,11 +87,15 @@ pub fn page(statement: &Statement, state: &str) -> String {
         let name = format!("{} (not computed from the ledger)", extra.text);
         row(next(), &name, ["", "", "", &extra.amount]);
     }
+    if statement.rounding != "0" {
+        let by = format!("({})", shortened(&statement.rounding, DECIMALS));
+        row(String::new(), "Rounding, included above", ["", "", "", &by]);
+    }
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width\">\n\
          <title>{title}</title>\n<style>{STYLE}</style>\n<h1>{title}</h1>\n<dl>\n<dt>Issued by<dd>{}\n<dt>For<dd>{}\n\
          <dt>Period<dd>{} to {} UTC\n<dt>State<dd>{}\n</dl>\n<table>\n<thead><tr><th>#<th>Line<th>Quantity<th>Per<th>Price<th>Amount</tr></thead>\n<tbody>\n{rows}</tbody>\n\
-         <tfoot><tr><td><th>Total<td><td><td>{}<td>{}</tr></tfoot>\n</table>\n<p>Computed from the ledger as of height {}. Whoever has the ledger \
+         <tfoot><tr><td><th>Total<td><td><td>{}<td>{}</tr></tfoot>\n</table>\n<p>Computed from the ledger as of height {}, from {}. Every actor \
          computes the same: <code>e2l statement show {}/{}/{}</code>\n<p class=\"digest\">Digest {}\n</html>\n",
         plain(&statement.issuer),
         plain(&statement.customer),
@@ -101,6 +105,7 @@ pub fn page(statement: &Statement, state: &str) -> String {
         plain(&statement.currency),
         plain(&statement.total),
         statement.height,
+        statement.events_in_words(),
         plain(&statement.issuer),
         plain(&statement.tariff),
         statement.number,

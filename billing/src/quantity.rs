@@ -122,10 +122,12 @@ impl Measure {
                 _ if run.time.to <= since && run.end != End::Open => Quantity::default(),
                 _ => {
                     let time = self.time(run);
-                    // However long a run lasted that is billed with the minimum, it comes to that.
-                    let unknown = if time == run.time { unknown.as_slice() } else { &[] };
+                    // However long a run lasted, it comes to the minimum.
+                    let least = Interval::new(run.time.from, self.least_end(run).unwrap_or(run.time.from));
+                    let unknown: Vec<Interval> =
+                        unknown.iter().flat_map(|time| time.without(&[least])).collect();
                     let doubts = Doubts {
-                        runs: unknown,
+                        runs: &unknown,
                         pauses: &doubtful,
                     };
                     Interval::new(from, time.to)
@@ -146,11 +148,13 @@ impl Measure {
 
     /// The time for which a run is billed.
     fn time(&self, run: &Run) -> Interval {
-        let least = match run.end {
-            End::Open => run.time.to,
-            End::Ended { .. } | End::Unknown => run.time.from.saturating_add(self.minimum),
-        };
+        let least = self.least_end(run).unwrap_or(run.time.to);
         Interval::new(run.time.from, run.time.to.max(least))
+    }
+
+    /// Up to when a run is billed at least; `None` while it goes on.
+    fn least_end(&self, run: &Run) -> Option<i64> {
+        (run.end != End::Open).then(|| run.time.from.saturating_add(self.minimum))
     }
 
     fn of_time(

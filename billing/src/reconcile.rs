@@ -1,36 +1,20 @@
 //! Compares what somebody else's system has billed with what the ledger gives, run by run.
 
+mod matching;
+mod row;
+
+pub use row::BilledRow;
+
 use crate::lines::RunPart;
 use crate::money::{Exact, exact, parse, round, shortened, whole};
 use crate::statement::Statement;
 use billing_terms::Rounding;
-use e2l_reader::{DAY, Interval};
+use e2l_reader::{EventRef, Interval};
 
-/// Characters of a container's id that engines print.
-const SHORT_ID: usize = 12;
 /// Nanoseconds of a second, a quarter of an hour, and an hour.
 const SECOND: i64 = 1_000_000_000;
 const QUARTER: i64 = 900 * SECOND;
 const HOUR: i64 = 4 * QUARTER;
-
-/// One row of a bill: a run, or a correction of an earlier bill.
-#[derive(Debug, Clone, PartialEq)]
-pub struct BilledRow {
-    /// Its number in the file, from 1 on.
-    pub row: u64,
-    /// The container's id, its beginning, or its name; empty for a correction.
-    pub container: String,
-    /// The line of the tariff, where there are several.
-    pub line: Option<String>,
-    /// From when to when the run is billed.
-    pub time: Option<Interval>,
-    /// How much of the line's unit.
-    pub quantity: Option<Exact>,
-    /// Price of a unit.
-    pub price: Option<Exact>,
-    /// What is to be paid.
-    pub amount: Exact,
-}
 
 /// What a bill has otherwise than the ledger.
 #[derive(Debug, Clone, PartialEq)]
@@ -41,6 +25,8 @@ pub struct Difference {
     pub rows: Vec<u64>,
     /// The container; empty where it is not about one.
     pub container: String,
+    /// The events that show the true run; empty where the ledger has no such run.
+    pub events: Vec<EventRef>,
     /// The line of the statement.
     pub line: String,
     /// For people.
@@ -52,7 +38,7 @@ pub struct Difference {
 /// Kinds of differences.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum What {
-    /// A run that is not billed.
+    /// A run that is not billed, or a credit that is not given.
     Missing,
     /// A run that never was.
     Invented,
@@ -107,72 +93,69 @@ impl What {
 /// All differences between a bill and a statement. `parts` are the runs behind each line of the statement.
 pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &[BilledRow]) -> Vec<Difference> {
     let mut found = Vec::new();
-    let decimals = statement
-        .total
-        .split_once('.')
-        .map_or(0, |(_, fraction)| fraction.len());
-    let decimals = u8::try_from(decimals).unwrap_or_default();
-    let mut billed: Vec<Vec<Vec<&BilledRow>>> =
-        parts.iter().map(|runs| vec![Vec::new(); runs.len()]).collect();
-    for row in bill.iter().filter(|row| !row.container.is_empty()) {
-        match nearest(statement, parts, row) {
-            Some((line, run)) => {
-                if let Some(rows) = billed.get_mut(line).and_then(|runs| runs.get_mut(run)) {
-                    rows.push(row);
-                }
-            }
-            None => found.push(Difference {
-                what: What::Invented,
-                rows: vec![row.row],
-                container: row.container.clone(),
-                line: row.line.clone().unwrap_or_default(),
-                explained: "the ledger has no such run".to_owned(),
-                amount: row.amount.clone(),
-            }),
-        }
-    }
+    let (billed, invented) = matching::assign(statement, parts, bill);
+    found.extend(invented.into_iter().map(|row| Difference {
+        what: What::Invented,
+        rows: vec![row.row],
+        container: row.container.clone(),
+        events: Vec::new(),
+        line: row.line.clone().unwrap_or_default(),
+        explained: no_run(statement, row),
+        amount: row.amount.clone(),
+    }));
     for ((line, runs), billed) in statement.lines.iter().zip(parts).zip(&billed) {
-        let mut rounded = whole(0);
+        let (mut rounded, decimals) = (whole(0), decimals_of(&line.amount));
         for (part, rows) in runs.iter().zip(billed) {
             let about = |what, rows: Vec<u64>, explained: String, amount| Difference {
                 what,
                 rows,
                 container: part.container.clone(),
+                events: part.events.clone(),
                 line: line.name.clone(),
                 explained,
                 amount,
             };
             let due = &part.exact * &part.price;
             let Some((row, again)) = rows.split_first() else {
-                found.push(about(
-                    What::Missing,
-                    Vec::new(),
-                    "the run is not billed".to_owned(),
-                    -due,
-                ));
+                // A run that may have been none at all comes to nothing.
+                if due != whole(0) {
+                    let what = "the run is not billed".to_owned();
+                    found.push(about(What::Missing, Vec::new(), what, -due));
+                }
                 continue;
             };
             for row in again {
                 let what = "the run is billed again".to_owned();
                 found.push(about(What::Doubled, vec![row.row], what, row.amount.clone()));
             }
-            let difference = compare(part, row).or_else(|| wrong_amount(row, decimals));
-            if difference.is_none() {
-                rounded += &row.amount - &due;
+            let mut more = &row.amount - &due;
+            // Another price and another length are two differences.
+            let price = wrong_price(part, row);
+            let other = compare(part, row);
+            if let Some((what, explained, by)) = price {
+                let by = if other.is_some() { by } else { more.clone() };
+                more -= &by;
+                found.push(about(what, vec![row.row], explained, by));
+            } else if other.is_none() {
+                match wrong_amount(part, row, decimals) {
+                    Ok(by) => rounded += by,
+                    Err(explained) => {
+                        found.push(about(What::Amount, vec![row.row], explained, more.clone()));
+                    }
+                }
             }
-            found.extend(
-                difference.map(|(what, explained)| about(what, vec![row.row], explained, &row.amount - &due)),
-            );
+            found.extend(other.map(|(what, explained)| about(what, vec![row.row], explained, more)));
         }
         // The statement rounds a line once. What comes to the same amount is no difference.
         let due = number(&line.amount);
         let sum = number(&line.exact) + &rounded;
-        if round(&sum, decimals, Rounding::HalfEven) != due && round(&sum, decimals, Rounding::HalfUp) != due
-        {
+        let rounding = runs.first().map_or(Rounding::HalfUp, |part| part.rounding);
+        if round(&sum, decimals, rounding) != due {
             found.push(Difference {
                 what: What::Rounding,
                 rows: Vec::new(),
                 container: String::new(),
+                events: Vec::new(),
                 line: line.name.clone(),
                 explained: "amounts were rounded for each run, and not once at the end of the line"
                     .to_owned(),
@@ -193,47 +176,64 @@ pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &[BilledRo
     found
 }
 
-/// The run that a row is about: of its container that whose start is the nearest.
-fn nearest(statement: &Statement, parts: &[Vec<RunPart>], row: &BilledRow) -> Option<(usize, usize)> {
-    let is_short = row.container.len() >= SHORT_ID;
-    let of_line = statement.lines.iter().zip(parts).enumerate();
-    let of_line = of_line.filter(|(_, (line, _))| row.line.as_ref().is_none_or(|name| *name == line.name));
-    let runs = of_line.flat_map(|(line, (_, runs))| {
-        runs.iter()
-            .enumerate()
-            .map(move |(run, part)| ((line, run), part))
-    });
-    let of_it = runs.filter(|(_, part)| {
-        let is_id = part.container == row.container || is_short && part.container.starts_with(&row.container);
-        is_id || part.name == row.container
-    });
-    let distance = |part: &RunPart| match (row.time, part.time) {
-        (Some(billed), Some(true_time)) => billed.from.abs_diff(true_time.from),
-        _ => 0,
-    };
-    let (place, part) = of_it.min_by_key(|(_, part)| distance(part))?;
-    // Time zones differ by at most 14 hours.
-    let limit = u64::try_from(DAY).unwrap_or_default();
-    (distance(part) <= limit).then_some(place)
+/// Why no run is found for a row.
+fn no_run(statement: &Statement, row: &BilledRow) -> String {
+    let mut names: Vec<&str> = statement.lines.iter().map(|line| line.name.as_str()).collect();
+    names.dedup();
+    match &row.line {
+        Some(line) if !names.contains(&line.as_str()) => {
+            format!("the tariff has no line `{line}`, only {}", names.join(", "))
+        }
+        _ => "the ledger has no such run".to_owned(),
+    }
 }
 
-/// In what a row differs from its run, if it does. Where a bill has whole seconds, less than one is no difference.
-fn compare(part: &RunPart, row: &BilledRow) -> Option<(What, String)> {
-    if let Some(price) = row.price.as_ref().filter(|price| **price != part.price) {
-        let explained = format!("the price is {}, and not {}", exact(&part.price), exact(price));
-        return Some((What::Price, explained));
-    }
-    let more = row
-        .quantity
-        .as_ref()
-        .map_or_else(|| whole(0), |quantity| quantity - &part.exact);
-    let Some((billed, time)) = row.time.zip(part.time) else {
-        return (more != whole(0)).then(|| units(&more));
+/// The price that a row has instead of the tariff's, and what that comes to.
+fn wrong_price(part: &RunPart, row: &BilledRow) -> Option<(What, String, Exact)> {
+    let price = row.price.as_ref().filter(|price| **price != part.price)?;
+    let explained = format!("the price is {}, and not {}", exact(&part.price), exact(price));
+    let quantity = row.quantity.as_ref().unwrap_or(&part.exact);
+    Some((What::Price, explained, quantity * (price - &part.price)))
+}
+
+/// The precision in which a row writes its start and end, nanoseconds. It excuses the two moments, never the billed quantity.
+fn grain(time: Interval) -> i64 {
+    let is_multiple = |grain: &i64| time.from % grain == 0 && time.to % grain == 0;
+    [SECOND, SECOND / 1000, SECOND / 1_000_000]
+        .into_iter()
+        .find(is_multiple)
+        .unwrap_or(1)
+}
+
+/// How much more a row has than its run comes to. The true quantity, written with six decimals or more, is no difference.
+fn more(part: &RunPart, row: &BilledRow) -> Exact {
+    let Some(quantity) = &row.quantity else {
+        return whole(0);
     };
-    let in_seconds = billed.from % SECOND == 0 && billed.to % SECOND == 0;
-    let grain = if in_seconds { SECOND } else { 1 };
+    let more = quantity - &part.exact;
+    let last = Exact::new(1.into(), 1_000_000.into());
+    let is_shortened = || {
+        (6..=18).any(|decimals| {
+            round(quantity, decimals, Rounding::Down) == *quantity
+                && round(&part.exact, decimals, Rounding::Down) != part.exact
+        })
+    };
+    if more < last && more > -last && is_shortened() {
+        whole(0)
+    } else {
+        more
+    }
+}
+
+/// In what a row differs from its run besides the price, if it does.
+fn compare(part: &RunPart, row: &BilledRow) -> Option<(What, String)> {
+    let more = more(part, row);
+    let Some((billed, time)) = row.time.zip(part.time) else {
+        return (more != whole(0)).then(|| units(part, &more));
+    };
+    let grain = grain(billed);
     let apart = |billed: i64, true_one: i64| {
-        let apart = billed - true_one;
+        let apart = billed.saturating_sub(true_one).clamp(i64::MIN / 4, i64::MAX / 4);
         if apart.abs() < grain { 0 } else { apart }
     };
     let (begins, ends) = (apart(billed.from, time.from), apart(billed.to, time.to));
@@ -241,21 +241,14 @@ fn compare(part: &RunPart, row: &BilledRow) -> Option<(What, String)> {
     let is_shifted = (longer.abs() < grain) && begins != 0;
     let quarters = (begins + QUARTER / 2).div_euclid(QUARTER);
     if is_shifted && quarters != 0 && (begins - quarters * QUARTER).abs() < grain {
-        let explained = format!(
-            "its times are {} hours off: another time zone",
-            hours(quarters * QUARTER)
-        );
+        let off = match hours(quarters * QUARTER).as_str() {
+            "1" => "1 hour".to_owned(),
+            hours => format!("{hours} hours"),
+        };
+        let explained = format!("its times are {off} off: another time zone");
         return Some((What::TimeZone, explained));
     }
-    // What such a part of a second comes to.
-    let length = i64::try_from(time.length()).unwrap_or(i64::MAX).max(1);
-    let slight = if in_seconds {
-        &part.exact * whole(SECOND) / whole(length)
-    } else {
-        whole(0)
-    };
-    let is_same = more >= -slight.clone() && more <= slight;
-    if is_same {
+    if more == whole(0) {
         return (begins != 0 || ends != 0).then(|| differing(longer));
     }
     let is_cut = part.run.as_ref().is_some_and(|run| run.time != time);
@@ -275,31 +268,43 @@ fn compare(part: &RunPart, row: &BilledRow) -> Option<(What, String)> {
         return Some((What::Pause, "its pause is billed like other time".to_owned()));
     }
     Some(if longer == 0 {
-        units(&more)
+        units(part, &more)
     } else {
         differing(longer)
     })
 }
 
-/// An amount must be what the row itself says, but for rounding.
-fn wrong_amount(row: &BilledRow, decimals: u8) -> Option<(What, String)> {
-    let due = row.quantity.as_ref()? * row.price.as_ref()?;
+/// What rounding has added to a row's amount.
+///
+/// # Errors
+/// It is more than rounding: the amount is not what the row itself says, or, if that says nothing, what the run comes to.
+fn wrong_amount(part: &RunPart, row: &BilledRow, decimals: u8) -> Result<Exact, String> {
+    let quantity = row.quantity.as_ref().unwrap_or(&part.exact);
+    let due = quantity * row.price.as_ref().unwrap_or(&part.price);
     let unit = Exact::new(1.into(), 10.into()).pow(decimals.into());
     let off = &row.amount - &due;
-    let is_off = off > unit || off < -unit;
-    is_off.then(|| {
-        let explained = format!("quantity times price is {}", shortened(&exact(&due), 6));
-        (What::Amount, explained)
-    })
+    if off > unit || off < -unit {
+        return Err(format!("quantity times price is {}", shortened(&exact(&due), 6)));
+    }
+    Ok(off)
 }
 
-fn units(more: &Exact) -> (What, String) {
+fn decimals_of(amount: &str) -> u8 {
+    let fraction = amount.split_once('.').map_or(0, |(_, fraction)| fraction.len());
+    u8::try_from(fraction).unwrap_or_default()
+}
+
+fn units(part: &RunPart, more: &Exact) -> (What, String) {
     let what = if *more > whole(0) {
         What::Longer
     } else {
         What::Shorter
     };
-    (what, format!("{} units off", shortened(&exact(more), 6)))
+    let [billed, due] = [&(&part.exact + more), &part.exact].map(|quantity| shortened(&exact(quantity), 9));
+    (
+        what,
+        format!("its quantity is {billed}, and the ledger gives {due}"),
+    )
 }
 
 fn number(text: &str) -> Exact {
@@ -335,6 +340,7 @@ fn others(statement: &Statement, bill: &[BilledRow]) -> Vec<Difference> {
                 what: What::Correction,
                 rows: Vec::new(),
                 container: String::new(),
+                events: Vec::new(),
                 line: one.name.clone(),
                 explained: format!(
                     "the correction of statement {}, line {} is missing",
@@ -345,13 +351,25 @@ fn others(statement: &Statement, bill: &[BilledRow]) -> Vec<Difference> {
         }
     }
     for extra in &statement.extras {
-        // Whether a bill has them is no matter of the ledger.
-        take(&number(&extra.amount));
+        // A bill may leave out a tax, but not a credit that its issuer has signed.
+        let amount = number(&extra.amount);
+        if !take(&amount) && amount < whole(0) {
+            found.push(Difference {
+                what: What::Missing,
+                rows: Vec::new(),
+                container: String::new(),
+                events: Vec::new(),
+                line: extra.text.clone(),
+                explained: "the statement's credit is missing".to_owned(),
+                amount: -amount,
+            });
+        }
     }
     found.extend(given.into_iter().map(|row| Difference {
         what: What::Extra,
         rows: vec![row.row],
         container: String::new(),
+        events: Vec::new(),
         line: row.line.clone().unwrap_or_default(),
         explained: "it belongs to no run, and the statement does not have it".to_owned(),
         amount: row.amount.clone(),

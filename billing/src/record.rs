@@ -1,8 +1,9 @@
 //! What the ledger has of a tariff and its statements.
 
 use crate::terms::Terms;
-use billing_terms::{Deed, Exchange, Issued, Message, Place};
+use billing_terms::{Deed, Exchange, Issued, Message, Place, StatementState};
 use e2l_ledger::{Digest, LogEntry, Member, Role};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
@@ -104,10 +105,8 @@ impl Record {
     /// # Errors
     /// One cannot be computed with.
     pub fn agreed(&self, number: u32) -> Result<Vec<Terms>, String> {
-        let is_issue = |said: &&Said| matches!(&said.deed, Deed::Issue(issued) if issued.number == number);
-        let before = self.said.iter().take_while(|said| !is_issue(said));
         let (mut proposed, mut agreed) = (Vec::new(), Vec::new());
-        for said in before {
+        for said in self.said_before(number) {
             match &said.deed {
                 Deed::Propose(tariff) => proposed.push(tariff),
                 Deed::Agree { version } => {
@@ -120,20 +119,42 @@ impl Record {
         agreed.into_iter().collect()
     }
 
-    /// Numbers of the statements before this one that were not cancelled, ascending.
+    /// Numbers of the statements before this one that were not cancelled when it was issued, or are not now; ascending.
     pub fn valid_before(&self, number: u32) -> impl DoubleEndedIterator<Item = u32> {
-        let each = (1..number).zip(&self.exchange.statements);
-        let valid: Vec<u32> = each
-            .filter(|(_, state)| !state.is_cancelled)
-            .map(|(number, _)| number)
-            .collect();
+        let mut valid = BTreeSet::new();
+        for said in self.said_before(number) {
+            match &said.deed {
+                Deed::Issue(issued) => drop(valid.insert(issued.number)),
+                Deed::Cancel { statement } => drop(valid.remove(statement)),
+                _ => {}
+            }
+        }
         valid.into_iter()
+    }
+
+    /// What was said before a statement was issued; all, if it was not.
+    fn said_before(&self, number: u32) -> impl Iterator<Item = &Said> {
+        let is_issue =
+            move |said: &&Said| matches!(&said.deed, Deed::Issue(issued) if issued.number == number);
+        self.said.iter().take_while(move |said| !is_issue(said))
     }
 
     /// The last of them, as it was issued.
     pub fn before(&self, number: u32) -> Option<&Issued> {
         let before = self.valid_before(number).next_back()?;
         self.issued(before).map(|(issued, _)| issued)
+    }
+
+    /// How far a statement has come; `None` if it was not issued.
+    pub fn state(&self, number: u32) -> Option<&StatementState> {
+        let place = (number as usize).checked_sub(1)?;
+        self.exchange.statements.get(place)
+    }
+
+    /// Who has taken a statement back, and when; `None` if nobody has.
+    pub fn cancelled(&self, number: u32) -> Option<&Said> {
+        let is_cancel = |said: &&Said| matches!(said.deed, Deed::Cancel { statement } if statement == number);
+        self.said.iter().find(is_cancel)
     }
 
     /// A statement as it was issued, and by whom.

@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 
 /// Version of the rules by which statements are computed. Raise it when the same ledger would give another statement, also another word in it.
 /// What older rules have computed, a release must still compute, or name the one that can.
-pub const RULES: u32 = 1;
+pub const RULES: u32 = 2;
+/// The first rules. They give the same amounts, but read all routine events and do not say which events were left out.
+pub const FIRST_RULES: u32 = 1;
 
 /// What a customer is to pay for a time. Numbers are text and exact. The same ledger gives the same bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,8 +52,23 @@ pub struct Statement {
     pub containers_read: u64,
     /// Their events.
     pub events_read: u64,
+    /// How many of these events count, and why the others do not. Statements of the first rules lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub events: Option<EventCounts>,
     /// The collectors whose recordings count, and how far they have reported.
     pub reporting: Vec<Reporting>,
+}
+
+/// What became of the events of the customer's containers.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct EventCounts {
+    /// Events of the containers that the lines bill.
+    pub counted: u64,
+    /// Left out: health checks and steps of an `exec`, which cost nothing.
+    pub routine: u64,
+    /// Left out: no line bills this recording of a container in this period.
+    pub not_billed: u64,
 }
 
 /// One line: quantity times price.
@@ -126,6 +143,25 @@ impl Statement {
         // Text, numbers and lists always have a form in JSON.
         let json = serde_json::to_vec(self).unwrap_or_default();
         Domain::Value.hash(&json)
+    }
+
+    /// Says for people how many events there are, how many count, and why the others are left out.
+    pub fn events_in_words(&self) -> String {
+        let plural = if self.containers_read == 1 { "" } else { "s" };
+        let mut words = format!(
+            "{} events of {} container{plural}",
+            self.events_read, self.containers_read
+        );
+        let Some(events) = self.events else { return words };
+        words += &format!(": {} counted", events.counted);
+        let left_out = [
+            (events.routine, "health checks or exec"),
+            (events.not_billed, "of containers not billed here"),
+        ];
+        for (count, why) in left_out.iter().filter(|(count, _)| *count > 0) {
+            words += &format!(", {count} left out ({why})");
+        }
+        words
     }
 
     /// What it bills; `None` if that is no time.

@@ -4,6 +4,7 @@ use crate::commands::audit::AuditArgs;
 use crate::commands::bench::BenchArgs;
 use crate::commands::cert::CertCommand;
 use crate::commands::chaincode::ChaincodeCommand;
+use crate::commands::console::ConsoleArgs;
 use crate::commands::events::EventsArgs;
 use crate::commands::evidence::EvidenceArgs;
 use crate::commands::export::ExportArgs;
@@ -54,6 +55,8 @@ pub enum Command {
     /// Make a network: keys, certificates, genesis and configurations
     #[command(subcommand)]
     Network(NetworkCommand),
+    /// See what ran, in a browser that verifies it itself
+    Console(ConsoleArgs),
     /// Read the ledger as a stream of events
     Events(EventsArgs),
     /// Read one container's or service's whole life

@@ -13,7 +13,7 @@ use e2l_identity::{
 };
 use e2l_ledger::{ChaincodeDefinition, Domain, GenesisFile, Limits, Policy, Role};
 use serde::Serialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::TcpListener;
 use std::path::Path;
 use time::OffsetDateTime;
@@ -41,6 +41,8 @@ pub struct NetworkOptions {
     pub lifecycle: Policy,
     /// Bounds that every peer enforces.
     pub limits: Limits,
+    /// Keys of labels by which containers are to be found.
+    pub labels: BTreeSet<String>,
     /// Component that is active from the first block on, if any.
     pub chaincode: Option<ContractFile>,
     /// Whether it is the demo's: see [`CollectorFile::of_demo`].
@@ -83,6 +85,7 @@ pub fn create(directory: &Path, options: &NetworkOptions) -> CliResult<NetworkDi
         network: options.name.clone(),
         actors: actors.collect(),
         limits: limits.clone(),
+        labels: options.labels.clone(),
         finality: options.finality,
         lifecycle: options.lifecycle,
         chaincode: component.map(|component| ChaincodePlan {

@@ -48,7 +48,7 @@ impl EventView {
             Column::new("TYPE").optional(2).reserve(room(9)),
             Column::new("ACTION").shrink(8).reserve(room(8)),
             Column::new("NAME").shrink(8).reserve(room(16)),
-            Column::new("ID").reserve(room(12)),
+            Column::new("ID").shrink(12).reserve(room(12)),
             Column::new("DETAILS").shrink(10).reserve(room(24)),
             Column::new("COLLECTOR").shrink(10).optional(1).reserve(room(20)),
             Column::new("HEIGHT").right().reserve(room(7)),

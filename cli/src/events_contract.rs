@@ -1,8 +1,8 @@
 //! The chaincode that keeps events.
 
-use crate::commands::usage::EVENTS_CONTRACT;
 use crate::error::{CliError, CliResult};
 use e2l_ledger::{COLLECTOR, ChaincodeDefinition};
+use e2l_reader::EVENTS_CONTRACT;
 
 /// That of the usual name, else the only one that is not known to be for something else.
 ///

@@ -6,7 +6,7 @@ use e2l_client::Verifier;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::proof::{FinalHeader, LogPageProof};
-use e2l_reader::{Endorsers, EventRecord};
+use e2l_reader::{EventRecord, LogRead};
 
 /// Reads what one chaincode keeps.
 #[derive(Clone)]
@@ -82,8 +82,20 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// No peer answers; what it answers is incomplete, or not proven.
     pub async fn log(&self, log: &[u8]) -> CliResult<WholeLog> {
-        let read = self.verifier()?.log(&self.chaincode, log).await?;
-        Ok(WholeLog {
+        Ok(self.whole(self.verifier()?.log(&self.chaincode, log).await?))
+    }
+
+    /// The newest entries of a list, so many at least if there are; what is before them is left out.
+    ///
+    /// # Errors
+    /// As for [`Reader::log`].
+    pub async fn newest(&self, log: &[u8], least: u64) -> CliResult<WholeLog> {
+        let verifier = self.verifier()?;
+        Ok(self.whole(verifier.newest_of_log(&self.chaincode, log, least).await?))
+    }
+
+    fn whole(&self, read: LogRead) -> WholeLog {
+        WholeLog {
             entries: read.entries,
             height: read.block.header.height,
             time_nano: read.block.header.time_nano,
@@ -91,7 +103,7 @@ impl<'a> Reader<'a> {
                 block: read.block,
                 pages: read.proofs,
             }),
-        })
+        }
     }
 
     fn verifier(&self) -> CliResult<Verifier> {
@@ -106,15 +118,9 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// As for [`Reader::log`]; it holds something else than events.
     pub async fn history(&self, log: &[u8]) -> CliResult<History> {
-        let read = self.log(log).await?;
-        let endorsers = read.proof.as_ref().map(|proof| Endorsers::from(&proof.block));
-        let endorsers = endorsers.unwrap_or_default();
-        let anchor = self.session.anchor();
-        let record = |entry: &LogEntry| {
-            let limits = &anchor.config_at(entry.provenance.height).limits;
-            EventRecord::of_entry(entry, limits, endorsers.clone())
-        };
-        let events: Result<Vec<EventRecord>, _> = read.entries.iter().map(record).collect();
+        let read = self.verifier()?.log(&self.chaincode, log).await?;
+        let events = read.events(self.session.anchor());
+        let whole = self.whole(read);
         Ok(History {
             log: log.to_vec(),
             events: events.map_err(|why| {
@@ -123,9 +129,9 @@ impl<'a> Reader<'a> {
                     "name the events contract with --chaincode",
                 )
             })?,
-            height: read.height,
-            time_nano: read.time_nano,
-            proof: read.proof,
+            height: whole.height,
+            time_nano: whole.time_nano,
+            proof: whole.proof,
         })
     }
 }

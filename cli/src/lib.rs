@@ -13,6 +13,7 @@ mod collector_name;
 mod commands;
 mod component;
 mod component_diff;
+mod console;
 pub mod contract_file;
 pub mod daemon;
 pub mod demo;

@@ -146,6 +146,15 @@ impl ProofFile {
         Self::new(ProofKind::Checkpoint, network, checkpoint_claim(block), [proof])
     }
 
+    /// Verifies that a header is final, and returns its checkpoint with the changes of the configuration that it rests on.
+    ///
+    /// # Errors
+    /// The proof does not hold.
+    pub fn of_final_header(proof: &FinalHeaderProof, anchor: &Anchor) -> CliResult<Self> {
+        let block = proof.verify(anchor).map_err(|error| untrue(error.into()))?;
+        Ok(Self::of_checkpoint(*anchor.network(), proof, &block).resting_on(anchor))
+    }
+
     fn new<'a, P: Canonical + 'a>(
         kind: ProofKind,
         network: Digest,

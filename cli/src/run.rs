@@ -4,8 +4,8 @@ use crate::args::{Cli, Command};
 use crate::commands::cert::CertCommand;
 use crate::commands::chaincode::{ChaincodeCommand, DeveloperCommand, DiffArgs};
 use crate::commands::{
-    audit, bench, cert, chaincode, collectors, events, evidence, export, history, incidents, network, peer,
-    proposal, receipt, shell, statement, tariff, usage, verify,
+    audit, bench, cert, chaincode, collectors, console, events, evidence, export, history, incidents,
+    network, peer, proposal, receipt, shell, statement, tariff, usage, verify,
 };
 use crate::demo;
 use crate::error::{CliError, CliResult, Exit};
@@ -119,6 +119,9 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         Command::Chaincode(ChaincodeCommand::Developer(command)) => command.run(cli.global.format(&around)?),
         Command::Demo(args) => block_on(demo::run(args, &cli.global)),
         Command::Bench(args) => bench::become_benchmark(args, cli.global.output),
+        Command::Console(args) => {
+            with_session(settings()?, Role::Client, async |s| console::run(s, args).await)
+        }
         Command::Events(args) => {
             with_session(settings()?, Role::Client, async |s| events::run(s, args).await)
         }
@@ -140,7 +143,9 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
             with_session(settings()?, Role::Client, async |s| incidents::run(s, args).await)
         }
         Command::Audit(args) => with_session(settings()?, Role::Client, async |s| audit::run(s, args).await),
-        Command::Verify(args) => verify::run(args, &cli.global, cli.global.format(&around)?),
+        Command::Verify(args) | Command::Statement(statement::StatementCommand::Verify(args)) => {
+            verify::run(args, &cli.global, cli.global.format(&around)?)
+        }
         Command::Tariff(command) => {
             let role = command.role();
             with_session(settings()?, role, async |s| tariff::run(s, command).await)

@@ -3,7 +3,7 @@
 use crate::checkpoint_file;
 use crate::error::{CliError, CliResult};
 use crate::network_dir::read_genesis;
-use crate::output::{Format, Style, Terminal, sanitise_message};
+use crate::output::{Format, Style, Terminal, sanitise_message, wrapped};
 use crate::say;
 use crate::settings::{Place, Settings};
 use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events, wire};
@@ -214,10 +214,9 @@ impl Session {
 
     /// Says something to people, on standard error.
     pub fn note(&self, text: &str) {
-        say!(
-            "{}",
-            Terminal::stderr().paint(Style::Dim, &sanitise_message(text))
-        );
+        let terminal = Terminal::stderr();
+        let text = wrapped(&sanitise_message(text), terminal.width.unwrap_or(usize::MAX));
+        say!("{}", terminal.paint(Style::Dim, &text));
     }
 }
 

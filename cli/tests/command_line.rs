@@ -89,9 +89,7 @@ fn every_command_has_help() {
 
 #[test]
 fn commands_of_later_issues_are_absent() {
-    for command in ["console", "doctor"] {
-        fails(&here(&[command]), 2, &["unrecognized subcommand"]);
-    }
+    fails(&here(&["doctor"]), 2, &["unrecognized subcommand"]);
 }
 
 #[test]

@@ -193,13 +193,23 @@ impl Target {
             return Ok(());
         };
         let certificate = certificate.ok_or("it shows no certificate: is it a peer?")?;
-        if certificate.member() == expected {
+        if certificate.member() == expected || self.is_successor(certificate.member(), expected) {
             return Ok(());
         }
         Err(format!(
             "{} answers there, {expected} was expected: correct the address, or find out who took it",
             certificate.member()
         ))
+    }
+
+    /// Whether the peer has taken the expected one's place. An actor that replaces a lost peer gives the new one another name, and the newest
+    /// configuration has that name.
+    fn is_successor(&self, member: &Member, expected: &Member) -> bool {
+        let config = self.trust.as_ref().map(|trust| trust.config());
+        let actor = config.as_ref().and_then(|config| config.actor(&expected.actor));
+        let peer = actor.and_then(|actor| actor.peer.as_ref());
+        let is_of_actor = (&member.actor, member.role) == (&expected.actor, expected.role);
+        is_of_actor && peer.is_some_and(|peer| peer.name == member.name)
     }
 
     fn endpoint(&self) -> Result<Endpoint, ClientError> {

@@ -249,7 +249,7 @@ impl Collector {
         let started = (Instant::now(), now_nano());
         let pipeline = Pipeline {
             anchor: self.anchor,
-            inventories: watches_engine.then(|| Inventories::new(self.options.inventory_every(), started.0)),
+            inventories: watches_engine.then(|| Inventories::new(self.options.inventory_every())),
             heartbeat: watches_engine.then(|| Heartbeat::new(self.options.heartbeat_every(), &name, started)),
             options: PipelineOptions {
                 limits: BatchLimits::new(&self.config.limits, self.options.batch.max_events),

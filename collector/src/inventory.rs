@@ -15,26 +15,28 @@ const PART: usize = 128;
 pub struct Inventories {
     own: Option<Duration>,
     agreed: Duration,
-    last: Instant,
+    last: Option<Instant>,
 }
 
 impl Inventories {
-    /// The first one when an interval from `now` on has passed: the collector's `own`, if that is no longer than what the
-    /// actors have agreed on.
-    pub fn new(own: Option<Duration>, now: Instant) -> Self {
+    /// The first inventory is due at once: it is the opening balance. Later ones follow the collector's `own` interval, or the one that the
+    /// actors have agreed on if that is shorter.
+    pub fn new(own: Option<Duration>) -> Self {
         Self {
             own,
             agreed: Duration::MAX,
-            last: now,
+            last: None,
         }
     }
 
     /// Whether one is due, by what the actors have agreed on now; then the next one is after another interval.
     pub fn is_due(&mut self, agreed: Duration, now: Instant) -> bool {
         self.agreed = agreed;
-        let due = now.saturating_duration_since(self.last) >= self.every();
+        let due = self
+            .last
+            .is_none_or(|last| now.saturating_duration_since(last) >= self.every());
         if due {
-            self.last = now;
+            self.last = Some(now);
         }
         due
     }
@@ -102,15 +104,17 @@ mod tests {
             (Some(seconds(10)), 60, 10),
             (Some(seconds(100)), 60, 60),
         ] {
-            let mut inventories = Inventories::new(own, start);
+            let mut inventories = Inventories::new(own);
             let mut due = |after| inventories.is_due(seconds(agreed), start + seconds(after));
+            assert!(due(0), "the opening balance");
             assert!(!due(every - 1));
             assert!(due(every + 1));
             assert!(!due(2 * every));
             assert!(due(2 * every + 1));
         }
         // What is agreed on while one waits counts.
-        let mut inventories = Inventories::new(None, start);
+        let mut inventories = Inventories::new(None);
+        assert!(inventories.is_due(seconds(3600), start));
         assert!(!inventories.is_due(seconds(3600), start + seconds(100)));
         assert!(inventories.is_due(seconds(60), start + seconds(101)));
     }
@@ -118,7 +122,7 @@ mod tests {
     #[test]
     fn every_container_that_runs_is_in_one_part() {
         let now = Instant::now();
-        let mut inventories = Inventories::new(Some(Duration::from_secs(60)), now);
+        let mut inventories = Inventories::new(Some(Duration::from_secs(60)));
         assert!(inventories.is_due(Duration::from_secs(3600), now + Duration::from_secs(60)));
 
         let mut known = Known::default();

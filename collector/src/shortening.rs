@@ -16,7 +16,7 @@ const WIDEST: usize = 64;
 /// Ends a value that was cut.
 const ELLIPSIS: &str = "…";
 /// What says whom an event is about, and what became of it: it is kept before anything else.
-const FIRST: [&str; 12] = [
+const FIRST: [&str; 14] = [
     "name",
     "image",
     "exitCode",
@@ -29,6 +29,8 @@ const FIRST: [&str; 12] = [
     "com.docker.swarm.service.id",
     "com.docker.swarm.node.id",
     "com.docker.swarm.service.name",
+    "com.docker.compose.project",
+    "com.docker.compose.service",
 ];
 
 /// How many attributes were shortened, and how many were left out.

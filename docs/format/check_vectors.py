@@ -293,7 +293,7 @@ class Reader:
     def header(self):
         return dict(network=self.hash(), height=self.u64(), previous=self.hash(), proposal=self.hash(),
                     transactions_root=self.hash(), transactions=self.u32(), state_root=self.hash(), config_root=self.hash(),
-                    next_config_root=self.hash(), time=self.i64())
+                    next_config_root=self.hash(), time=self.i64(), raft_index=self.u64())
 
     def block(self):
         return self.span(self.header), self.proposal(), self.list(lambda: self.span(self.result))

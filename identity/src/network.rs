@@ -9,6 +9,7 @@ use e2l_ledger::{
     ActorConfig, Approval, ChaincodeDefinition, Domain, EngineProfile, Genesis, GenesisFile, Limits, Member,
     NetworkConfig, PeerConfig, PeerPlace, Policy, Role, Suffrage, validate_name,
 };
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use time::OffsetDateTime;
@@ -59,6 +60,8 @@ pub struct NetworkPlan {
     pub finality: Policy,
     /// Approvals that change contracts and configuration.
     pub lifecycle: Policy,
+    /// Keys of labels by which containers are to be found.
+    pub labels: BTreeSet<String>,
     /// Chaincode that is active from the first block on; without one the actors deploy their first together.
     pub chaincode: Option<ChaincodePlan>,
     /// What executes it.
@@ -193,7 +196,7 @@ fn build(directory: &Path, plan: &NetworkPlan) -> Result<GenesisFile, IdentityEr
             next_raft_id: actors.len() as u64 + 1,
             executables: Default::default(),
             replaced_collectors: Vec::new(),
-            labels: Default::default(),
+            labels: plan.labels.clone(),
         },
     };
     genesis.config.check()?;

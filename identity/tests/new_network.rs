@@ -21,6 +21,7 @@ fn plan() -> NetworkPlan {
         network: NETWORK.to_owned(),
         actors: (7001..).zip(&ACTORS).map(actor).collect(),
         limits: Limits::default(),
+        labels: Default::default(),
         finality: Policy::Majority,
         lifecycle: Policy::AtLeast(2),
         chaincode: Some(ChaincodePlan {

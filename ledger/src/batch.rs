@@ -28,10 +28,7 @@ impl Call {
 
     /// The same from the digest of its argument ([`Domain::Value`]).
     pub fn digest_with(&self, argument: &Digest) -> Digest {
-        let mut hasher = Domain::Call.hasher();
-        let written = (&self.chaincode, &self.function, argument).serialize(&mut hasher);
-        debug_assert!(written.is_ok(), "a hasher accepts every byte");
-        hasher.finish()
+        Domain::Call.hash_encoded(&(&self.chaincode, &self.function, argument))
     }
 
     /// Whether only a peer may make this call, because it says something about itself.

@@ -31,6 +31,9 @@ pub struct Header {
     pub next_config_root: Digest,
     /// Block time, nanoseconds since the Unix epoch.
     pub time_nano: i64,
+    /// Index of the Raft log's entry that held the proposal; 0 for the genesis. A peer that has fallen far behind goes on after it, and
+    /// need not take anyone's word for where that is.
+    pub raft_index: u64,
 }
 
 impl Canonical for Header {
@@ -66,10 +69,7 @@ impl TransactionResult {
     /// A leaf of the transactions root: this became of the call with that number of an envelope, or of all of a refused
     /// one, whose number is 0. The envelope's digest covers what its sender signed, and that the calls.
     pub fn leaf(&self, envelope: &Digest, number: u32) -> Digest {
-        let mut hasher = Domain::Transaction.hasher();
-        let written = (envelope, number, self).serialize(&mut hasher);
-        debug_assert!(written.is_ok(), "a hasher accepts every byte");
-        hasher.finish()
+        Domain::Transaction.hash_encoded(&(envelope, number, self))
     }
 
     /// Whether it says that this envelope was refused as a whole.

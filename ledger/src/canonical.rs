@@ -75,7 +75,8 @@ pub trait Canonical: BorshSerialize + BorshDeserialize + Sized {
 
     /// Hash of the canonical encoding as an object of kind `domain`.
     fn digest_as(&self, domain: Domain) -> Digest {
-        let mut hasher = domain.hasher().bytes(&[Self::VERSION]);
+        let mut hasher = domain.hasher();
+        hasher.bytes(&[Self::VERSION]);
         write_infallible(self, &mut hasher);
         hasher.finish()
     }

@@ -286,11 +286,10 @@ thread_local! {
 
 /// Whether one of the authorities issued a certificate, unless that was found before.
 fn is_issued(certificate: &Certificate, authorities: &[Vec<u8>]) -> bool {
-    let mut name = Domain::Certificate
-        .hasher()
-        .bytes(certificate.digest().as_bytes());
+    let mut name = Domain::Certificate.hasher();
+    name.bytes(certificate.digest().as_bytes());
     for authority in authorities {
-        name = name.bytes(Domain::Certificate.hash(authority).as_bytes());
+        name.bytes(Domain::Certificate.hash(authority).as_bytes());
     }
     let name = name.finish();
     if ISSUED.with_borrow(|issued| issued.contains(&name)) {

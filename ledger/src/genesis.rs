@@ -105,6 +105,7 @@ impl Genesis {
             config_root: self.config.root(),
             next_config_root: self.config.root(),
             time_nano: self.created_nano,
+            raft_index: 0,
         }
     }
 }

@@ -140,6 +140,9 @@ domains! {
     Chaincode => "chaincode component",
 }
 
+/// Longest encoding that [`Domain::hash_encoded`] hashes in one piece, bytes.
+const SMALL: usize = 256;
+
 /// Hashing the context itself gives the key; a hasher made from it is cheaper than a copied one, which is 2 KB.
 static KEYS: LazyLock<Vec<ContextKey>> = LazyLock::new(|| {
     Domain::ALL
@@ -150,6 +153,7 @@ static KEYS: LazyLock<Vec<ContextKey>> = LazyLock::new(|| {
 
 impl Domain {
     /// A hasher for this kind of object. The context key is derived once per process.
+    #[inline]
     pub fn hasher(self) -> Hasher {
         Hasher(blake3::Hasher::new_from_context_key(&KEYS[self as usize]))
     }
@@ -159,6 +163,20 @@ impl Domain {
         let mut hasher = blake3::Hasher::new_from_context_key(&KEYS[self as usize]);
         hasher.update(bytes);
         Digest(*hasher.finalize().as_bytes())
+    }
+
+    /// Hashes the Borsh encoding of a value. A small one is encoded first: each call of the hasher costs more than copying a field.
+    pub fn hash_encoded(self, value: &impl BorshSerialize) -> Digest {
+        let mut buffer = [0; SMALL];
+        let mut rest = &mut buffer[..];
+        if value.serialize(&mut rest).is_ok() {
+            let length = SMALL - rest.len();
+            return self.hash(&buffer[..length]);
+        }
+        let mut hasher = self.hasher();
+        let written = value.serialize(&mut hasher);
+        debug_assert!(written.is_ok(), "a hasher accepts every byte");
+        hasher.finish()
     }
 
     /// Hashes two digests as an object of this kind.
@@ -175,13 +193,15 @@ impl Domain {
 pub struct Hasher(blake3::Hasher);
 
 impl Hasher {
-    /// Adds bytes.
-    pub fn bytes(mut self, bytes: &[u8]) -> Self {
+    /// Adds bytes. It borrows, because moving a hasher copies 2 KB.
+    #[inline]
+    pub fn bytes(&mut self, bytes: &[u8]) -> &mut Self {
         self.0.update(bytes);
         self
     }
 
     /// The hash of all bytes added.
+    #[inline]
     pub fn finish(&self) -> Digest {
         Digest(*self.0.finalize().as_bytes())
     }
@@ -191,6 +211,12 @@ impl borsh::io::Write for Hasher {
     fn write(&mut self, buffer: &[u8]) -> borsh::io::Result<usize> {
         self.0.update(buffer);
         Ok(buffer.len())
+    }
+
+    #[inline]
+    fn write_all(&mut self, buffer: &[u8]) -> borsh::io::Result<()> {
+        self.0.update(buffer);
+        Ok(())
     }
 
     fn flush(&mut self) -> borsh::io::Result<()> {

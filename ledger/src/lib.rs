@@ -67,7 +67,7 @@ pub use packed::{
 pub use policy::Policy;
 pub use proposal::{Envelope, EnvelopeSource, ProposalError, ProposalHeader, SignedProposal};
 pub use quorum::Quorum;
-pub use quota::{QuotaUse, over_quota};
+pub use quota::{QuotaUse, over_quota, refused_certificate, refused_envelope};
 pub use request::{RequestHeader, SignedRequest};
 pub use signature::{Algorithm, Signature, SignatureError, Signer};
 pub use standing::{RaftStanding, SignedStanding};

@@ -88,9 +88,6 @@ impl LogEntry {
     /// Digest of an entry, from the digest of its value ([`Domain::Value`]), so that a value that stands in
     /// two logs is hashed once.
     pub fn digest(provenance: &Provenance, value: &Digest) -> Digest {
-        let mut hasher = Domain::LogEntry.hasher();
-        let written = provenance.serialize(&mut hasher);
-        debug_assert!(written.is_ok(), "a hasher accepts every byte");
-        hasher.bytes(value.as_bytes()).finish()
+        Domain::LogEntry.hash_encoded(&(provenance, value))
     }
 }

@@ -54,6 +54,16 @@ impl QuotaUse {
         self.at(quota, time_nano) < quota.saturating_mul(2 + reserve(envelope))
     }
 
+    /// Whether a certificate of such a member may come to the ledger. As late as what decides on proposals: whoever decides may need a new one.
+    pub fn may_bring_certificate(&self, quota: u64, time_nano: i64) -> bool {
+        self.at(quota, time_nano) < quota.saturating_mul(3)
+    }
+
+    /// Whether the peer that has used this may have a block ordered.
+    pub fn may_propose(&self, quota: u64, time_nano: i64) -> bool {
+        self.at(quota, time_nano) < quota.saturating_mul(2)
+    }
+
     /// The use after an envelope whose calls have used so much fuel, and have written so many entries.
     pub fn after_envelope(
         &self,
@@ -76,6 +86,12 @@ impl QuotaUse {
         self.after(bytes.saturating_add(EACH), quota, time_nano)
     }
 
+    /// The use of a leader after a block of which so many bytes were refused. Nobody else can be held to them: the leader may have made them up,
+    /// or have them ordered again and again.
+    pub fn after_refused(&self, bytes: u64, quota: u64, time_nano: i64) -> Self {
+        self.after(bytes, quota, time_nano)
+    }
+
     fn after(&self, bytes: u64, quota: u64, time_nano: i64) -> Self {
         Self {
             used: self.at(quota, time_nano).saturating_add(bytes),
@@ -83,6 +99,16 @@ impl QuotaUse {
             time_nano,
         }
     }
+}
+
+/// Bytes that count of an envelope that is refused.
+pub fn refused_envelope(envelope: &Envelope) -> u64 {
+    (envelope.size() as u64).saturating_add(EACH)
+}
+
+/// Bytes that count of a certificate that a proposal brings in vain.
+pub fn refused_certificate(der: &[u8]) -> u64 {
+    (der.len() as u64).saturating_add(EACH)
 }
 
 /// An amount times a fraction, rounded down.

@@ -1,12 +1,13 @@
 //! How far a peer has gone in ordering, as it tells the others, signed. They show it what it has said when it starts again: if
-//! its files know less, they were replaced by older ones.
+//! its files know less, they were replaced by older ones. A leader shows the others that a majority has voted for it.
 
 use crate::canonical::Canonical;
 use crate::hash::{Digest, Domain};
+use crate::proof::Signed;
 use crate::signature::{Signature, Signer};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// "In this term I have voted or followed, and in it I have confirmed the Raft log up to this entry."
+/// "In this term I have voted for this leader or followed it, and have confirmed its log up to this entry."
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct RaftStanding {
     /// Hash of the genesis.
@@ -15,7 +16,9 @@ pub struct RaftStanding {
     pub raft_id: u64,
     /// The term.
     pub term: u64,
-    /// The last entry that was confirmed in it; 0 for none.
+    /// Raft id of the peer that it has voted for or followed in that term; its own if it stood for election.
+    pub leader: u64,
+    /// The last entry of that leader's own that it has confirmed; 0 for none.
     pub entry: u64,
 }
 
@@ -29,9 +32,9 @@ impl RaftStanding {
         self.digest_as(Domain::RaftStanding)
     }
 
-    /// How far it is: a later term counts more than a longer log.
-    pub fn place(&self) -> (u64, u64) {
-        (self.term, self.entry)
+    /// How far it is: a later vote counts more than a longer log, and of two in one term that for the higher id is the later.
+    pub fn place(&self) -> (u64, u64, u64) {
+        (self.term, self.leader, self.entry)
     }
 }
 
@@ -54,4 +57,8 @@ impl SignedStanding {
         let signature = signer.sign(&standing.digest());
         Self { standing, signature }
     }
+}
+
+impl Canonical for Signed<RaftStanding> {
+    const WHAT: &'static str = "signed Raft standing with its certificate";
 }

@@ -319,6 +319,24 @@ fn what_is_no_address_of_a_peer_cannot_be_agreed_on() {
 }
 
 #[test]
+fn an_actor_does_not_stay_by_changing_its_own_peer() {
+    let config = config(Policy::All);
+    let removal = proposed(&config, &[remove("user")]).proposal;
+    for own in [
+        Change::MovePeer {
+            actor: "user".to_owned(),
+            address: "127.0.0.1:99".to_owned(),
+        },
+        replace("user"),
+    ] {
+        let mut changed = config.clone();
+        own.apply(&mut changed).unwrap();
+        let after = removal.apply(&changed).unwrap();
+        assert!(after.actor("user").is_none());
+    }
+}
+
+#[test]
 fn a_raft_id_is_given_once() {
     let mut config = config(Policy::All);
     let next = config.next_raft_id;

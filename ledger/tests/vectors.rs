@@ -513,6 +513,7 @@ fn compute(known: &Value) -> Value {
         config_root: genesis.config.root(),
         next_config_root: genesis.config.root(),
         time_nano: proposal.header.time_nano,
+        raft_index: 3,
     };
     let block = Block {
         header: header.clone(),

@@ -6,6 +6,7 @@
 //! - [`Answers`]: what a source has sent, kept so that others can check it with no peer.
 //! - [`EventRecord`]: an event of the ledger as every output shows it.
 //! - [`Gatherer`]: reads what was recorded of the containers that somebody asks for.
+//! - [`SwarmCheck`]: whether containers are the Swarm tasks that their labels claim.
 //! - [`Life`]: when a container ran. [`Usage`]: what that comes to within a period.
 //!
 //! Nothing here knows a clock, a disk or a network, so the same code runs in `e2l` and in a browser. All times are nanoseconds since the Unix
@@ -14,14 +15,22 @@
 mod gather;
 mod image_name;
 mod record;
+mod rows;
+mod swarm;
 mod usage;
 mod verify;
 
 pub use gather::{
-    Container, DAY, Filter, Gathered, Gatherer, Key, Question, Recorder, Shelf, compared_life, time_of,
+    Container, DAY, EVENTS_CONTRACT, EventRef, Filter, Gathered, Gatherer, Key, Question, Recorder, Running,
+    RunningNow, Shelf, compared_life, time_of,
 };
 pub use image_name::is_image;
 pub use record::{EVENT_FIELDS, Endorsers, EventRecord, Place, lateness, nano_of, rfc3339};
+pub use rows::{
+    CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, container_fields, line_object, measured_fields, paused,
+    run_fields, run_object,
+};
+pub use swarm::{Histories, SwarmCheck};
 pub use usage::{
     End, Host, Interval, Life, LifeEvents, Line, Measured, OtherLimits, Range, Run, Share, Unknown, Usage,
     Watch, Why, inventory, merged,

@@ -86,6 +86,7 @@ impl Ledger {
             config_root: Digest::ZERO,
             next_config_root: Digest::ZERO,
             time_nano: BEGINNING + 30 * DAY,
+            raft_index: self.height,
         };
         LogPageProof {
             chaincode: "eventdb".to_owned(),
@@ -237,11 +238,14 @@ fn events(life: &Life) -> Vec<Event> {
     events
 }
 
-fn lines(ledger: &Ledger, shelf: Option<&dyn Shelf>, question: Question<'_>) -> (Vec<Line>, u64) {
+fn verifier(ledger: &Ledger) -> Verifier<&Ledger> {
     let genesis = include_str!("../../cli/tests/proof_files/genesis.json");
     let genesis: GenesisFile = serde_json::from_str(genesis).unwrap();
-    let anchor = Arc::new(Anchor::checked(&genesis.genesis));
-    let verifier = Verifier::new(ledger, anchor).believing();
+    Verifier::new(ledger, Arc::new(Anchor::checked(&genesis.genesis))).believing()
+}
+
+fn lines(ledger: &Ledger, shelf: Option<&dyn Shelf>, question: Question<'_>) -> (Vec<Line>, u64) {
+    let verifier = verifier(ledger);
     let gatherer = Gatherer::new(&verifier, "eventdb", shelf, &|_, _, _| {});
     let gathered = futures::executor::block_on(gatherer.gather(question)).unwrap();
     let doubled = gathered.doubled;
@@ -294,6 +298,99 @@ fn a_container_whose_collector_was_silent_for_days_is_there_in_between() {
         .map(|line| (line.group.as_str(), line.measured.run.least))
         .collect();
     assert_eq!(ran, [("a", DAY as u128)]);
+}
+
+/// `create`, `start` and `die` of a container that runs for a minute.
+fn minute(number: u8, begun: i64) -> Vec<Event> {
+    events(&Life {
+        number,
+        collector: "c1",
+        begun,
+        runs: 60,
+        is_removed: false,
+    })
+}
+
+#[test]
+fn a_start_that_is_reported_after_midnight_counts_for_the_day_before() {
+    let mut ledger = Ledger::default();
+    let mut restart = minute(0, 4 * 86_400 - 1).split_off(1);
+    restart[0].time_nano += SECOND;
+    minute(0, 0)
+        .iter()
+        .chain(&restart)
+        .for_each(|event| ledger.record("c1", event));
+    let (lines, _) = lines(&ledger, None, asked(0, Some(&Key::Service)));
+    assert_eq!(
+        (lines[0].measured.starts, lines[0].measured.run.least),
+        (2, 61 * SECOND as u128)
+    );
+}
+
+#[test]
+fn what_runs_is_the_last_whole_inventory_and_the_events_after_it() {
+    let lives = [0, 1, 2, 3].map(|number| minute(number, number.into()));
+    let part = |part: &str, container: usize| Event {
+        action: "inventory".to_owned(),
+        attributes: [
+            ("part", part),
+            ("parts", "2"),
+            ("containers", &lives[container][0].actor_id),
+        ]
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .into(),
+        ..statement("c1", BEGINNING)
+    };
+    let mut ledger = Ledger::default();
+    ledger.record("c2", &statement("c2", BEGINNING));
+    // 0 is in no inventory, 1 ends, 2 goes on, 3 starts. The second inventory lacks a part so far.
+    for event in [
+        &lives[0][1],
+        &part("1", 1),
+        &part("2", 2),
+        &lives[1][2],
+        &lives[3][1],
+        &part("1", 3),
+    ] {
+        ledger.record("c1", event);
+    }
+    // A clock that was ahead files this start under tomorrow, and the end under today. c3 never speaks of itself.
+    ledger.record("c3", &minute(4, 86_400)[1]);
+    ledger.record("c3", &minute(4, 0)[2]);
+    let verifier = verifier(&ledger);
+    let gatherer = Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {});
+    let now = futures::executor::block_on(gatherer.running(2)).unwrap();
+    let ids: Vec<&String> = now.containers.iter().map(|one| &one.id).collect();
+    assert_eq!(ids, [&lives[2][0].actor_id, &lives[3][0].actor_id]);
+    assert_eq!(
+        Vec::from_iter(now.overdue.iter().map(|one| &one.name)),
+        ["c2", "c3"]
+    );
+}
+
+#[test]
+fn a_probe_neither_describes_a_container_nor_shows_it_alive_in_the_future() {
+    let mut life = minute(0, 0);
+    life[0].attributes.clear();
+    let mut probe = minute(1, 0).remove(0);
+    (probe.action, probe.actor_id) = ("exec_die".to_owned(), life[0].actor_id.clone());
+    let future = Event {
+        time_nano: BEGINNING + 31 * DAY,
+        ..probe.clone()
+    };
+    let mut ledger = Ledger::default();
+    for event in [&life[0], &probe, &life[1], &future] {
+        ledger.record("c1", event);
+    }
+    let question = Question {
+        period: Interval::new(BEGINNING, BEGINNING + 40 * DAY),
+        ..asked(0, None)
+    };
+    let (lines, _) = lines(&ledger, None, question);
+    assert_eq!(
+        (lines[0].group.as_str(), lines[0].measured.run.most),
+        ("a", 30 * DAY as u128)
+    );
 }
 
 proptest! {

@@ -1,6 +1,6 @@
 //! Lives of containers as collectors record them, and what they come to.
 
-use e2l_ledger::event::{Event, EventKind, Facts, Observation, Resources};
+use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation, Resources};
 use e2l_reader::{End, Interval, Life, Measured, Range, Usage, Watch, Why};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -156,6 +156,31 @@ fn a_kill_while_it_is_paused_ends_the_pause() {
         (seconds(measured.run), seconds(measured.paused)),
         ((30, 30), (15, 15))
     );
+}
+
+#[test]
+fn an_inventory_by_another_clock_makes_no_pause_longer() {
+    let history = [
+        inspected("start", 10, 10, None),
+        event("pause", 100),
+        event("unpause", 101),
+        inspected("die", 1000, 10, Some(1000)),
+    ];
+    let names = [("containers", format!("{ID}@10")), ("paused", ID.to_owned())];
+    // It was made while the container was paused; the collector's clock is ahead of the engine's.
+    let watch = watch(&[
+        said("heartbeat", Observation::Observed, 5, &[]),
+        said("inventory", Observation::Observed, 102, &names),
+    ]);
+    let measured = Life::of(ID, &history, &watch).measure(ALWAYS, &watch);
+    assert_eq!(seconds(measured.paused), (1, 1));
+}
+
+#[test]
+fn days_beyond_the_clock_are_at_the_end_of_time() {
+    let from = |day: &str| e2l_reader::time_of(Day::parse(day).unwrap()).from;
+    assert_eq!(from("1970-01-02"), DAY);
+    assert_eq!((from("2300-01-01"), from("9999-12-31")), (i64::MAX, i64::MAX));
 }
 
 #[test]

@@ -110,7 +110,7 @@ class Audit:
         self.look_at_contracts()
         empty = digest("merkle empty", b"")
         genesis = (anchor.network + struct.pack("<Q", 0) + bytes(32) + anchor.network + empty + struct.pack("<I", 0)
-                   + self.state.root() + 2 * self.epoch.root + struct.pack("<q", created))
+                   + self.state.root() + 2 * self.epoch.root + struct.pack("<qQ", created, 0))
         self.tip = dict(height=0, time=created, proposal=anchor.network, digest=digest("header", b"\1" + genesis))
 
     @property
@@ -141,10 +141,14 @@ class Audit:
              "its transactions are not those that its header commits to")
         self.headers.append(below["digest"])
         self.state.put(state_key(0, b"headers", b""), self.headers.encode())
-        self.learn(proposal[1])
+        leader = proposal[0][0]["leader"]
+        hold(self.quota_use(leader)[1] < 2 * self.limits["actor_daily_bytes"], "its leader may not propose it today")
+        refused = self.learn(proposal[1])
         self.leader(proposal)
         self.stepped = False
-        self.execute(envelopes, [result for result, _ in results])
+        refused += self.execute(envelopes, [result for result, _ in results])
+        if refused:
+            self.count_use(leader, refused)
         self.put_in_force(header)
         for contract in self.running.values():
             contract.end_block()
@@ -361,17 +365,22 @@ class Audit:
                          for chaincode, function, argument in calls)
 
     def learn(self, certificates):
+        """Returns the bytes that count of those that do not come to the ledger."""
+        refused = 0
         for der in certificates:
             try:
                 certificate = formats.Certificate(der)
                 certificate.check_good(self.config, self.time)
-            except Failure:
+                hold(certificate.digest not in self.certificates, "it is on the ledger")
+                hold(self.quota_use(certificate.member)[1] < 3 * self.limits["actor_daily_bytes"], "its actor has brought too much")
+            except (Failure, Finding):
+                refused += len(der) + 256
                 continue
-            if certificate.digest not in self.certificates:
-                self.certificates[certificate.digest] = certificate
-                self.state.put(state_key(0, b"certificate", certificate.digest), der)
-                self.state.put(state_key(0, b"holder", certificate.key_digest + certificate.member[0].encode()), certificate.digest)
-                self.count_use(certificate.member, len(der) + 256)
+            self.certificates[certificate.digest] = certificate
+            self.state.put(state_key(0, b"certificate", certificate.digest), der)
+            self.state.put(state_key(0, b"holder", certificate.key_digest + certificate.member[0].encode()), certificate.digest)
+            self.count_use(certificate.member, len(der) + 256)
+        return refused
 
     def leader(self, proposal):
         (ordered, encoded), _, _, signature = proposal
@@ -510,13 +519,15 @@ class Audit:
         return f"{actor}/{formats.ROLES[role]}/{name}"
 
     def execute(self, envelopes, results):
-        index = 0
+        """Returns the bytes that count of refused envelopes."""
+        index = refused_bytes = 0
         for kind, content, signed, envelope in envelopes:
             hold(index < len(results), f"transaction {index}: it has no result")
             code, refused = self.judge(kind, content, signed), results[index][0] == envelope
             hold(refused == (code != VALID), f"transaction {index}: whether its envelope holds was judged otherwise")
             if refused:
                 hold(results[index][1] == code, f"transaction {index}: its envelope was refused with another code")
+                refused_bytes += self.size([content[1]] if kind else content[1]) + 256
                 index += 1
                 continue
             (statement, _), calls, (signature, _) = content
@@ -536,6 +547,7 @@ class Audit:
                 self.stand(sender, (*place, before + failed))
             self.count_envelope(statement["sender"][0], [calls] if kind else calls, sum(fuel for _, _, fuel, *_ in results[first:index]))
         hold(index == len(results), f"transaction {index}: it is the result of nothing")
+        return refused_bytes
 
     def call(self, call, sender, result, index, certificate):
         identity, code, _, output = result

@@ -14,7 +14,7 @@ use tokio::runtime::{Builder, Runtime};
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 
-/// Alters the canonical bytes of a proof, a receipt, a block and then its proof, an event of a stream, or the answer to a
+/// Alters the canonical bytes of a proof, also of a value, a receipt, a block and then its proof, an event of a stream, or the answer to a
 /// query.
 pub type Lie = Arc<dyn Fn(&mut Vec<u8>) + Send + Sync>;
 
@@ -247,10 +247,10 @@ impl wire::ledger_server::Ledger for Lying {
         request: Request<wire::GetStateRequest>,
     ) -> Result<Response<wire::GetStateReply>, Status> {
         let key = e2l_ledger::StateKey::from_bytes(request.into_inner().key.to_vec());
-        self.truth
-            .state_value(&key)
-            .await
-            .map(Response::new)
-            .map_err(failed)
+        let reply = self.truth.state_value(&key).await.map_err(failed)?;
+        Ok(Response::new(wire::GetStateReply {
+            proof: self.alter(&reply.proof),
+            ..reply
+        }))
     }
 }

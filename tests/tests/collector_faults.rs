@@ -35,3 +35,24 @@ fn no_fault_loses_a_transition_silently() {
 fn setting(name: &str, default: u64) -> u64 {
     std::env::var(name).map_or(default, |text| text.parse().expect("a number"))
 }
+
+#[test]
+#[ignore = "minutes: `make test-long` runs it"]
+fn the_usage_of_300_containers_is_what_inspection_says() {
+    let Some(mut stage) = Stage::set(
+        "the_usage_of_300_containers_is_what_inspection_says",
+        setting("E2L_SEED", 1),
+    ) else {
+        return;
+    };
+    for fault in [Fault::CollectorKilled, Fault::Overrun, Fault::CollectorKilled] {
+        (0..100).for_each(|number| stage.whole_life(number));
+        fault.happen(&mut stage);
+    }
+    stage.check("300 containers");
+    println!("{}", stage.summary());
+    assert!(
+        stage.known.inexact_outside.len() * 100 <= stage.known.outside,
+        "fewer than 99% are exact"
+    );
+}

@@ -4,9 +4,11 @@ use bytes::Bytes;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::{Target, connect, wire};
 use e2l_identity::Identity;
-use e2l_ledger::{Canonical, Digest, Endorsement, Envelope, Role, SignedVote, Signer, Vote};
+use e2l_ledger::{Acknowledgement, Canonical, Digest, Endorsement, Envelope, Role, SignedVote, Signer, Vote};
 use e2l_store::Intruder;
-use e2l_tests::{Members, Network, PATIENCE, TestCollector, announce, copy_dir, event, said, wait_until};
+use e2l_tests::{
+    Members, Network, PATIENCE, TestCollector, announce, copy_dir, event, eventually, said, wait_until,
+};
 use serde_json::Value;
 use std::sync::Arc;
 use tonic::transport::Channel;
@@ -158,6 +160,75 @@ async fn a_peer_that_endorses_two_headers_is_convicted_and_stops_nobody() {
     assert_eq!(of_liar.count(), 2);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn one_false_acknowledgement_stops_finality_for_a_while_only() {
+    let mut network = Network::start(1);
+    let members = Members::of(&network).unwrap();
+    let mut collector = members.collector(1, "provider").unwrap();
+    collector.submit(vec![event("web", "start")]).await.unwrap();
+    members.settled(&Network::actors(), 1).await.unwrap();
+    let leader = network.wait_for_leader();
+    let liar = Network::actors()
+        .into_iter()
+        .find(|actor| *actor != leader)
+        .unwrap();
+    network.kill_peer(liar);
+    network.wait_for_leader();
+    let identity = members.identity(liar, Role::Peer, "peer").unwrap();
+    let others: Vec<&str> = Network::actors()
+        .into_iter()
+        .filter(|actor| *actor != liar)
+        .collect();
+    for actor in &others {
+        let false_vote = Vote::Acknowledgement(Acknowledgement {
+            network: members.digest(),
+            height: 2,
+            proposal: Digest([7; 32]),
+        });
+        let mut stub = speak_as(&members, &identity, actor).await;
+        announce(&mut stub, says(&identity, false_vote)).await.unwrap();
+    }
+    let waits = tokio::spawn(async move { collector.submit(vec![event("web", "die")]).await });
+    let status = |actor: &str| {
+        let reader = members.reader(actor).unwrap();
+        async move { reader.status().await }
+    };
+    for actor in &others {
+        let disputes = || async {
+            let alarms = status(actor).await?.alarms;
+            let about = alarms
+                .iter()
+                .any(|alarm| alarm.contains("acknowledgement of height 2"));
+            anyhow::ensure!(about, "{alarms:?}");
+            Ok(())
+        };
+        eventually("it has noticed", PATIENCE, disputes).await.unwrap();
+    }
+    for actor in &others {
+        let goes_on = || async {
+            let status = status(actor).await?;
+            anyhow::ensure!(status.final_height >= 2, "{status:?}");
+            Ok(())
+        };
+        eventually("it goes on", PATIENCE, goes_on).await.unwrap();
+        let incidents = network.json(actor, &["incidents"]).to_string();
+        assert!(
+            incidents.contains(&format!("dispute with {liar}")) && incidents.contains("other peers"),
+            "{incidents}"
+        );
+    }
+    waits.abort();
+}
+
+/// An announcement of one vote.
+fn says(identity: &Arc<Identity>, vote: Vote) -> wire::AnnounceRequest {
+    wire::AnnounceRequest {
+        votes: vec![Bytes::from(SignedVote::sign(vote, &**identity).encode())],
+        certificate: identity.certificate().der().to_vec().into(),
+        ..Default::default()
+    }
+}
+
 /// An announcement of one endorsement of a made-up header.
 fn endorses(members: &Members, identity: &Arc<Identity>, height: u64, header: u8) -> wire::AnnounceRequest {
     let vote = Vote::Endorsement(Endorsement {
@@ -165,11 +236,7 @@ fn endorses(members: &Members, identity: &Arc<Identity>, height: u64, header: u8
         height,
         header: Digest([header; 32]),
     });
-    wire::AnnounceRequest {
-        votes: vec![Bytes::from(SignedVote::sign(vote, &**identity).encode())],
-        certificate: identity.certificate().der().to_vec().into(),
-        ..Default::default()
-    }
+    says(identity, vote)
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -176,6 +176,7 @@ async fn an_actor_whose_peer_runs_and_follows_is_removed_and_no_request_of_the_o
 }
 
 #[test]
+#[ignore = "minutes: `make test-long` runs it"]
 fn an_auditor_sees_and_verifies_everything_and_decides_nothing() {
     let network = Network::start(1);
     network.configure_synthetic(1, 500.0, 2_000);
@@ -223,8 +224,9 @@ fn an_auditor_sees_and_verifies_everything_and_decides_nothing() {
 
 #[test]
 fn a_lost_peer_is_replaced_by_its_actor_alone() {
-    let mut network = Network::start(1);
-    network.configure_synthetic(1, 500.0, 10_000);
+    let mut network = Network::start(2);
+    network.configure_synthetic(1, 500.0, 5000);
+    network.configure_synthetic(2, 0.0, 100);
     let mut collector = network.collector(1, &["--source", "synthetic"]);
     wait_until("events are final", PATIENCE, || {
         network.view("provider").filter(|view| view.final_height > 10)
@@ -244,16 +246,23 @@ fn a_lost_peer_is_replaced_by_its_actor_alone() {
     assert!(said(&output).contains("active from height"), "{}", said(&output));
     let same = network.e2l("developer", &replace);
     assert_eq!(same.status.code(), Some(2), "{}", said(&same));
-    network.start_peer("developer");
-    wait_until_it_votes(&network, "provider", "developer");
-    // It counts: without another one nothing is final that it does not endorse.
-    network.kill_peer("user");
-    let height = network.view("provider").unwrap().final_height;
     assert!(
         collector.wait().unwrap().success(),
         "{}",
         network.collector_log(1)
     );
+    // The new peer starts when the ledger is idle: it must endorse what it fetches, without waiting for another block.
+    network.decide(&["proposal", "create", "labels", "team"]);
+    let height = network.view("provider").unwrap().final_height;
+    network.start_peer("developer");
+    wait_until("the new peer seals the ledger", PATIENCE, || {
+        (status(&network, "provider")["sealed_height"].as_u64()? >= height).then_some(())
+    });
+    // It counts: without another one nothing is final that it does not endorse.
+    network.kill_peer("user");
+    let height = network.view("provider").unwrap().final_height;
+    let mut later = network.collector(2, &["--source", "synthetic"]);
+    assert!(later.wait().unwrap().success(), "{}", network.collector_log(2));
     let events = network.json("provider", &["events", "--limit", "1"]);
     assert!(events[0]["height"].as_u64().unwrap() > height);
     assert_eq!(

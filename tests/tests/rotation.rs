@@ -229,6 +229,7 @@ fn replace_authority(network: &Network, actor: &str) -> PathBuf {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "minutes: `make test-long` runs it"]
 async fn authorities_are_replaced_under_load_and_newcomers_with_the_genesis_alone_find_their_way() {
     let mut network = Network::start(1);
     let members = Members::of(&network).unwrap();

@@ -304,3 +304,42 @@ fn false_claims_to_be_tasks_make_no_listing_slow() {
         "{claiming:?}, and {plain:?} without claims"
     );
 }
+
+#[test]
+fn a_made_up_id_hides_neither_a_collector_nor_a_name() {
+    let mut scene = Scene::set();
+    let about = |kind, id: &str, action| Event {
+        kind,
+        actor_id: id.to_owned(),
+        ..event("x", action)
+    };
+    let (name, short) = ("paymentserviceproduction1", "7061796d");
+    scene.provider_records(vec![
+        about(
+            EventKind::Collector,
+            "provider/collector/collector-1",
+            "heartbeat",
+        ),
+        event(name, "start"),
+    ]);
+    scene.user_records(vec![
+        about(EventKind::Container, "provider/collector-1", "die"),
+        about(EventKind::Service, name, "create"),
+        event(short, "die"),
+    ]);
+    assert_eq!(scene.actions(&["provider/collector-1"]), ["heartbeat"]);
+    assert_eq!(
+        scene.actions(&["provider/collector-1", "--collector", "user/laptop"]),
+        ["die"]
+    );
+    assert!(said(&scene.history(&[name])).contains(&format!("ALSO the name of {}", made_up_id(name))));
+    assert!(said(&scene.history(&[short])).contains("is taken as a name"));
+    refused(
+        &scene.history(&["provider/coll"]),
+        &["no collector has recorded anything of"],
+    );
+    refused(
+        &scene.history(&["provider/collector/coll"]),
+        &["has said anything about itself"],
+    );
+}

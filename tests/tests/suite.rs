@@ -13,6 +13,7 @@ mod collector_code;
 mod collector_faults;
 mod collectors;
 mod conformance;
+mod console;
 mod contradictions;
 mod damage;
 mod demo;

@@ -69,6 +69,28 @@ impl Scene {
         events
     }
 
+    /// What the provider's collector says about itself, so many seconds ago.
+    pub fn word(&self, action: &str, ago: i64, attributes: &[(&str, &str)]) -> Event {
+        Event {
+            kind: EventKind::Collector,
+            actor_id: self.provider.member().to_string(),
+            facts: None,
+            attributes: of(attributes),
+            ..self.at("", action, ago, (0, None))
+        }
+    }
+
+    /// Records events with the provider's collector. The ledger must take them all.
+    pub fn record(&mut self, events: &[Event]) {
+        for batch in events.chunks(500) {
+            let done = self
+                .runtime
+                .block_on(self.provider.submit(batch.to_vec()))
+                .unwrap();
+            assert!(done.codes.iter().all(|code| *code == 0), "{:?}", done.codes);
+        }
+    }
+
     fn usage(&self, arguments: &[&str]) -> Output {
         self.network
             .e2l("developer", &[&["usage", "--since", "3h"], arguments].concat())
@@ -125,7 +147,7 @@ fn what_ran_is_added_up_by_what_it_belongs_to() {
         of(&[("blue", "900")])
     );
     let id = made_up_id("batch");
-    for named in ["batch", &id, &id[..12]] {
+    for named in ["batch", &id, &id[..12], &id[..6]] {
         let found = scene.seconds(&["--by", "service", "--of", &format!("container={named}")]);
         assert_eq!(found, of(&[("-", "10")]), "{named}");
     }
@@ -208,18 +230,14 @@ fn two_recordings_of_one_container_are_not_added_up() {
 fn what_still_runs_counts_up_to_the_collectors_last_word() {
     let mut scene = Scene::set();
     let start = scene.at("web", "start", 1000, (1000, None));
-    let heartbeat = Event {
-        kind: EventKind::Collector,
-        actor_id: scene.provider.member().to_string(),
-        facts: None,
-        attributes: BTreeMap::new(),
-        ..scene.at("", "heartbeat", 100, (0, None))
-    };
-    let done = scene
-        .runtime
-        .block_on(scene.provider.submit(vec![start, heartbeat]))
-        .unwrap();
-    assert!(done.codes.iter().all(|code| *code == 0), "{:?}", done.codes);
+    scene.record(&[start, scene.word("heartbeat", 100, &[])]);
+    for printed in ["provider/co…", "provider/collector-1"] {
+        assert_eq!(
+            scene.network.json("user", &["history", printed])[0]["action"],
+            "heartbeat",
+            "{printed}"
+        );
+    }
     let shown = scene
         .network
         .json("developer", &["usage", "--since", "3h", "--by", "container"]);
@@ -232,9 +250,9 @@ fn what_still_runs_counts_up_to_the_collectors_last_word() {
 #[test]
 fn other_tools_get_the_same_totals_from_an_export() {
     let mut scene = Scene::set();
-    // Three days, with a run that reaches from one into the next.
+    // At any time of day, the first run covers at least two days without events.
     let events = [
-        scene.life("web", 200_000, 100_000, &[]),
+        scene.life("web", 400_000, 100_000, &[]),
         scene.life("db", 50_000, 49_000, &[]),
     ];
     scene
@@ -259,13 +277,25 @@ fn other_tools_get_the_same_totals_from_an_export() {
         (&totals[0][1], &totals[1][1], &totals[1][3]),
         (
             &"1000.000000000".into(),
-            &"100000.000000000".into(),
-            &"50000.000000000000000000".into()
+            &"300000.000000000".into(),
+            &"150000.000000000000000000".into()
         ),
         "{totals}"
     );
     let again = export("usage", "parquet");
     assert!(again.contains(" 0 of them new or changed"), "{again}");
+
+    // A late event changes days that were exported before, also those on which it is not filed.
+    let late = scene.life("worker", 400_000, 100_000, &[]);
+    scene.runtime.block_on(scene.provider.submit(late)).unwrap();
+    export("usage", "parquet");
+    let (_, totals) = run_python("totals.py", &[&out]);
+    assert!(totals.contains(r#""worker", "300000.000000000""#), "{totals}");
+
+    let since_1970 = scene.life("no-clock", scene.now / SECOND - 1, 10, &[]);
+    scene.runtime.block_on(scene.provider.submit(since_1970)).unwrap();
+    export("usage", "parquet");
+    assert!(!out.join("usage/year=1971").exists());
 
     let (manifest, genesis) = (
         out.join("usage/manifest.json"),
@@ -304,7 +334,8 @@ fn what_makes_no_sense_gets_a_clear_sentence() {
     let mut scene = Scene::set();
     let life = scene.life("web", 100, 50, &[]);
     scene.runtime.block_on(scene.provider.submit(life)).unwrap();
-    let cases: [(&[&str], i32, &str); 8] = [
+    let cases: [(&[&str], i32, &str); 9] = [
+        (&["--recorded-by", "provider/col"], 1, "has recorded nothing"),
         (&["--month", "2026-13"], 2, "is not a month"),
         (&["--month", "2199-01"], 2, "still to come"),
         (&["--since", "1h", "--until", "2h"], 2, "the period is empty"),

@@ -3,6 +3,7 @@
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, Resources};
 use rand::rngs::StdRng;
 use rand::{RngCore, SeedableRng};
+use std::collections::BTreeMap;
 
 /// Events of a life.
 pub const EVENTS: u64 = 6;
@@ -11,10 +12,16 @@ const SECONDS: i64 = 600;
 /// Services besides [`SHOP`].
 const SERVICES: u64 = 99;
 const SECOND: i64 = 1_000_000_000;
+/// Time between two heartbeats, nanoseconds.
+const HEARTBEAT: i64 = 600 * SECOND;
+/// Time between two inventories, nanoseconds.
+pub const HOUR: i64 = 3600 * SECOND;
 
 /// The service of a thousand containers.
 pub const SHOP: &str = "shop";
 const OF_SHOP: u64 = 1000;
+/// A service of about as many containers, all on the first engine: a tariff names whose recording counts.
+pub const STORE: &str = "store";
 
 /// What one engine runs within a time.
 #[derive(Debug, Clone, Copy)]
@@ -42,6 +49,39 @@ impl Containers {
             let begun = (turn < self.count).then(|| self.begin(turn, step));
             let ended = turn.checked_sub(at_once).map(|number| self.end(number, step));
             begun.into_iter().flatten().chain(ended.into_iter().flatten())
+        })
+    }
+
+    /// All events, with the heartbeats and inventories that a collector of this id records by default.
+    pub fn recorded_by(self, collector: String) -> impl Iterator<Item = Event> {
+        let (mut events, mut due) = (self.events().peekable(), self.from);
+        let mut alive: BTreeMap<String, i64> = BTreeMap::new();
+        std::iter::from_fn(move || {
+            if let Some(event) = events.next_if(|event| event.time_nano < due) {
+                match event.action.as_str() {
+                    "start" => alive.insert(event.actor_id.clone(), event.time_nano),
+                    "die" => alive.remove(&event.actor_id),
+                    _ => None,
+                };
+                return Some(event);
+            }
+            let now = Some(due).filter(|due| *due <= self.to)?;
+            due += HEARTBEAT;
+            // The month ends just before an inventory, where "what runs now" has the most to read.
+            let is_inventory = now % HOUR == 0 && now < self.to;
+            let named: Vec<String> = alive
+                .iter()
+                .map(|(id, started)| format!("{id}@{started}"))
+                .collect();
+            Some(Event {
+                kind: EventKind::Collector,
+                actor_id: collector.clone(),
+                attributes: is_inventory
+                    .then(|| ("containers".to_owned(), named.join(" ")))
+                    .into_iter()
+                    .collect(),
+                ..self.event(0, if is_inventory { "inventory" } else { "heartbeat" }, now, None)
+            })
         })
     }
 
@@ -85,16 +125,23 @@ impl Containers {
         self.from + SECOND + step * i64::try_from(number).unwrap_or(i64::MAX)
     }
 
+    fn service(self, number: u64) -> String {
+        let one_of = |count: u64| (count / OF_SHOP).max(1);
+        if number.is_multiple_of(one_of(self.count * u64::from(self.engines))) {
+            SHOP.to_owned()
+        } else if self.engine == 0 && number % one_of(self.count) == 1 {
+            STORE.to_owned()
+        } else {
+            format!("job-{}", number % SERVICES)
+        }
+    }
+
     fn event(self, number: u64, action: &str, time_nano: i64, facts: Option<Facts>) -> Event {
         let mut id = [0; 32];
         let seed = u64::from(self.engine) << 40 | number;
         StdRng::seed_from_u64(seed).fill_bytes(&mut id);
         let id = hex::encode(id);
-        let of_shop = (self.count * u64::from(self.engines) / OF_SHOP).max(1);
-        let service = match number % of_shop {
-            0 => SHOP.to_owned(),
-            _ => format!("job-{}", number % SERVICES),
-        };
+        let service = self.service(number);
         let name = format!("{service}.1.{}", &id[..25]);
         let attributes = [
             ("com.docker.swarm.node.id", format!("node{:021}", self.engine)),
@@ -123,7 +170,7 @@ impl Containers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::collections::{BTreeMap, BTreeSet};
+    use std::collections::BTreeSet;
 
     #[test]
     fn every_container_has_a_whole_life_in_the_order_of_time() {

@@ -1,5 +1,6 @@
 //! A month of containers on the ledger, and how long `e2l usage` takes to say what ran.
 
+mod bill;
 mod containers;
 mod reading;
 
@@ -8,15 +9,19 @@ use crate::sampler::Sampler;
 use crate::signed_chain::SignedChain;
 use crate::stage::Stage;
 use crate::swarm_member::client_of;
-use containers::{Containers, SHOP};
+use bill::{BillReport, bill};
+use containers::{Containers, HOUR, SHOP};
 use e2l_cli::error::{CliError, CliResult};
 use e2l_cli::{say, unix_now_nano};
 use e2l_client::{LedgerClient, Outcome};
 use e2l_ledger::event::{Day, Event};
+use e2l_ledger::{Digest, Signer};
 use futures::future::try_join_all;
-use reading::{Reading, read};
+pub use reading::Reading;
+use reading::read;
 use serde::Serialize;
-use tokio::time::Instant;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
 
 /// Collectors that write, one of each actor.
 pub const COLLECTORS: u32 = 3;
@@ -24,6 +29,9 @@ pub const COLLECTORS: u32 = 3;
 const BATCH: usize = 500;
 /// Batches under way.
 const WINDOW: u64 = 4;
+/// How often a collector goes on after a failure, and how long it waits before.
+const MOST_FAILURES: u32 = 100;
+const PAUSE: Duration = Duration::from_secs(2);
 const DAY: i64 = 86_400_000_000_000;
 const DAYS: i64 = 30;
 
@@ -44,6 +52,8 @@ pub struct MonthReport {
     pub all_again: Reading,
     /// The same by image.
     pub by_image: Reading,
+    /// A bill for one service of a thousand containers.
+    pub bill: BillReport,
 }
 
 /// Writes so many events of thirty days, and asks for their usage.
@@ -67,7 +77,10 @@ pub async fn month(stage: &mut Stage, events: u64) -> CliResult<MonthReport> {
     say!("Writing {events} events of {containers} containers...");
     let began = Instant::now();
     let stage_of = &*stage;
-    try_join_all((0..COLLECTORS).map(|index| write(stage_of, index, of_engine(index)))).await?;
+    // The writers differ in speed. They meet before the last hour, so that the ledger ends as a real one does.
+    for until in [to - HOUR, i64::MAX] {
+        try_join_all((0..COLLECTORS).map(|index| write(stage_of, index, of_engine(index), until))).await?;
+    }
     let seconds = began.elapsed().as_secs_f64();
     Sampler::default().settle(stage, events).await;
     let period = [Day::of(from).to_string(), Day::of(to).to_string()];
@@ -82,18 +95,45 @@ pub async fn month(stage: &mut Stage, events: u64) -> CliResult<MonthReport> {
         all_first: with(&[]).await?,
         all_again: with(&[]).await?,
         by_image: with(&["--by", "image"]).await?,
+        bill: bill(stage, Day::of(from)).await?,
     })
 }
 
-async fn write(stage: &Stage, index: u32, containers: Containers) -> CliResult<()> {
+/// Writes the batches that end before `until` and are not on the ledger yet. When a leader goes, or a peer is busy, it goes on from where the ledger stands.
+async fn write(stage: &Stage, index: u32, containers: Containers, until: i64) -> CliResult<()> {
     let mut chain = SignedChain::of(&stage.network, index)?;
     let client: LedgerClient = client_of(&stage.network, index, &chain)?;
+    let mut failures = 0;
+    loop {
+        let head = client.sender_head(None).await?;
+        let digest = <[u8; 32]>::try_from(&*head.digest).map_or(Digest::ZERO, Digest);
+        let written = head.sequence * BATCH as u64;
+        chain.go_on_after(head.sequence, digest, written);
+        match write_after(&client, &mut chain, (containers, written), until).await {
+            Err(error) if failures < MOST_FAILURES => {
+                say!("Collector {} goes on: {error}", index + 1);
+                failures += 1;
+                sleep(PAUSE).await;
+            }
+            done => return done,
+        }
+    }
+}
+
+async fn write_after(
+    client: &LedgerClient,
+    chain: &mut SignedChain,
+    (containers, written): (Containers, u64),
+    until: i64,
+) -> CliResult<()> {
     let mut stream = client.submit_stream(WINDOW as usize * 2).await?;
-    let mut events = containers.events();
+    let collector = chain.identity().certificate().member().to_string();
+    let events = containers.recorded_by(collector);
+    let mut events = events.skip(usize::try_from(written).unwrap_or(usize::MAX));
     let mut under_way = 0;
     loop {
         let batch: Vec<Event> = events.by_ref().take(BATCH).collect();
-        let is_last = batch.is_empty();
+        let is_last = batch.last().is_none_or(|last| last.time_nano >= until);
         if !is_last {
             let envelope = chain.next(batch);
             stream.send(chain.sequence(), envelope.into()).await?;

@@ -30,6 +30,14 @@ pub struct Reading {
 /// # Errors
 /// It cannot be started, or fails.
 pub async fn read(stage: &Stage, arguments: &[&str]) -> CliResult<Reading> {
+    said(stage, arguments).await.map(|(reading, _)| reading)
+}
+
+/// The same with what it writes to standard output.
+///
+/// # Errors
+/// It cannot be started, or fails.
+pub async fn said(stage: &Stage, arguments: &[&str]) -> CliResult<(Reading, Vec<u8>)> {
     let program = sibling("e2l")?;
     let failed = |why: String| {
         CliError::refused(
@@ -63,9 +71,10 @@ pub async fn read(stage: &Stage, arguments: &[&str]) -> CliResult<Reading> {
     if !status.success() {
         return Err(failed(status.to_string()));
     }
-    Ok(Reading {
+    let reading = Reading {
         seconds: began.elapsed().as_secs_f64(),
         peak_rss_bytes: peak,
         output_bytes: output.len() as u64,
-    })
+    };
+    Ok((reading, output))
 }

@@ -6,7 +6,7 @@ use crate::bars;
 use crate::failover::{FailoverReport, failover};
 use crate::figures::{figure, grouped, megabytes};
 use crate::markdown::Row;
-use crate::month::{self, MonthReport, month};
+use crate::month::{self, MonthReport, Reading, month};
 use crate::reads::{ReadsReport, reads};
 use crate::restart::{self, RestartReport, restart};
 use crate::stage::Stage;
@@ -121,7 +121,7 @@ impl Suite<'_> {
         let measured = self
             .scenario(
                 "month",
-                Stage::with_collectors(month::COLLECTORS, None),
+                Stage::with_collectors(month::COLLECTORS, self.args.keep.as_deref()),
                 async |stage| month(stage, events).await,
             )
             .await?;
@@ -135,15 +135,13 @@ impl Suite<'_> {
             ("all services, again", report.all_again),
             ("by image, after that", report.by_image),
         ] {
-            self.show(
-                format!("e2l usage, {all}: {what}"),
-                format!(
-                    "{} s, {} MB",
-                    figure(reading.seconds),
-                    megabytes(reading.peak_rss_bytes)
-                ),
-            );
+            self.show(format!("e2l usage, {all}: {what}"), took(reading));
         }
+        let bill = report.bill;
+        let of = format!("a bill for {} containers", grouped(bill.containers));
+        self.show(format!("{of}: issued"), took(bill.issue));
+        let file = format!("{}, file of {} MB", took(bill.verify), megabytes(bill.file_bytes));
+        self.show(format!("{of}: verified with no peer"), file);
         Ok(())
     }
 
@@ -203,4 +201,12 @@ impl Suite<'_> {
         self.rows.push(Row::demanded(what, lost, "none", none));
         Ok(())
     }
+}
+
+fn took(reading: Reading) -> String {
+    format!(
+        "{} s, {} MB",
+        figure(reading.seconds),
+        megabytes(reading.peak_rss_bytes)
+    )
 }

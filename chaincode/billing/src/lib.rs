@@ -3,7 +3,7 @@
 //!
 //! To write a contract of your own for something that actors settle among themselves, copy this directory and change `terms`.
 
-use billing_terms::{Exchange, Message, Place, logs as names};
+use billing_terms::{Exchange, MAX_MESSAGE, MAX_UNANSWERED, Message, Place, logs as names};
 use event2ledger::ledger::types::{ArgumentEncoding, FunctionDescription, FunctionKind, RejectionKind};
 use event2ledger::ledger::{logs, state};
 
@@ -29,6 +29,9 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
             context.sender, context.actor, context.role
         )));
     }
+    if argument.len() > MAX_MESSAGE {
+        return Err(reject(format!("a message has at most {MAX_MESSAGE} bytes")));
+    }
     let message: Message =
         serde_json::from_slice(argument).map_err(|error| reject(format!("this is no message: {error}")))?;
     // The host bounds an argument far below 4 GiB.
@@ -42,17 +45,39 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
         height: context.height,
         time_nano: context.block_time_nano,
     };
+    let was_agreed = exchange.agreed_version().is_some();
     exchange.apply(&context.actor, &message, place).map_err(reject)?;
+    if is_new {
+        count_unanswered(&message.issuer, &exchange.customer, |count| count + 1)?;
+    } else if !was_agreed && exchange.agreed_version().is_some() {
+        count_unanswered(&message.issuer, &exchange.customer, |count| {
+            count.saturating_sub(1)
+        })?;
+    }
     let kept = serde_json::to_vec(&exchange).map_err(|error| reject(error.to_string()))?;
     state::put(&log, &kept);
     logs::append_argument(&log, 0, length);
     if is_new {
-        logs::append(
-            names::TARIFFS,
-            format!("{}/{}", message.issuer, message.tariff).as_bytes(),
-        );
+        let name = format!("{}/{}", message.issuer, message.tariff);
+        for actor in [&message.issuer, &exchange.customer] {
+            logs::append(&names::tariffs(actor), name.as_bytes());
+        }
     }
     Ok(Vec::new())
+}
+
+/// Counts the tariffs of an issuer that a customer has not agreed to yet.
+fn count_unanswered(issuer: &str, customer: &str, change: impl Fn(u32) -> u32) -> Result<(), Rejection> {
+    let key = format!("unanswered/{issuer}/{customer}");
+    let count = state::get(key.as_bytes()).and_then(|kept| kept.try_into().ok().map(u32::from_be_bytes));
+    let count = change(count.unwrap_or(0));
+    if count > MAX_UNANSWERED {
+        return Err(reject(format!(
+            "{customer} has not agreed to {MAX_UNANSWERED} tariffs of {issuer} yet: propose new versions of those"
+        )));
+    }
+    state::put(key.as_bytes(), &count.to_be_bytes());
+    Ok(())
 }
 
 fn read(kept: &[u8]) -> Result<Exchange, Rejection> {

@@ -6,6 +6,7 @@ mod create_event;
 mod index;
 mod listing;
 mod prepare;
+mod routine;
 mod running;
 mod transition;
 

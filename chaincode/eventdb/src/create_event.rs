@@ -2,7 +2,7 @@
 
 use crate::event2ledger::ledger::types::RejectionKind;
 use crate::event2ledger::ledger::{logs, state};
-use crate::{CallContext, Rejection, index, reject};
+use crate::{CallContext, Rejection, index, reject, routine};
 use e2l_event::logs::{DAYS, Recording, heartbeat_key, of_day};
 use e2l_event::{Day, Event, EventError, EventKind, Glance, Subject};
 
@@ -32,8 +32,9 @@ pub fn create_event(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, R
     }
     // An argument has at most 4 GiB: the host's limits are far below.
     let length = argument.len() as u32;
-    let history = Recording::by(&context.actor, &context.sender, event.subject);
-    let position = logs::append_argument(&history.log(), 0, length);
+    let history = Recording::by(&context.actor, &context.sender, event.subject).log();
+    let position = logs::append_argument(&history, 0, length);
+    routine::note(context, &event, &history, position);
     let day = Day::filed(event.time_nano, context.block_time_nano);
     if logs::append_argument(&of_day(day), 0, length) == 0 {
         logs::append(DAYS, &day.text());

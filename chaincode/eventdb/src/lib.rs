@@ -5,6 +5,7 @@
 mod create_event;
 mod index;
 mod listing;
+mod routine;
 
 use event2ledger::ledger::types::{ArgumentEncoding, FunctionDescription, FunctionKind, RejectionKind};
 

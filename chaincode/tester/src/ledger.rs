@@ -10,7 +10,7 @@ use e2l_execution::{
 };
 use e2l_ledger::{
     ActorConfig, ChaincodeDefinition, Digest, Domain, EngineProfile, Genesis, InForce, InspectedProposal,
-    Limits, Member, NetworkConfig, PeerConfig, Policy, Role, Suffrage, ValidationCode,
+    Limits, Member, NetworkConfig, PeerConfig, Policy, QuotaUse, Role, Suffrage, ValidationCode,
 };
 use e2l_runtime::{Failure, Runtime, engine_profile};
 use e2l_store::{BlockWrite, LedgerStore, StoreOptions};
@@ -128,13 +128,14 @@ impl TestLedger {
             time_nano: tip.header.time_nano,
             // No proposal of a test deploys anything.
             preparing: false,
+            leader: QuotaUse::default(),
         };
-        check_chain(&proposal, &chain)?;
+        check_chain(&proposal, &chain, &self.config)?;
         let inspected = InspectedProposal::of(proposal);
         let view = Arc::new(self.store.view());
         let done = self
             .executor
-            .execute(inspected, &tip.header, &self.config, view)?;
+            .execute(inspected, tip.height + 1, &tip.header, &self.config, view)?;
         self.store.write_block(&BlockWrite {
             block: &done.block,
             state: done.writes.state,

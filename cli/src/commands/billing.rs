@@ -1,6 +1,5 @@
 //! What tariffs and statements have in common.
 
-use crate::commands::usage::EVENTS_CONTRACT;
 use crate::error::{CliError, CliResult};
 use crate::request::request;
 use crate::session::Session;
@@ -9,6 +8,8 @@ use e2l_billing::{Biller, BillingError, CHAINCODE, TariffName};
 use e2l_client::{Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, ValidationCode};
+use e2l_reader::EVENTS_CONTRACT;
+use std::collections::BTreeSet;
 
 impl From<BillingError<VerifyError>> for CliError {
     fn from(error: BillingError<VerifyError>) -> Self {
@@ -51,25 +52,27 @@ pub fn caller(session: &Session) -> String {
 pub struct Wanted {
     /// The tariff, as ISSUER/NAME [default: the only one that concerns you]
     #[arg(value_name = "TARIFF")]
-    pub tariff: Option<TariffName>,
+    tariff: Option<TariffName>,
+    /// Another way to name TARIFF
+    #[arg(long = "tariff", value_name = "TARIFF", conflicts_with = "tariff")]
+    tariff_option: Option<TariffName>,
 }
 
 impl Wanted {
+    /// The tariff that the command line names, if any.
+    pub fn named(&self) -> Option<&TariffName> {
+        self.tariff.as_ref().or(self.tariff_option.as_ref())
+    }
+
     /// Its name.
     ///
     /// # Errors
     /// None was named, and there is not exactly one of the caller's actor.
     pub async fn find(&self, session: &Session) -> CliResult<TariffName> {
-        let Some(name) = &self.tariff else {
-            return only(session, None).await;
-        };
-        if tariff_names(session).await?.contains(name) {
-            return Ok(name.clone());
+        match self.named() {
+            Some(name) => Ok(name.clone()),
+            None => only(session, None).await,
         }
-        Err(CliError::refused(
-            format!("there is no tariff {name}"),
-            "`e2l tariff list` shows what there is",
-        ))
     }
 }
 
@@ -93,7 +96,15 @@ pub async fn only(session: &Session, customer: Option<&str>) -> CliResult<Tariff
     })
 }
 
-/// The tariffs that a command may mean.
+/// Whose tariffs are listed.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub struct Whose {
+    /// Those between other actors, too
+    #[arg(long)]
+    pub all: bool,
+}
+
+/// The tariffs of the caller's actor that a command may mean.
 ///
 /// # Errors
 /// As for [`tariff_names`].
@@ -102,7 +113,7 @@ pub async fn tariffs(
     is_meant: impl Fn(&TariffName, &Exchange) -> bool,
 ) -> CliResult<Vec<TariffName>> {
     let mut found = Vec::new();
-    for name in tariff_names(session).await? {
+    for name in tariff_names(session, Whose { all: false }).await? {
         let exchange = biller(session)?.of(&name).record().await?.exchange;
         if is_meant(&name, &exchange) {
             found.push(name);
@@ -133,23 +144,33 @@ pub fn sole(
     }
 }
 
-/// All tariffs that were ever proposed.
+/// The tariffs that were ever proposed by the caller's actor or to it, or by anybody.
 ///
 /// # Errors
 /// No peer answers, or what it says is not proven.
-pub async fn tariff_names(session: &Session) -> CliResult<Vec<TariffName>> {
+pub async fn tariff_names(session: &Session, whose: Whose) -> CliResult<Vec<TariffName>> {
     has_contract(session).await?;
     // Between its approval and the next block there is nothing to read.
     let height = session.status().await?.final_height;
     if session.anchor().config_at(height).chaincode(CHAINCODE).is_none() {
         return Ok(Vec::new());
     }
-    let read = session.verifier()?.log(CHAINCODE, logs::TARIFFS).await?;
-    let names = read
-        .entries
-        .iter()
-        .filter_map(|entry| std::str::from_utf8(&entry.value).ok()?.parse().ok());
-    Ok(names.collect())
+    let actors = match whose.all {
+        true => session.actors(),
+        false => BTreeSet::from([caller(session)]),
+    };
+    let mut names: Vec<TariffName> = Vec::new();
+    for actor in actors {
+        let read = session.verifier()?.log(CHAINCODE, &logs::tariffs(&actor)).await?;
+        for entry in &read.entries {
+            let name = std::str::from_utf8(&entry.value)
+                .ok()
+                .and_then(|text| text.parse().ok());
+            // Issuer and customer both have it.
+            names.extend(name.filter(|name| !names.contains(name)));
+        }
+    }
+    Ok(names)
 }
 
 async fn has_contract(session: &Session) -> CliResult<()> {
@@ -195,6 +216,11 @@ pub async fn say(session: &Session, name: &TariffName, deed: Deed) -> CliResult<
             "the ledger has refused it ({code}): {}",
             crate::output::quoted(why)
         ),
-        code.remedy(),
+        match code {
+            ValidationCode::ContractRejected => {
+                "`--actor NAME` says who speaks; `e2l statement list` and `e2l tariff list` show what is open"
+            }
+            _ => code.remedy(),
+        },
     ))
 }

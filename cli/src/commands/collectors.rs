@@ -94,6 +94,16 @@ pub async fn run(session: &Session) -> CliResult<()> {
     Ok(())
 }
 
+/// The collectors as JSON objects, with the fields of `e2l collectors -o json`.
+///
+/// # Errors
+/// As for [`run`].
+pub async fn objects(session: &Session) -> CliResult<Vec<Value>> {
+    let reply = session.client().collectors().await?;
+    let object = |status: &CollectorStatus| Ok(item(status, &said(status)?));
+    reply.collectors.iter().map(object).collect()
+}
+
 /// Attributes of the newest heartbeat; none if there is none.
 fn said(status: &CollectorStatus) -> CliResult<BTreeMap<String, String>> {
     if status.heartbeat.is_empty() {

@@ -12,7 +12,7 @@ use crate::gaps::Gaps;
 use crate::history_read::Reader;
 use crate::output::{Terminal, parse_moment, stamp};
 use crate::session::Session;
-use crate::swarm_check::SwarmCheck;
+use crate::swarm_check::swarm_check;
 use crate::unix_now_nano;
 use e2l_client::wire;
 use e2l_reader::EventRecord;
@@ -241,7 +241,7 @@ async fn pump<W: Write>(
     (soles, sink, gaps): (&mut [Sole<'_>], &mut EventSink<W>, &mut Gaps),
 ) -> CliResult<Option<(u64, i64)>> {
     let follow = args.follow;
-    let mut check = SwarmCheck::new(session, !args.no_verify);
+    let mut check = swarm_check(session, None, !args.no_verify);
     let mut stream = session.events(request, !args.no_verify).await?;
     let mut as_of = None;
     let mut caught_up = false;
@@ -303,7 +303,11 @@ async fn passed(end: Option<i64>) {
     tokio::time::sleep(Duration::from_nanos(left) + LAST_BLOCK).await;
 }
 
-fn read(event: wire::LedgerEvent) -> CliResult<EventRecord> {
+/// An event as every output shows it.
+///
+/// # Errors
+/// It is of another release.
+pub fn read(event: wire::LedgerEvent) -> CliResult<EventRecord> {
     EventRecord::try_from(event)
         .map_err(|error| CliError::usage(error, "run the release of e2l that the peer runs"))
 }

@@ -7,7 +7,7 @@ mod manifest;
 pub use manifest::{Manifest, ManifestKind};
 
 use crate::commands::events::moment;
-use crate::commands::usage::{EVENTS_CONTRACT, day_of_runs, day_of_usage};
+use crate::commands::usage::{day_of_runs, day_of_usage};
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::output::stamp;
@@ -17,9 +17,8 @@ use crate::session::Session;
 use columns::{Column, FileFormat, What};
 use e2l_client::Verifier;
 use e2l_ledger::event::Day;
-use e2l_ledger::event::logs::{DAYS, of_day};
-use e2l_ledger::proof::FinalHeaderProof;
-use e2l_reader::{Endorsers, EventRecord};
+use e2l_ledger::event::logs::of_day;
+use e2l_reader::{DAY, EVENTS_CONTRACT, Endorsers, EventRecord, Gatherer};
 use files::RowFile;
 use manifest::{DayFile, MANIFEST};
 use serde_json::Value;
@@ -71,8 +70,8 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     let directory = args.out.join(args.what.as_str());
     std::fs::create_dir_all(&directory).map_err(|error| CliError::file("create", &directory, &error))?;
     let mut manifest = Manifest::new(session.network(), &args.chaincode, args.what, args.format);
-    let known = match Manifest::read(&directory.join(MANIFEST))? {
-        Some(known) if known.is_like(&manifest) => known.files,
+    match Manifest::read(&directory.join(MANIFEST))? {
+        Some(known) if known.is_like(&manifest) => manifest = known,
         Some(_) => {
             return Err(CliError::usage(
                 format!(
@@ -82,95 +81,27 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
                 "name another directory with --out",
             ));
         }
-        None => Vec::new(),
-    };
-    // Days that are not asked for this time stay.
-    let mut files: BTreeMap<String, DayFile> =
-        known.into_iter().map(|file| (file.day.clone(), file)).collect();
-    let verifier = session.verifier()?;
-    let mut lowest = Lowest::default();
-    let days = days(&verifier, args, &mut lowest).await?;
-    let columns = args.what.columns();
-    let mut progress = Progress::new(args.what.as_str(), "day", days.len() as u64);
-    let mut written = 0;
-    for day in &days {
-        let export = Export {
-            session,
-            verifier: &verifier,
-            args,
-            directory: &directory,
-            columns: &columns,
-        };
-        let known = files.get(&day.to_string());
-        if let Some(file) = export.day(*day, known, &mut lowest).await? {
-            written += 1;
-            files.insert(file.day.clone(), file);
-        }
-        // Whoever is interrupted goes on from here.
-        manifest.files = files.values().cloned().collect();
-        manifest.as_of = lowest.proof(session)?;
-        manifest.write(&directory)?;
-        progress.advance();
+        None => {}
     }
-    drop(progress);
+    let export = Export {
+        session,
+        verifier: &session.verifier()?,
+        args,
+        directory: &directory,
+        columns: &args.what.columns(),
+    };
+    let written = export.update(&mut manifest).await?;
+    let claim = |name: &str| manifest.as_of.as_ref()?.claim[name].as_i64();
+    let scope = claim("height").zip(claim("block_time_nano"));
+    let scope = scope.map(|(height, nano)| format!(", as of height {height}, {} UTC", stamp(nano)));
     writeln!(std::io::stdout(), "{}", directory.join(MANIFEST).display())?;
     let rows: u64 = manifest.files.iter().map(|file| file.rows).sum();
     session.note(&format!(
         "{rows} rows in {} files, {written} of them new or changed; verified{}",
         manifest.files.len(),
-        lowest.scope()
+        scope.unwrap_or_default()
     ));
     Ok(())
-}
-
-/// The days that are asked for.
-async fn days(verifier: &Verifier, args: &ExportArgs, lowest: &mut Lowest) -> CliResult<BTreeSet<Day>> {
-    let read = verifier.log(&args.chaincode, DAYS).await?;
-    if let Some(last) = read.proofs.last() {
-        lowest.note(
-            &last.finality,
-            read.block.header.height,
-            read.block.header.time_nano,
-        );
-    }
-    let entries = read.entries.iter();
-    let days = entries.filter_map(|entry| Day::parse(std::str::from_utf8(&entry.value).ok()?));
-    let wanted = |day: &Day| {
-        args.since.is_none_or(|since| *day >= since) && args.until.is_none_or(|until| *day <= until)
-    };
-    Ok(days.filter(wanted).collect())
-}
-
-/// The lowest block as of which something was read: as of it, nothing is missing.
-#[derive(Default)]
-struct Lowest(Option<(u64, i64, FinalHeaderProof)>);
-
-impl Lowest {
-    fn note(&mut self, proof: &FinalHeaderProof, height: u64, time_nano: i64) {
-        if self.0.as_ref().is_none_or(|(lowest, ..)| height < *lowest) {
-            self.0 = Some((height, time_nano, proof.clone()));
-        }
-    }
-
-    fn proof(&self, session: &Session) -> CliResult<Option<ProofFile>> {
-        let Some((_, _, proof)) = &self.0 else {
-            return Ok(None);
-        };
-        let anchor = session.anchor();
-        let block = proof
-            .verify(anchor)
-            .map_err(|error| CliError::refused(error, "export again"))?;
-        let file = ProofFile::of_checkpoint(session.network(), proof, &block);
-        Ok(Some(file.resting_on(anchor)))
-    }
-
-    fn scope(&self) -> String {
-        self.0
-            .as_ref()
-            .map_or_else(String::new, |(height, time_nano, _)| {
-                format!(", as of height {height}, {} UTC", stamp(*time_nano))
-            })
-    }
 }
 
 struct Export<'a> {
@@ -182,23 +113,81 @@ struct Export<'a> {
 }
 
 impl Export<'_> {
-    /// Writes a day's rows, unless they are there as they would be written.
-    async fn day(
+    /// Brings the days that are asked for up to date, and returns how many files are new or changed. Other days stay as they are.
+    async fn update(&self, manifest: &mut Manifest) -> CliResult<usize> {
+        let gatherer = Gatherer::new(self.verifier, &self.args.chaincode, None, &|_, _, _| {});
+        let with_events = gatherer.days_with_events().await?;
+        let days = self.days(&with_events);
+        let files = manifest.files.drain(..).map(|file| (file.day.clone(), file));
+        let mut files: BTreeMap<String, DayFile> = files.collect();
+        // Files of an earlier export hold as of its block, until they were compared with the ledger again.
+        let mut unchecked: BTreeSet<String> = files.keys().cloned().collect();
+        let mut progress = Progress::new(self.args.what.as_str(), "day", days.len() as u64);
+        let (mut written, mut had_rows) = (0, true);
+        // One start with a clock at 1970 must not make everybody write 20,000 files.
+        let before_genesis = Day::of(self.session.anchor().created_nano().saturating_sub(31 * DAY));
+        let filled_from = self.args.since.unwrap_or(before_genesis);
+        for day in days {
+            progress.advance();
+            let known = files.get(&day.to_string());
+            // A container also runs on a day without events.
+            let goes_on = self.args.what == What::Usage && had_rows && day >= filled_from;
+            if !(with_events.contains(&day) || goes_on || known.is_some()) {
+                continue;
+            }
+            let known = known.filter(|known| self.is_there(known));
+            let file = match known {
+                Some(known) if known.settled && self.args.what != What::Events => known.clone(),
+                _ => {
+                    unchecked.remove(&day.to_string());
+                    self.day(day, known).await?
+                }
+            };
+            written += usize::from(known.is_none_or(|known| known.blake3 != file.blake3));
+            had_rows = file.rows > 0;
+            files.insert(file.day.clone(), file);
+            // An export that is interrupted goes on from here.
+            self.save(manifest, &files, unchecked.is_empty())?;
+        }
+        for file in files.values_mut() {
+            file.settled = self.args.what == What::Events;
+        }
+        self.save(manifest, &files, unchecked.is_empty())?;
+        Ok(written)
+    }
+
+    /// The days that are asked for, from the first to the last that has events.
+    fn days(&self, with_events: &BTreeSet<Day>) -> Vec<Day> {
+        let Some((first, last)) = with_events.first().zip(with_events.last()) else {
+            return Vec::new();
+        };
+        let since = self.args.since.map_or(*first, |since| since.max(*first));
+        let until = self.args.until.map_or(*last, |until| until.min(*last));
+        since.through(until).collect()
+    }
+
+    /// Writes the manifest. `are_current` says that this export has compared all files with the ledger.
+    fn save(
         &self,
-        day: Day,
-        known: Option<&DayFile>,
-        lowest: &mut Lowest,
-    ) -> CliResult<Option<DayFile>> {
+        manifest: &mut Manifest,
+        files: &BTreeMap<String, DayFile>,
+        are_current: bool,
+    ) -> CliResult<()> {
+        manifest.files = files.values().cloned().collect();
+        if let Some(proof) = self.verifier.oldest_answer().filter(|_| are_current) {
+            manifest.as_of = Some(ProofFile::of_final_header(&proof, self.session.anchor())?);
+        }
+        manifest.write(self.directory)
+    }
+
+    /// Writes a day's rows. A file of events is kept if the day has no new ones.
+    async fn day(&self, day: Day, known: Option<&DayFile>) -> CliResult<DayFile> {
         let log = of_day(day);
         let mut pages = self.verifier.log_pages(&self.args.chaincode, &log);
         let mut next = pages.next().await?;
         let events = next.as_ref().map_or(0, |page| page.proof.head.length);
-        if let Some(page) = &next {
-            let header = &page.block.header;
-            lowest.note(&page.proof.finality, header.height, header.time_nano);
-        }
-        if known.is_some_and(|known| known.settled && known.events == events && self.is_there(known)) {
-            return Ok(None);
+        if let Some(known) = known.filter(|known| known.settled && known.events == events) {
+            return Ok(known.clone());
         }
         let path = self.path(day);
         let place = self.directory.join(&path);
@@ -208,7 +197,7 @@ impl Export<'_> {
         let temporary = temporary.map_err(|error| CliError::file("write", parent, &error))?;
         let file = temporary.as_file().try_clone()?;
         let mut rows = RowFile::new(file, self.args.format, self.columns)?;
-        let (mut settled, mut read) = (true, 0);
+        let mut read = 0;
         match self.args.what {
             What::Events => {
                 while let Some(page) = next {
@@ -223,11 +212,10 @@ impl Export<'_> {
                 read = events;
                 let chaincode = &self.args.chaincode;
                 let found = match self.args.what {
-                    What::Runs => day_of_runs(self.session, chaincode, day).await?,
-                    _ => day_of_usage(self.session, chaincode, day).await?,
+                    What::Runs => day_of_runs(self.session, self.verifier, chaincode, day).await?,
+                    _ => day_of_usage(self.session, self.verifier, chaincode, day).await?,
                 };
-                settled = found.settled;
-                for row in found.rows {
+                for row in found {
                     rows.push(row)?;
                 }
             }
@@ -240,15 +228,15 @@ impl Export<'_> {
         temporary
             .persist(&place)
             .map_err(|error| CliError::file("write", &place, &error.error))?;
-        Ok(Some(DayFile {
+        Ok(DayFile {
             day: day.to_string(),
             path,
             rows: count,
             bytes,
             blake3,
             events: read,
-            settled,
-        }))
+            settled: true,
+        })
     }
 
     fn event(&self, entry: &e2l_ledger::LogEntry) -> CliResult<Value> {
@@ -259,8 +247,7 @@ impl Export<'_> {
     }
 
     fn is_there(&self, file: &DayFile) -> bool {
-        let found = std::fs::metadata(self.directory.join(&file.path));
-        found.is_ok_and(|found| found.len() == file.bytes)
+        file_digest(&self.directory.join(&file.path)).is_ok_and(|found| found == file.blake3)
     }
 
     /// As data lakes have it: `year=2026/month=12/day=20/events.parquet`.

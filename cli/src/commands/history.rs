@@ -13,7 +13,7 @@ use crate::history_read::{History, Reader, WholeLog};
 use crate::output::{Format, Listing, sanitise, stamp};
 use crate::proof_file::ProofFile;
 use crate::session::Session;
-use crate::swarm_check::SwarmCheck;
+use crate::swarm_check::swarm_check;
 use compare::compare;
 use e2l_ledger::event::Event;
 use e2l_ledger::event::logs::Recording;
@@ -66,7 +66,7 @@ pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
         return Err(name_a_collector(&id, &logs));
     }
     let shown = first_of_each_actor(&logs);
-    let mut check = SwarmCheck::of_contract(session, &chaincode, !args.no_verify);
+    let mut check = swarm_check(session, Some(&chaincode), !args.no_verify);
     let mut histories = Vec::with_capacity(shown.len());
     for log in &shown {
         let mut history = reader.history(log).await?;

@@ -26,6 +26,29 @@ const FIELDS: [&str; 9] = [
     "repaired_nano",
 ];
 
+fn object(incident: &wire::Incident) -> Value {
+    json!({
+        "found_nano": incident.found_nano,
+        "what": incident.what,
+        "height": incident.height,
+        "last_height": incident.last_height,
+        "found_by": incident.found_by,
+        "why": incident.why,
+        "quarantined": incident.quarantined,
+        "repaired_from": Some(&incident.repaired_from).filter(|actor| !actor.is_empty()),
+        "repaired_nano": Some(incident.repaired_nano).filter(|time| *time > 0),
+    })
+}
+
+/// The newest incidents as objects.
+///
+/// # Errors
+/// No peer answers.
+pub async fn objects(session: &Session, limit: u32) -> CliResult<Vec<Value>> {
+    let (incidents, _) = read(session, limit).await?;
+    Ok(incidents.iter().map(object).collect())
+}
+
 /// Runs the command.
 ///
 /// # Errors
@@ -54,17 +77,7 @@ pub async fn run(session: &Session, args: &IncidentsArgs) -> CliResult<()> {
             Cell::from(format!("{} records", incident.quarantined)),
             repaired,
         ]);
-        items.push(json!({
-            "found_nano": incident.found_nano,
-            "what": incident.what,
-            "height": incident.height,
-            "last_height": incident.last_height,
-            "found_by": incident.found_by,
-            "why": incident.why,
-            "quarantined": incident.quarantined,
-            "repaired_from": Some(&incident.repaired_from).filter(|actor| !actor.is_empty()),
-            "repaired_nano": Some(incident.repaired_nano).filter(|time| *time > 0),
-        }));
+        items.push(object(incident));
     }
     let listing = Listing {
         columns: &FIELDS,

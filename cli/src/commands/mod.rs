@@ -9,6 +9,7 @@ pub mod billing;
 pub mod cert;
 pub mod chaincode;
 pub mod collectors;
+pub mod console;
 pub mod events;
 pub mod evidence;
 pub mod export;

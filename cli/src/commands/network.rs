@@ -93,6 +93,9 @@ pub struct InitArgs {
     /// A limit that is not to have its default value; the names are those of `limits` in the genesis
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_setting)]
     pub limit: Vec<(String, u64)>,
+    /// A label's key by which containers are to be found: tariffs can select by what is agreed on from the beginning
+    #[arg(long, value_name = "KEY")]
+    pub label: Vec<String>,
     /// Name of the network
     #[arg(long, value_name = "NAME", default_value = "event2ledger", value_parser = name)]
     pub name: String,
@@ -178,6 +181,7 @@ fn options(args: &InitArgs) -> CliResult<NetworkOptions> {
     check_policy("--finality", args.finality, args.actors.len())?;
     check_policy("--lifecycle", args.lifecycle, args.actors.len())?;
     Ok(NetworkOptions {
+        labels: args.label.iter().cloned().collect(),
         name: args.name.clone(),
         addresses: addresses(args)?,
         actors: args.actors.clone(),
@@ -213,7 +217,11 @@ fn addresses(args: &InitArgs) -> CliResult<Vec<String>> {
             .ok_or_else(|| CliError::usage("ports above 65535 do not exist", "choose a lower --base-port"));
     }
     let mut seen = BTreeSet::new();
-    if let Some(twice) = args.addresses.iter().find(|address| !seen.insert(*address)) {
+    if let Some(twice) = args
+        .addresses
+        .iter()
+        .find(|address| !seen.insert(address.to_lowercase().replace("localhost:", "127.0.0.1:")))
+    {
         return Err(CliError::usage(
             format!("two peers cannot both be at {twice}"),
             "give each actor's peer an address of its own",

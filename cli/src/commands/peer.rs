@@ -3,6 +3,8 @@
 mod status;
 mod view;
 
+pub use status::objects;
+
 use crate::commands::proposal::{Lifetime, propose};
 use crate::error::{CliError, CliResult};
 use crate::peer_address::peer_address;

@@ -31,7 +31,7 @@ const LEAST_DIGITS: usize = 8;
 
 impl TransactionStart {
     /// Reads it; a cut id ends in `…`, as tables show it.
-    fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let digits = text.trim_end_matches('…').to_ascii_lowercase();
         let is_start = (LEAST_DIGITS..=64).contains(&digits.len())
             && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
@@ -44,7 +44,7 @@ impl TransactionStart {
     }
 
     /// The whole id. Which one begins so is the peer's word: what is then proven is the transaction.
-    async fn whole(&self, session: &Session) -> CliResult<Digest> {
+    pub(crate) async fn whole(&self, session: &Session) -> CliResult<Digest> {
         if let Ok(id) = self.0.parse() {
             return Ok(id);
         }

@@ -7,20 +7,24 @@ mod reconcile;
 mod show;
 mod state;
 
-pub use file::{StatementFile, verify_file};
-pub use reconcile::{ReconcileArgs, run as reconcile};
+pub use file::verify_file;
+pub use reconcile::{
+    ReconcileArgs, objects as difference_objects, run as reconcile, show as show_differences,
+};
 pub use show::text as statement_text;
 
-use crate::commands::billing::{biller, say};
-use crate::commands::usage::EVENTS_CONTRACT;
+use crate::commands::billing::{Whose, biller, say};
+use crate::commands::verify::VerifyArgs;
 use crate::error::{CliError, CliResult};
+use crate::output::sanitise;
 use crate::session::Session;
 use e2l_billing::contract::Deed;
-use e2l_billing::{Biller, TariffName};
+use e2l_billing::{Biller, Statement, TariffName};
 use e2l_ledger::Role;
+use e2l_reader::EVENTS_CONTRACT;
 use issue::{DraftArgs, draft, reader, write};
 use list::list;
-use state::{computed, is_as_issued, state, state_of};
+use state::{answered_lines, computed, is_as_issued, state, state_of};
 use std::path::PathBuf;
 use std::str::FromStr;
 
@@ -33,14 +37,16 @@ pub enum StatementCommand {
     Issue(DraftArgs),
     /// Compute a statement again from the ledger, and see what was said of it
     Show(ShowArgs),
-    /// See which statements there are, and what is open
-    List,
+    /// Check a statement's file with no peer, as `e2l verify` does
+    Verify(VerifyArgs),
+    /// See which statements you have issued or are to pay, and what is open
+    List(Whose),
     /// Take back the last statement, as the issuer, before it is accepted: its time is billed again
     Cancel {
         /// The statement, as ISSUER/TARIFF/NUMBER
         statement: StatementName,
     },
-    /// Accept a statement, as the customer
+    /// Accept a statement, as the customer; this withdraws objections that were answered
     Accept {
         /// The statement, as ISSUER/TARIFF/NUMBER
         statement: StatementName,
@@ -118,7 +124,7 @@ impl StatementCommand {
     /// The role in which the call is made.
     pub fn role(&self) -> Role {
         match self {
-            Self::Draft(_) | Self::Show(_) | Self::List => Role::Client,
+            Self::Draft(_) | Self::Show(_) | Self::List(_) => Role::Client,
             _ => Role::Admin,
         }
     }
@@ -133,7 +139,8 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
         StatementCommand::Draft(args) => return draft(session, args, false).await,
         StatementCommand::Issue(args) => return draft(session, args, true).await,
         StatementCommand::Show(args) => return show_one(session, args).await,
-        StatementCommand::List => return list(session).await,
+        StatementCommand::Verify(_) => unreachable!("`dispatch` runs it without a session"),
+        StatementCommand::List(whose) => return list(session, *whose).await,
         StatementCommand::Cancel { statement } => (
             statement,
             Deed::Cancel {
@@ -170,16 +177,24 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
             (&line.statement, deed)
         }
     };
+    let mut said = None;
     match &deed {
         // Nobody accepts a statement that the ledger does not give.
-        Deed::Accept { .. } => is_as_issued(name, &computed(session, name).await?)?,
+        Deed::Accept { .. } => {
+            let computed = computed(session, name).await?;
+            is_as_issued(name, &computed)?;
+            said = Some(amounts(&computed.1));
+            for line in answered_lines(&computed.0, name.number) {
+                let statement = name.number;
+                say(session, &name.tariff, Deed::Withdraw { statement, line }).await?;
+                session.note(&format!("the objection to line {line} is withdrawn"));
+            }
+        }
+        // Also one that this release cannot compute, or that bills nothing, can be objected to.
         Deed::Dispute { line, .. } => {
-            let lines = computed(session, name)
-                .await?
-                .1
-                .issued()
-                .map_or(0, |issued| issued.lines);
-            if !(1..=lines).contains(line) {
+            let record = biller(session)?.of(&name.tariff).record().await?;
+            let lines = record.issued(name.number).map_or(0, |(issued, _)| issued.lines);
+            if lines > 0 && !(1..=lines).contains(line) {
                 return Err(CliError::usage(
                     format!("{name} has {lines} lines, and no line {line}"),
                     "name one of them",
@@ -190,11 +205,32 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
     }
     say(session, &name.tariff, deed).await?;
     let record = biller(session)?.of(&name.tariff).record().await?;
-    let place = (name.number as usize).saturating_sub(1);
-    if let Some(state) = record.exchange.statements.get(place) {
-        session.note(&format!("{name} is {}", state_of(state)));
+    if let Some(state) = state_of(&record, name.number) {
+        let said = said.map_or_else(String::new, |said| format!(": {said}"));
+        session.note(&format!("{name} is {state}{said}"));
     }
     Ok(())
+}
+
+/// What is to be paid, and what of it the ledger does not give.
+fn amounts(statement: &Statement) -> String {
+    let extras = statement.extras.iter().map(|extra| {
+        format!(
+            "{} {} ({})",
+            extra.amount,
+            statement.currency,
+            sanitise(&extra.text)
+        )
+    });
+    let extras: Vec<String> = extras.collect();
+    let total = format!("{} {}", statement.total, statement.currency);
+    match extras.as_slice() {
+        [] => total,
+        extras => format!(
+            "{total}, with {} that the ledger does not give",
+            extras.join(", ")
+        ),
+    }
 }
 
 async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
@@ -208,7 +244,10 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
         let place = (line as usize).checked_sub(1);
         let runs = place.and_then(|place| runs.get(place)).ok_or_else(|| {
             CliError::usage(
-                format!("{name} has {} lines, and no line {line}", statement.lines.len()),
+                format!(
+                    "{name} has {} lines that are computed from runs, and {line} is none of them",
+                    statement.lines.len()
+                ),
                 "name one of them",
             )
         })?;
@@ -217,5 +256,8 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
     let state = state(&record, name.number);
     write(session, &statement, &verifier, (args.out.as_ref(), &state))?;
     show::statement(session, &statement, Some(&record))?;
+    if let Some(later) = biller.corrected(&record).await?.get(&name.number) {
+        session.note(&format!("{name} is corrected by statement {later}"));
+    }
     is_as_issued(name, &(record, statement))
 }

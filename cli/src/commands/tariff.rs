@@ -1,11 +1,11 @@
 //! `e2l tariff`: what containers cost, agreed on by who issues the bills and who pays them.
 
-use crate::commands::billing::{Wanted, biller, caller, say, sole, tariff_names, tariffs};
+use crate::commands::billing::{Wanted, Whose, biller, caller, say, sole, tariff_names};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
 use crate::session::Session;
 use e2l_billing::contract::{Deed, Tariff};
-use e2l_billing::{Record, TariffName, Terms};
+use e2l_billing::{Record, TariffName, Terms, unit_name};
 use e2l_ledger::Role;
 use serde_json::{Value, json};
 use std::io::Write;
@@ -21,9 +21,10 @@ pub enum TariffCommand {
         file: PathBuf,
     },
     /// Agree to a tariff, as the customer
+    #[command(visible_alias = "accept")]
     Agree(AgreeArgs),
-    /// See which tariffs there are
-    List,
+    /// See which tariffs you issue or are to pay
+    List(Whose),
     /// See a tariff, as it is proven to be on the ledger
     Show(Wanted),
 }
@@ -31,8 +32,9 @@ pub enum TariffCommand {
 /// What is agreed to.
 #[derive(Debug, Clone, clap::Args)]
 pub struct AgreeArgs {
-    #[command(flatten)]
-    tariff: Wanted,
+    /// The tariff, as ISSUER/NAME. Read it first: `e2l tariff show`
+    #[arg(value_name = "TARIFF")]
+    tariff: TariffName,
     /// The version that you have read; needed from the second on
     #[arg(long, value_name = "N")]
     version: Option<u32>,
@@ -43,7 +45,7 @@ impl TariffCommand {
     pub fn role(&self) -> Role {
         match self {
             Self::Propose { .. } | Self::Agree(_) => Role::Admin,
-            Self::List | Self::Show(_) => Role::Client,
+            Self::List(_) | Self::Show(_) => Role::Client,
         }
     }
 }
@@ -56,7 +58,7 @@ pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
     match command {
         TariffCommand::Propose { file } => propose(session, file).await,
         TariffCommand::Agree(args) => agree(session, args).await,
-        TariffCommand::List => list(session).await,
+        TariffCommand::List(whose) => list(session, *whose).await,
         TariffCommand::Show(wanted) => show(session, wanted).await,
     }
 }
@@ -69,7 +71,11 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
             "correct the tariff; docs/guide/tariffs has examples",
         )
     };
-    let tariff: Tariff = toml::from_str(&text).map_err(|error| wrong(error.to_string()))?;
+    let tariff: Tariff = toml::from_str(&text).map_err(|error| {
+        let place = error.span().map_or(0, |span| span.start);
+        let line = text.get(..place).unwrap_or_default().matches('\n').count() + 1;
+        wrong(format!("line {line}: {}", error.message()))
+    })?;
     let terms = Terms::of(tariff).map_err(wrong)?;
     let config = session.current_config().await?;
     for actor in [&terms.tariff.customer, &terms.tariff.recorded_by] {
@@ -83,6 +89,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
         name: terms.tariff.name.clone(),
     };
     biller(session)?.of(&name).can_bill(&terms)?;
+    warn_of_overlap(session, &name, &terms.tariff).await?;
     let (version, customer) = (terms.tariff.version, terms.tariff.customer.clone());
     say(session, &name, Deed::Propose(Box::new(terms.tariff))).await?;
     let which = if version > 1 {
@@ -97,10 +104,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
 }
 
 async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
-    let name = match &args.tariff.tariff {
-        Some(_) => args.tariff.find(session).await?,
-        None => awaiting(session).await?,
-    };
+    let name = args.tariff.clone();
     let live = biller(session)?;
     let record = live.of(&name).record().await?;
     let Some(tariff) = newest(&record) else {
@@ -128,24 +132,48 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
         )
     })?;
     live.of(&name).can_bill(&terms)?;
+    warn_of_overlap(session, &name, tariff).await?;
     say(session, &name, Deed::Agree { version }).await?;
-    session.note(&format!("agreed to version {version} of {name}"));
+    session.note(&format!(
+        "agreed to version {version} of {name}: {}",
+        prices(&terms)
+    ));
     Ok(())
 }
 
-/// The only tariff of which the caller's actor has yet to agree to the newest version.
-async fn awaiting(session: &Session) -> CliResult<TariffName> {
-    let actor = caller(session);
-    let found = tariffs(session, |_, exchange| {
-        let is_open = exchange.versions.last().is_some_and(|version| !version.is_agreed);
-        exchange.customer == actor && is_open
-    });
-    sole(&found.await?, "several tariffs wait for your word", || {
-        CliError::refused(
-            format!("no tariff waits for the word of {actor}"),
-            "`e2l tariff list` shows what there is",
+/// What a tariff costs, in one line.
+fn prices(terms: &Terms) -> String {
+    let currency = &terms.tariff.currency;
+    let each = terms.tariff.lines.iter().map(|line| {
+        format!(
+            "{} {} {currency} for each {}",
+            sanitise(&line.name),
+            line.price,
+            unit_name(line.per)
         )
-    })
+    });
+    each.collect::<Vec<_>>().join(", ")
+}
+
+/// Says which other tariffs between the same two bill the same containers: each is a bill of its own.
+async fn warn_of_overlap(session: &Session, name: &TariffName, tariff: &Tariff) -> CliResult<()> {
+    let names = tariff_names(session, Whose { all: false }).await?;
+    for other in names
+        .iter()
+        .filter(|other| *other != name && other.issuer == name.issuer)
+    {
+        let record = biller(session)?.of(other).record().await?;
+        let is_agreed = record.exchange.agreed_version().is_some();
+        let known = newest(&record).filter(|known| is_agreed && known.customer == tariff.customer);
+        let both = known.into_iter().flat_map(|known| &known.containers);
+        for both in both.filter(|both| tariff.containers.contains(both)) {
+            session.note(&format!(
+                "{other} bills `{}` as well: who agrees to both pays for these containers twice",
+                sanitise(both)
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// The version that was proposed last.
@@ -156,7 +184,7 @@ fn newest(record: &Record) -> Option<&Tariff> {
     })
 }
 
-async fn list(session: &Session) -> CliResult<()> {
+async fn list(session: &Session, whose: Whose) -> CliResult<()> {
     let mut table = Table::new([
         Column::new("TARIFF").shrink(12),
         Column::new("CUSTOMER").shrink(8),
@@ -166,7 +194,7 @@ async fn list(session: &Session) -> CliResult<()> {
         Column::new("STATEMENTS").right().optional(1),
     ]);
     let mut items: Vec<Value> = Vec::new();
-    for name in tariff_names(session).await? {
+    for name in tariff_names(session, whose).await? {
         let exchange = biller(session)?.of(&name).record().await?.exchange;
         for (version, state) in (1_u32..).zip(&exchange.versions) {
             let said = if state.is_agreed { "agreed" } else { "proposed" };
@@ -192,13 +220,26 @@ async fn list(session: &Session) -> CliResult<()> {
     };
     listing.print(session.format())?;
     if items.is_empty() {
-        session.note("there is no tariff yet: `e2l tariff propose FILE.toml`");
+        session.note("there is none yet: `e2l tariff propose FILE.toml`; `--all` shows those between others");
     }
     Ok(())
 }
 
 async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
-    let name = wanted.find(session).await?;
+    let name = match wanted.named() {
+        Some(name) => name.clone(),
+        // Also one that the caller has still to agree to.
+        None => sole(
+            &tariff_names(session, Whose { all: false }).await?,
+            "there are several tariffs",
+            || {
+                CliError::refused(
+                    format!("there is no tariff that {} issues or pays", caller(session)),
+                    "`e2l tariff list --all` shows those between others",
+                )
+            },
+        )?,
+    };
     let record = biller(session)?.of(&name).record().await?;
     let mut out = std::io::stdout().lock();
     if session.format() != Format::Table {

@@ -1,10 +1,10 @@
 //! `e2l usage`: how long containers ran within a period, and what they might use.
 
 mod period;
-mod rows;
 mod show;
 
 use crate::collector_name::collector_name;
+use crate::commands::history::find::{Found, find};
 use crate::error::{CliError, CliResult};
 use crate::history_read::Reader;
 use crate::output::{sanitise, stamp};
@@ -14,18 +14,16 @@ use crate::shelf::CacheShelf;
 use crate::unix_now_nano;
 use e2l_client::Verifier;
 use e2l_ledger::event::Day;
-use e2l_reader::{End, Filter, Gathered, Gatherer, Interval, Key, Question, Shelf, Usage, time_of};
+use e2l_reader::{
+    EVENTS_CONTRACT, End, Filter, Gathered, Gatherer, Interval, Key, Question, Shelf, Usage,
+    container_fields, line_object, measured_fields, run_object, time_of,
+};
 use period::{PeriodArgs, today};
-use rows::{container_fields, measured_fields, run_object};
 use serde_json::Value;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-/// The usual name of the contract that keeps events.
-pub const EVENTS_CONTRACT: &str = "eventdb";
-
 pub use period::month;
-pub use rows::{CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, run_fields};
 
 /// Reads what is asked for, and shows how far it is.
 async fn gather(
@@ -52,15 +50,12 @@ async fn gather(
     Ok(gatherer.gather(question).await?)
 }
 
-/// Rows of one day.
-pub struct DayRows {
-    /// One object each.
-    pub rows: Vec<Value>,
-    /// Whether nothing of it goes on.
-    pub settled: bool,
-}
-
-async fn of_day(session: &Session, chaincode: &str, day: Day) -> CliResult<(Interval, Gathered)> {
+async fn of_day(
+    session: &Session,
+    verifier: &Verifier,
+    chaincode: &str,
+    day: Day,
+) -> CliResult<(Interval, Gathered)> {
     let period = time_of(day);
     let question = Question {
         period,
@@ -68,7 +63,7 @@ async fn of_day(session: &Session, chaincode: &str, day: Day) -> CliResult<(Inte
         recorded_by: None,
         sum_by: None,
     };
-    let gathered = gather(session, &session.verifier()?, chaincode, question).await?;
+    let gathered = gather(session, verifier, chaincode, question).await?;
     Ok((period, gathered))
 }
 
@@ -76,35 +71,42 @@ async fn of_day(session: &Session, chaincode: &str, day: Day) -> CliResult<(Inte
 ///
 /// # Errors
 /// As for [`run`].
-pub async fn day_of_runs(session: &Session, chaincode: &str, day: Day) -> CliResult<DayRows> {
-    let (period, gathered) = of_day(session, chaincode, day).await?;
-    let (mut found, mut settled) = (Vec::new(), true);
+pub async fn day_of_runs(
+    session: &Session,
+    verifier: &Verifier,
+    chaincode: &str,
+    day: Day,
+) -> CliResult<Vec<Value>> {
+    let (period, gathered) = of_day(session, verifier, chaincode, day).await?;
+    let mut found = Vec::new();
     for container in &gathered.containers {
         let watch = gathered.watch(container);
-        let runs = container.life(watch).runs.into_iter();
+        let runs = gathered.life(container).runs.into_iter();
         for run in runs.filter(|run| period.contains(run.time.from)) {
-            settled &= run.end != End::Open;
             found.push((run.time, &container.id, run_object(container, watch, &run)));
         }
     }
     found.sort_by(|a, b| (a.0, a.1).cmp(&(b.0, b.1)));
-    let rows = found.into_iter().map(|(_, _, row)| row).collect();
-    Ok(DayRows { rows, settled })
+    Ok(found.into_iter().map(|(_, _, row)| row).collect())
 }
 
 /// What each container that ran on a day comes to on that day.
 ///
 /// # Errors
 /// As for [`run`].
-pub async fn day_of_usage(session: &Session, chaincode: &str, day: Day) -> CliResult<DayRows> {
-    let (period, gathered) = of_day(session, chaincode, day).await?;
-    let (mut rows, mut settled) = (Vec::new(), true);
+pub async fn day_of_usage(
+    session: &Session,
+    verifier: &Verifier,
+    chaincode: &str,
+    day: Day,
+) -> CliResult<Vec<Value>> {
+    let (period, gathered) = of_day(session, verifier, chaincode, day).await?;
+    let mut rows = Vec::new();
     for container in &gathered.containers {
         let watch = gathered.watch(container);
         let mut usage = Usage::within(period);
         gathered.add_to(&mut usage, &Key::Container, container);
         for line in usage.lines() {
-            settled &= line.measured.open == 0;
             let mut row = container_fields(container, watch);
             row.insert("date".to_owned(), day.to_string().into());
             row.extend(measured_fields(&line.measured));
@@ -112,7 +114,7 @@ pub async fn day_of_usage(session: &Session, chaincode: &str, day: Day) -> CliRe
             rows.push(Value::Object(row));
         }
     }
-    Ok(DayRows { rows, settled })
+    Ok(rows)
 }
 
 /// What is asked.
@@ -179,7 +181,34 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         recorded_by: args.recorded_by.as_deref(),
         sum_by: (!is_single).then_some(by),
     };
-    let gathered = gather(session, &verifier, &args.chaincode, question).await?;
+    let mut gathered = gather(session, &verifier, &args.chaincode, question).await?;
+    if gathered.is_empty()
+        && let Some(whole) = with_whole_id(session, args).await?
+    {
+        gathered = gather(
+            session,
+            &verifier,
+            &args.chaincode,
+            Question {
+                of: Some(&whole),
+                ..question
+            },
+        )
+        .await?;
+    }
+    if let Some(name) = args
+        .recorded_by
+        .as_ref()
+        .filter(|_| gathered.watches().next().is_none())
+    {
+        return Err(CliError::refused(
+            format!(
+                "{name} has recorded nothing of this, as of height {}",
+                gathered.height
+            ),
+            "`e2l collectors` shows the whole names of all collectors",
+        ));
+    }
     if let Some(filter) = args.of.as_ref().filter(|_| gathered.is_empty()) {
         return Err(nothing(filter, &gathered, args.no_verify));
     }
@@ -196,6 +225,60 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
     Ok(())
 }
 
+/// The filter with a whole id, if it names a container by fewer digits than the ledger has lists for.
+async fn with_whole_id(session: &Session, args: &UsageArgs) -> CliResult<Option<Filter>> {
+    let is_prefix = |filter: &&Filter| {
+        filter.key == Key::Container
+            && filter.value.len() < 12
+            && filter.value.bytes().all(|digit| digit.is_ascii_hexdigit())
+    };
+    let Some(filter) = args.of.as_ref().filter(is_prefix) else {
+        return Ok(None);
+    };
+    let reader = Reader::new(session, &args.chaincode, !args.no_verify);
+    Ok(
+        match find(&reader, &filter.value, args.recorded_by.as_deref()).await? {
+            Found::Histories { id, .. } => Some(Filter {
+                key: Key::Container,
+                value: id,
+            }),
+            Found::Unknown { .. } => None,
+        },
+    )
+}
+
+/// Usage within a period as objects, verified: one for each group, or with `runs` one for each run.
+///
+/// # Errors
+/// As for [`run`].
+pub async fn objects(
+    session: &Session,
+    period: Interval,
+    (by, of, runs): (&Key, Option<&Filter>, bool),
+) -> CliResult<Vec<Value>> {
+    session.current_config().await?;
+    let question = Question {
+        period,
+        of,
+        recorded_by: None,
+        sum_by: (!runs).then_some(by),
+    };
+    let gathered = gather(session, &session.verifier()?, EVENTS_CONTRACT, question).await?;
+    if !runs {
+        return Ok(gathered.usage(by).lines().iter().map(line_object).collect());
+    }
+    let mut found = Vec::new();
+    for container in &gathered.containers {
+        let watch = gathered.watch(container);
+        let runs = gathered.life(container).runs.into_iter();
+        found.extend(
+            runs.filter(|run| run.is_within(period))
+                .map(|run| run_object(container, watch, &run)),
+        );
+    }
+    Ok(found)
+}
+
 fn nothing(filter: &Filter, gathered: &Gathered, is_word: bool) -> CliError {
     let when = if gathered.is_listed {
         "ever "
@@ -209,7 +292,7 @@ fn nothing(filter: &Filter, gathered: &Gathered, is_word: bool) -> CliError {
             stamp(gathered.time_nano),
             if is_word { "the peer's word" } else { "proven" }
         ),
-        "`e2l usage --by service`, or by another key, shows what there is; `e2l events` shows names and labels",
+        "`e2l usage --by KEY` shows what there is; `service` means Swarm, and Compose has `label:com.docker.compose.service`",
     )
 }
 
@@ -253,6 +336,10 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
         gathered.height,
         stamp(gathered.time_nano)
     )];
+    if !gathered.is_listed {
+        let scope = "all events of these days were read; a container without any counts if its collector's inventory names it";
+        notes.push(scope.to_owned());
+    }
     if period.to > gathered.time_nano {
         let open = "what still runs counts up to its collector's last heartbeat, or its own last event";
         notes.push(open.to_owned());

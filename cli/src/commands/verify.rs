@@ -1,7 +1,7 @@
 //! `e2l verify`: proofs checked with no network and no peer.
 
 use crate::commands::export::{Manifest, ManifestKind};
-use crate::commands::statement::{StatementFile, statement_text, verify_file};
+use crate::commands::statement::{difference_objects, show_differences, statement_text, verify_file};
 use crate::error::{CliError, CliResult};
 use crate::event_view::{event_table, life_table};
 use crate::network_dir::read_genesis;
@@ -9,6 +9,7 @@ use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json};
 use crate::proof_file::{FileError, ProofFile, ProofKind};
 use crate::settings::Global;
 use crate::strict_json;
+use e2l_billing::{StatementFile, Verified};
 use e2l_ledger::proof::Anchor;
 use serde_json::Value;
 use std::io::Write;
@@ -98,20 +99,25 @@ fn statement_at(path: &Path) -> CliResult<Option<StatementFile>> {
 }
 
 fn verify_statement(args: &VerifyArgs, file: &StatementFile, format: Format) -> CliResult<()> {
-    let issued = verify_file(file, trusted(&args.genesis)?)?;
+    let Verified {
+        issued,
+        height,
+        differences,
+    } = verify_file(file, trusted(&args.genesis)?)?;
     let mut out = std::io::stdout().lock();
     if format != Format::Table {
         let issued =
             issued.map(|said| serde_json::json!({ "by": said.by.to_string(), "height": said.height }));
         let verdict = serde_json::json!({
             "valid": true, "kind": "statement", "issued": issued, "statement": file.statement,
+            "differences": differences.map(|found| difference_objects(&found, &file.statement.currency)),
         });
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
     }
     let who = match issued {
         Some(said) => format!("{} has issued it, at height {}", said.by, said.height),
-        None => "it is a draft: nobody has issued it".to_owned(),
+        None => format!("it is a draft: as of height {height} nobody has issued it"),
     };
     writeln!(
         out,
@@ -119,6 +125,21 @@ fn verify_statement(args: &VerifyArgs, file: &StatementFile, format: Format) -> 
         sanitise(&who)
     )?;
     write!(out, "{}", statement_text(&file.statement, Terminal::stdout()))?;
+    writeln!(
+        out,
+        "\nThe file tells what was said up to height {height}: before you pay, see with `e2l statement list` whether it was taken back since.\n\
+         It is of the network whose genesis has the digest {}.",
+        file.statement.network
+    )?;
+    match differences.as_deref() {
+        None => {}
+        Some([]) => writeln!(out, "\nThe bill that came with it agrees.")?,
+        Some(found) => {
+            writeln!(out, "\nThe bill that came with it differs:\n")?;
+            drop(out);
+            show_differences(found, &file.statement.currency, format)?;
+        }
+    }
     Ok(())
 }
 
@@ -126,11 +147,10 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
     let directory = args.file.parent().unwrap_or(Path::new("."));
     manifest.verify(directory, &trusted(&args.genesis)?)?;
     let mut out = std::io::stdout().lock();
-    let rows: u64 = manifest.files.iter().map(|file| file.rows).sum();
     let claim = manifest.as_of.as_ref().map(|proof| &proof.claim);
     if format != Format::Table {
         let verdict = serde_json::json!({
-            "valid": true, "kind": manifest.kind, "rows": rows, "files": manifest.files.len(), "as_of": claim,
+            "valid": true, "kind": manifest.kind, "files": manifest.files.len(), "as_of": claim,
         });
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
@@ -140,9 +160,7 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
         .unwrap_or_default();
     writeln!(
         out,
-        "valid: {} files with {rows} rows of {} are as they were written, as of height {height}. Whoever has a peer can check that these are \
-         the ledger's: `e2l export` writes the same files",
-        manifest.files.len(),
+        "valid: the files of {} match the manifest, and block {height} is final.\nThe manifest is not signed. To check the rows, export again and compare.",
         manifest.rows_of.as_str(),
     )?;
     Ok(())

@@ -11,16 +11,19 @@ use e2l_billing::CHAINCODE;
 use std::ffi::OsStr;
 use std::path::Path;
 
-/// Deploys the contracts for events and for bills, unless one is active.
+/// Deploys the contracts for events and for bills, unless they are active. An earlier start may have ended after the first.
 ///
 /// # Errors
 /// `E2L_CHAINCODE` names no file; a step fails.
 pub(super) async fn deploy_together(network: &NetworkDir, session: &Session) -> CliResult<()> {
-    if !session.current_config().await?.chaincodes.is_empty() {
+    let config = session.current_config().await?;
+    if config.chaincodes.is_empty() {
+        let events = ContractFile::find(None)?.path(network.path())?;
+        deploy(network, events.as_os_str(), "the contract that records events").await?;
+    }
+    if config.chaincode(CHAINCODE).is_some() {
         return Ok(());
     }
-    let events = ContractFile::find(None)?.path(network.path())?;
-    deploy(network, events.as_os_str(), "the contract that records events").await?;
     deploy(
         network,
         CHAINCODE.as_ref(),

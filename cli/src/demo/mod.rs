@@ -18,9 +18,11 @@ pub use source::DemoSource;
 pub(crate) use start::{Started, start};
 pub use watch::{Sight, look};
 
+use crate::console::{Console, listen, serve};
 use crate::error::{CliError, CliResult};
 use crate::output::Terminal;
 use crate::say;
+use crate::session::Session;
 use crate::settings::{DEMO_DIR, Global};
 use overview::{Overview, directory_flag};
 use std::path::PathBuf;
@@ -70,7 +72,9 @@ pub async fn run(args: &DemoArgs, global: &Global) -> CliResult<()> {
         Some(started) => started,
         None => return Ok(()),
     };
+    let console = open_console(&started.session, &stop).await;
     let overview = Overview {
+        console: console.as_deref(),
         network: &started.network,
         fleet: &started.fleet,
         source: &started.source,
@@ -90,6 +94,19 @@ pub async fn run(args: &DemoArgs, global: &Global) -> CliResult<()> {
         format!("{} did not stop as it should", bad.join(", ")),
         format!("see {}", args.dir.join("logs").display()),
     ))
+}
+
+/// Serves the console beside the demo, and returns its address. The demo goes on without it where no port is free.
+async fn open_console(session: &Session, stop: &StopSignal) -> Option<String> {
+    let listener = listen(None).await.ok()?;
+    let console = Console::new(session.clone(), &listener, true).ok()?;
+    let (entrance, stop) = (console.entrance(), stop.clone());
+    tokio::spawn(async move {
+        if let Err(error) = serve(listener, console, async move { stop.wait().await }).await {
+            tracing::warn!(%error, "the console has ended");
+        }
+    });
+    Some(entrance)
 }
 
 fn goodbye(args: &DemoArgs) -> String {

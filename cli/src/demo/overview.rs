@@ -16,6 +16,8 @@ pub struct Overview<'a> {
     pub fleet: &'a Fleet,
     /// Where events come from.
     pub source: &'a ChosenSource,
+    /// Where a browser shows the ledger, if it can.
+    pub console: Option<&'a str>,
     /// What a peer says.
     pub status: &'a StatusReply,
     /// Whether the ledger was there before.
@@ -28,6 +30,10 @@ impl Overview<'_> {
         let bold = |text: &str| terminal.paint(Style::Bold, text);
         let mut text = String::new();
         // Writing to a String cannot fail.
+        if let Some(console) = self.console {
+            let address = terminal.paint(Style::Accent, console);
+            let _ = writeln!(text, "\nWatch it in a browser: {address}");
+        }
         let _ = writeln!(text, "\n{}\n", bold(&self.headline()));
         for line in self.processes().render(terminal).lines() {
             let _ = writeln!(text, "  {line}");

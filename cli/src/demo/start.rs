@@ -121,6 +121,7 @@ fn open_or_create(directory: &Path, again: bool) -> CliResult<(NetworkDir, File)
     );
     let actors: Vec<String> = ACTORS.map(str::to_owned).into();
     let options = NetworkOptions {
+        labels: Default::default(),
         name: "demo".to_owned(),
         addresses: free_addresses(actors.len())?,
         collectors: [(ACTORS[0].to_owned(), 1)].into(),

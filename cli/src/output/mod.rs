@@ -10,10 +10,12 @@ mod text;
 
 pub use csv::{csv_header, csv_row};
 pub use format::{Format, Listing};
-pub use moment::{clock, parse_duration, parse_moment, short_stamp, span, stamp};
+pub use moment::{
+    clock, from_local, parse_duration, parse_moment, parse_moment_in, short_stamp, span, stamp, to_local,
+};
 pub use said::say_line;
 pub use style::{Style, Terminal};
 pub use table::{Cell, Column, Layout, Table};
 pub use text::{
-    display_width, fit, quoted, sanitise, sanitise_json, sanitise_message, shell_quote, short_id,
+    display_width, fit, quoted, sanitise, sanitise_json, sanitise_message, shell_quote, short_id, wrapped,
 };

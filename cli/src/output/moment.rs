@@ -1,5 +1,7 @@
-//! Moments and durations: as people type them, and as they read them. All output is in UTC.
+//! Moments and durations: as people type them, and as they read them. All output is in UTC; what is typed may be in another time zone.
 
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use std::time::Duration;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
@@ -11,8 +13,20 @@ use time::macros::format_description;
 /// # Errors
 /// Says what is accepted.
 pub fn parse_moment(text: &str, now_nano: i64) -> Result<i64, String> {
-    if let Some(moment) = written(text, now_nano) {
-        return nanos(moment).ok_or_else(|| format!("`{text}` is outside the years 1678 to 2261"));
+    parse_moment_in(text, now_nano, &TimeZone::UTC)
+}
+
+/// Like [`parse_moment`], but a text without a time zone is read in `zone`.
+///
+/// # Errors
+/// Says what is accepted.
+pub fn parse_moment_in(text: &str, now_nano: i64, zone: &TimeZone) -> Result<i64, String> {
+    if let Some((moment, names_zone)) = written(text, now_nano) {
+        let moment = nanos(moment).and_then(|nano| match names_zone {
+            true => Some(nano),
+            false => from_local(nano, zone),
+        });
+        return moment.ok_or_else(|| format!("`{text}` is outside the years 1678 to 2261"));
     }
     if let Some(nano) = epoch_seconds(text) {
         return Ok(nano);
@@ -29,19 +43,37 @@ pub fn parse_moment(text: &str, now_nano: i64) -> Result<i64, String> {
         .ok_or_else(|| format!("`{text}` is too long ago"))
 }
 
-/// Reads a date, a time or both. Where the year or the whole date is missing, as in what [`short_stamp`] and [`clock`] show,
-/// it is the last such moment; clocks may differ by an hour.
-fn written(text: &str, now_nano: i64) -> Option<OffsetDateTime> {
-    let text = text.strip_suffix(" UTC").unwrap_or(text);
+/// The moment at which clocks in a zone show what UTC shows at another. Where clocks are put forward, a time that they leave out is as much later;
+/// where they are put back, a time that comes twice is the first one.
+pub fn from_local(shown_nano: i64, zone: &TimeZone) -> Option<i64> {
+    let shown = Timestamp::from_nanosecond(i128::from(shown_nano)).ok()?;
+    let local = TimeZone::UTC.to_datetime(shown);
+    let moment = zone.to_ambiguous_timestamp(local).compatible().ok()?;
+    i64::try_from(moment.as_nanosecond()).ok()
+}
+
+/// What clocks in a zone show at a moment, as the moment at which UTC shows the same.
+pub fn to_local(nano: i64, zone: &TimeZone) -> Option<i64> {
+    let moment = Timestamp::from_nanosecond(i128::from(nano)).ok()?;
+    let shown = zone.to_datetime(moment);
+    let shown = TimeZone::UTC.to_timestamp(shown).ok()?;
+    i64::try_from(shown.as_nanosecond()).ok()
+}
+
+/// Reads a date, a time or both, and says whether it names a zone. Where the year or the whole date is missing, as in what [`short_stamp`]
+/// and [`clock`] show, it is the last such moment; clocks may differ by an hour.
+fn written(text: &str, now_nano: i64) -> Option<(OffsetDateTime, bool)> {
+    let utc = text.strip_suffix(" UTC");
+    let text = utc.unwrap_or(text);
     let (date, time) = match text.split_once(['T', 't', ' ']) {
         Some(both) => both,
         None if text.is_empty() => return None,
         None if text.contains(':') => ("", text),
         None => (text, "00:00"),
     };
-    let (time, zone) = time
-        .find(['Z', 'z', '+', '-'])
-        .map_or((time, "Z"), |at| time.split_at(at));
+    let zone = time.find(['Z', 'z', '+', '-']);
+    let names_zone = utc.is_some() || zone.is_some();
+    let (time, zone) = zone.map_or((time, "Z"), |at| time.split_at(at));
     let seconds = if time.matches(':').count() == 1 { ":00" } else { "" };
     let on = |date: &str| OffsetDateTime::parse(&format!("{date}T{time}{seconds}{zone}"), &Rfc3339).ok();
     let latest =
@@ -50,9 +82,10 @@ fn written(text: &str, now_nano: i64) -> Option<OffsetDateTime> {
         0 => Box::new((0..=1).map(|days| (latest - Duration::from_secs(days * 86_400)).date().to_string())),
         // The 29th of February may be eight years back.
         5 => Box::new((0..=8).map(|years| format!("{:04}-{date}", latest.year() - years))),
-        _ => return on(date),
+        _ => return on(date).map(|moment| (moment, names_zone)),
     };
-    dates.find_map(|date| on(&date).filter(|moment| *moment <= latest))
+    let found = dates.find_map(|date| on(&date).filter(|moment| *moment <= latest));
+    found.map(|moment| (moment, names_zone))
 }
 
 fn nanos(moment: OffsetDateTime) -> Option<i64> {

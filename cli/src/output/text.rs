@@ -125,14 +125,44 @@ pub fn shell_quote(word: impl AsRef<OsStr>) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
-/// The first twelve characters of a container's or service's id, as the engine's own tools show it.
+/// The first twelve characters of a container's or service's id, as the engine's own tools show it. Ids of collectors and of containerd
+/// stay whole: their beginnings would be other ids.
 pub fn short_id(id: &str) -> &str {
+    if id.contains('/') {
+        return id;
+    }
     id.char_indices().nth(12).map_or(id, |(end, _)| &id[..end])
+}
+
+/// Breaks lines between words so that they fit `width` columns. A continued line is indented.
+pub fn wrapped(text: &str, width: usize) -> String {
+    let (mut wrapped, mut column) = (String::new(), 0);
+    for word in text.split_inclusive([' ', '\n']) {
+        if column > 0 && column + display_width(word.trim_end()) >= width {
+            wrapped += "\n  ";
+            column = 2;
+        }
+        wrapped += word;
+        column = if word.ends_with('\n') {
+            0
+        } else {
+            column + display_width(word)
+        };
+    }
+    wrapped
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_lines_break_between_words() {
+        assert_eq!(
+            wrapped("one two three\nfour five", 10),
+            "one two \n  three\nfour five"
+        );
+    }
 
     #[test]
     fn json_for_a_terminal_means_the_same() {

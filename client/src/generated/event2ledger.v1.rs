@@ -605,6 +605,9 @@ pub struct RaftRequest {
     /// How far the sender is: canonical encoding of its signed Raft standing.
     #[prost(bytes = "bytes", tag = "6")]
     pub standing: ::prost::bytes::Bytes,
+    /// With what only a leader sends: who has voted for it. Canonical encodings of Raft standings with signatures and certificates.
+    #[prost(bytes = "bytes", repeated, tag = "7")]
+    pub election: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RaftReply {
@@ -613,6 +616,9 @@ pub struct RaftReply {
     /// The same of the receiver, after it has taken the message.
     #[prost(bytes = "bytes", tag = "2")]
     pub standing: ::prost::bytes::Bytes,
+    /// In the answer to a request for a vote: the certificate that the standing is signed with, DER bytes.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub certificate: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ForwardRequest {

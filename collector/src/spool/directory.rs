@@ -6,6 +6,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// A directory and the lock on it.
 #[derive(Debug)]
@@ -13,6 +14,11 @@ pub struct Directory {
     path: PathBuf,
     lock: Arc<File>,
 }
+
+/// How often a lock is tried: the process that had it may be ending, or may just be starting another program, which holds all open files for
+/// a moment.
+const TRIES: u32 = 20;
+const BETWEEN_TRIES: Duration = Duration::from_millis(50);
 
 impl Directory {
     /// Makes it if it is not there, and locks it.
@@ -31,14 +37,19 @@ impl Directory {
             .mode(0o600)
             .open(&file);
         let lock = lock.map_err(SpoolError::io("open", &file))?;
-        match lock.try_lock() {
-            Ok(()) => Ok(Self {
-                path: path.to_owned(),
-                lock: Arc::new(lock),
-            }),
-            Err(TryLockError::WouldBlock) => Err(SpoolError::Locked(path.to_owned())),
-            Err(TryLockError::Error(source)) => Err(SpoolError::io("lock", &file)(source)),
+        for _ in 0..TRIES {
+            match lock.try_lock() {
+                Ok(()) => {
+                    return Ok(Self {
+                        path: path.to_owned(),
+                        lock: Arc::new(lock),
+                    });
+                }
+                Err(TryLockError::WouldBlock) => std::thread::sleep(BETWEEN_TRIES),
+                Err(TryLockError::Error(source)) => return Err(SpoolError::io("lock", &file)(source)),
+            }
         }
+        Err(SpoolError::Locked(path.to_owned()))
     }
 
     /// The same directory, under the same lock.

@@ -13,6 +13,9 @@ use e2l_ledger::ValidationCode;
 use e2l_ledger::proof::ProofError;
 use std::time::Duration;
 
+/// Longest pause that a peer can ask for.
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+
 /// A batch that is not final yet, as far as is known here.
 pub(super) struct Unfinal {
     pub(super) batch: Prepared,
@@ -86,7 +89,8 @@ impl Submitter {
         let reason = refusal.reason();
         self.stats
             .change(|stats| *stats.refusals.entry(reason.as_str_name().to_owned()).or_default() += 1);
-        let pause = Duration::from_millis(refusal.retry_after_ms);
+        // A peer that names a longer pause would keep this collector silent.
+        let pause = Duration::from_millis(refusal.retry_after_ms).min(LONGEST_PAUSE);
         let why = format!("batch {sequence}: {} ({})", refusal.message, reason.as_str_name());
         Some(match reason {
             Reason::Busy => {

@@ -8,7 +8,7 @@ use crate::spool::Prepared;
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Member, SenderHead};
-use e2l_reader::SenderPlace;
+use e2l_reader::{SenderPlace, learn_changes};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use std::sync::Arc;
@@ -118,6 +118,11 @@ pub async fn newest_place(
             "waiting for most peers to say where this collector stands: nothing is signed before"
         );
         sleep(pause).await;
+        // A peer may have been replaced since the configuration that is known here.
+        let actors: Vec<String> = client.peers().map(|peer| peer.actor.clone()).collect();
+        for peer in actors.iter().filter_map(|actor| client.only(actor)) {
+            let _ = learn_changes(&peer, anchor).await;
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -67,17 +67,32 @@ pub struct Refusal {
     pub why: String,
     /// Whether the same proposal may be acceptable later: its leader is heard again after a while.
     pub for_now: bool,
+    /// Whether it can be judged when the entries below it are applied.
+    pub is_early: bool,
+}
+
+/// The entry of the log that held a block's proposal, as the block says.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct OrderedAt {
+    /// Index of the entry.
+    pub index: u64,
+    /// Term of its leader.
+    pub term: u64,
+    /// Raft id of its leader.
+    pub leader: u64,
 }
 
 /// A final height that a snapshot points to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SnapshotPoint {
-    /// Where Raft stands there.
+    /// Where Raft stood there, or later.
     pub marker: Vec<u8>,
     /// The height.
     pub height: u64,
     /// Digest of its header.
     pub header: [u8; 32],
+    /// Where it was ordered: whoever gets there goes on after that entry.
+    pub ordered: OrderedAt,
 }
 
 /// The application failed; the peer must stop.
@@ -112,11 +127,16 @@ pub trait Application: Send + Sync + 'static {
     /// It cannot be read.
     fn snapshot_point(&self) -> Result<Option<SnapshotPoint>, ApplicationError>;
 
-    /// Brings the ledger to a point by fetching and executing blocks, and stores its marker.
+    /// Brings the ledger to a height by fetching and executing blocks, and stores the marker.
     ///
     /// # Errors
     /// The ledger failed; the peer stops.
-    fn install(&self, point: SnapshotPoint) -> BoxFuture<'_, Result<(), ApplicationError>>;
+    fn install(
+        &self,
+        height: u64,
+        header: [u8; 32],
+        marker: Vec<u8>,
+    ) -> BoxFuture<'_, Result<(), ApplicationError>>;
 
     /// Judges proposals before they are appended; may block.
     ///
@@ -128,16 +148,18 @@ pub trait Application: Send + Sync + 'static {
     /// two stories. May block.
     fn contradiction(&self, held: &[u8], sent: &[u8]);
 
-    /// Whether a pointer may be installed: its height must be final with that header. A forged one would stop this
-    /// node, or keep it waiting for blocks that nobody has.
+    /// Whether no block came of the entry that is applied at a place in the log, and none would have come of this payload. May block.
+    fn is_void(&self, index: u64, payload: &[u8]) -> bool;
+
+    /// Where a height was ordered that a pointer names. It must be final with that header: a forged pointer would stop this
+    /// node, keep it waiting for blocks that nobody has, or have it skip entries.
     ///
     /// # Errors
     /// Nobody proves it.
-    fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<(), String>>;
+    fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>>;
 
-    /// How far the logs of the other nodes reach, those of `except` left out: the highest index that one of them names;
-    /// `None` if none answers. Their word: it bounds what `except` says.
-    fn log_end(&self, except: u64) -> BoxFuture<'_, Option<u64>>;
+    /// Raft ids of the other nodes whose signatures this node has that they have voted for `leader` in `term`, or followed it.
+    fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64>;
 
     /// The voters that governance has decided on, as far as is known here: those of the genesis first. Asked with every
     /// message.

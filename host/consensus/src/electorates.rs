@@ -34,6 +34,21 @@ impl Electorates {
         }
     }
 
+    /// Whether a majority has elected a leader, of those who vote from a height on or later. Those who voted before count too: the change may
+    /// have got to this node alone.
+    pub(crate) fn have_elected(&self, from: u64, leader: u64, supporters: &BTreeSet<u64>) -> bool {
+        let agrees = |id: &&u64| **id == leader || supporters.contains(id);
+        let is_majority =
+            |known: &Electorate| 2 * known.voters.keys().filter(agrees).count() > known.voters.len();
+        let newest_first = || self.0.iter().rev();
+        let current = newest_first().find(|known| known.from <= from);
+        let is_other = |known: &&Electorate| {
+            known.from < from && current.is_some_and(|now| !now.voters.keys().eq(known.voters.keys()))
+        };
+        let later = newest_first().take_while(|known| known.from >= from);
+        later.chain(newest_first().find(is_other)).any(is_majority)
+    }
+
     /// From which height on these voted last.
     pub(crate) fn of(&self, ids: &BTreeSet<u64>) -> Option<u64> {
         let same = |known: &&Electorate| known.voters.keys().eq(ids.iter());
@@ -101,6 +116,29 @@ mod tests {
         assert_eq!(known.judge(&undescribed, 0), Sanction::Unknown);
         let stranger = membership(&[&[1, 2, 3]], &[1, 2, 3, 9]);
         assert_eq!(known.judge(&stranger, 0), Sanction::Unknown);
+    }
+
+    #[test]
+    fn a_leader_has_a_majority_of_those_who_vote_or_voted_before() {
+        let known = Electorates(
+            [
+                electorate(0, &[7, 8, 9]),
+                electorate(5, &[1, 2, 3]),
+                electorate(9, &[1, 2, 3, 4, 5]),
+                // Something else changed.
+                electorate(12, &[1, 2, 3, 4, 5]),
+            ]
+            .into(),
+        );
+        let elected = |from, leader, supporters: &[u64]| {
+            known.have_elected(from, leader, &supporters.iter().copied().collect())
+        };
+        assert!(!elected(12, 1, &[]), "its own word");
+        assert!(elected(12, 1, &[2, 5]) && !elected(12, 4, &[5]));
+        assert!(elected(12, 1, &[2]), "by those who voted before");
+        assert!(!elected(12, 7, &[8, 9]), "they have left long ago");
+        assert!(elected(5, 7, &[8]) && elected(0, 4, &[5, 1]));
+        assert!(!Electorates([].into()).have_elected(0, 1, &BTreeSet::new()));
     }
 
     #[test]

@@ -6,19 +6,19 @@ use crate::elections::Poll;
 use crate::electorates::{Electorates, Sanction};
 use crate::network::SnapshotMessage;
 use crate::participation::{Participation, SharedParticipation};
+use crate::recent_entries::RecentEntries;
 use crate::refused_leaders::RefusedLeaders;
-use crate::types::{Marker, TypeConfig, decode};
+use crate::types::{Marker, TypeConfig, decode, encode_entry, log_id};
 use e2l_store::{RaftLog, StoreError};
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
-use openraft::{Entry, EntryPayload, LogId, Membership, Vote};
+use openraft::{Entry, EntryPayload, LeaderId, LogId, Membership, Vote};
+use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 /// How far a term may lie ahead of the highest one known: a huge one would end all elections.
 pub(crate) const MAX_TERM_STEP: u64 = 1_000_000;
-/// How far a pointer's place may lie ahead of this node's log when no third node can say whether its log reaches there.
-const MAX_INDEX_STEP: u64 = 100_000;
 /// Largest message, bytes.
 pub const MAX_BODY: usize = 64 << 20;
 
@@ -79,6 +79,24 @@ pub enum HandleError {
         /// Last index applied.
         applied: u64,
     },
+    /// An entry, or the place that it is to follow, would cut off entries that the same leader has sent.
+    #[error(
+        "at entry {index} the leader of term {term} would cut off entries that it has sent in this term: it tells two stories"
+    )]
+    Cut {
+        /// Index of the entry.
+        index: u64,
+        /// The leader's term.
+        term: u64,
+    },
+    /// Nobody has voted for the sender, as far as it shows.
+    #[error("node {leader} does not show that a majority has voted for it in term {term}")]
+    NotElected {
+        /// The sender.
+        leader: u64,
+        /// The term.
+        term: u64,
+    },
     /// Two contents for one place in the log.
     #[error("entry {index} of term {term} is held here with another content: its leader tells two stories")]
     TwoStories {
@@ -93,15 +111,13 @@ pub enum HandleError {
     /// Not a voter.
     #[error("node {0} does not vote under the configuration that this node has come to")]
     NotAVoter(u64),
-    /// A pointer to a place in the log that there cannot be.
-    #[error("the snapshot's place in the log, entry {index} of term {term}, is not acceptable: {why}")]
+    /// A pointer to another place in the log than that of its height.
+    #[error("the snapshot's place in the log is {named}, and its height was ordered at {ordered}")]
     Place {
-        /// Its index.
-        index: u64,
-        /// Its term.
-        term: u64,
-        /// What is wrong.
-        why: String,
+        /// The place that it names.
+        named: String,
+        /// The place that the block says.
+        ordered: String,
     },
     /// A pointer that nobody proves.
     #[error("the snapshot's pointer to height {height} is not acceptable: {why}")]
@@ -142,6 +158,20 @@ pub struct Guard {
     participation: Arc<SharedParticipation>,
     /// Height from which on those vote that the last membership led to.
     electorate: AtomicU64,
+    /// The last leader that has shown who voted for it.
+    elected: Mutex<Option<LeaderId<u64>>>,
+    recent: Arc<Mutex<RecentEntries>>,
+}
+
+/// What a node has of an entry that it is sent.
+#[derive(PartialEq, Eq)]
+enum Held {
+    /// The same, or nothing that matters any more.
+    Same,
+    /// Nothing, or one that Raft cuts off.
+    Nothing,
+    /// Another content from the same leader.
+    OtherStory,
 }
 
 /// Entries for Raft, and how many of the message's were left out.
@@ -174,9 +204,12 @@ impl Guard {
         log: RaftLog,
         applied: Arc<AtomicU64>,
         participation: Arc<SharedParticipation>,
+        recent: Arc<Mutex<RecentEntries>>,
     ) -> Self {
         Self {
+            recent,
             electorate: AtomicU64::new(0),
+            elected: Mutex::default(),
             participation,
             application,
             log,
@@ -237,6 +270,25 @@ impl Guard {
         Ok(())
     }
 
+    /// Whether a majority has voted for who sends as a leader: any node can say that it leads, and the true leader would not be heard any
+    /// more.
+    fn check_elected(&self, vote: &Vote<u64>) -> Result<(), HandleError> {
+        let LeaderId {
+            term,
+            node_id: leader,
+        } = vote.leader_id;
+        if *self.elected.lock() == Some(vote.leader_id) {
+            return Ok(());
+        }
+        let supporters = self.application.supporters(leader, term);
+        let floor = self.electorate.load(Ordering::Acquire);
+        if !vote.committed || !self.electorates().have_elected(floor, leader, &supporters) {
+            return Err(HandleError::NotElected { leader, term });
+        }
+        *self.elected.lock() = Some(vote.leader_id);
+        Ok(())
+    }
+
     /// A request for a vote.
     pub fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteRequest<u64>, HandleError> {
         let request: VoteRequest<u64> = parse(body)?;
@@ -262,6 +314,7 @@ impl Guard {
     pub fn snapshot(&self, sender: u64, body: &[u8]) -> Result<SnapshotMessage, HandleError> {
         let message: SnapshotMessage = parse(body)?;
         self.check_vote(sender, &message.vote)?;
+        self.check_elected(&message.vote)?;
         self.check_heard(sender, message.vote.leader_id.term)?;
         let marker: Marker = parse(&message.pointer.marker)?;
         let same =
@@ -273,60 +326,49 @@ impl Guard {
         Err(HandleError::Membership(index))
     }
 
-    /// Whether there can be such a place in the log: it is of no later term than its sender's, of a leader that there is.
-    fn check_place(&self, message: &SnapshotMessage) -> Result<(), HandleError> {
-        let place = message.meta.last_log_id.unwrap_or_default();
-        let (index, term, leader) = (place.index, place.leader_id.term, place.leader_id.node_id);
-        let refused = |why: String| Err(HandleError::Place { index, term, why });
-        let leads = message.vote.leader_id.term;
-        if term > leads {
-            return refused(format!("its sender leads in term {leads}"));
-        }
-        // Nobody leads when the founder appends entry 0.
-        if index > 0 && !self.electorates().has(leader) {
-            return refused(format!("there is no node {leader} that could have led"));
-        }
-        Ok(())
-    }
-
-    /// Whether what a pointer names is final, and where it says: the log of a node other than the sender reaches there,
-    /// or, if no other answers, the place lies not far ahead of this node's own log. Returns what is [`taken`](Self::taken) with it.
-    pub async fn point(&self, sender: u64, message: &SnapshotMessage) -> Result<u64, HandleError> {
+    /// Whether what a pointer names is final, and lies where it says. Returns what is [`taken`](Self::taken) with it.
+    pub async fn point(&self, message: &SnapshotMessage) -> Result<u64, HandleError> {
         let (height, header) = (message.pointer.height, message.pointer.header);
         let checked = self.application.check_point(height, header).await;
-        checked.map_err(|why| HandleError::Pointer { height, why })?;
-        // What is final there may have changed who votes; now it is known.
-        let membership = message.meta.last_membership.membership();
-        let electorate = self
-            .sanction(membership, self.electorate.load(Ordering::Acquire))
-            .ok_or_else(|| HandleError::Membership(message.meta.last_log_id.map_or(0, |last| last.index)))?;
-        self.check_place(message)?;
-        let place = message.meta.last_log_id.unwrap_or_default();
-        let (index, term) = (place.index, place.leader_id.term);
-        let refused = |why: String| Err(HandleError::Place { index, term, why });
-        match self.application.log_end(sender).await {
-            Some(end) if index > end => refused(format!("the others' logs end at entry {end}")),
-            Some(_) => Ok(electorate),
-            None => {
-                let own = self.log.reach()?.unwrap_or(0);
-                let most = own.saturating_add(MAX_INDEX_STEP);
-                if index > most {
-                    return refused(format!(
-                        "no other peer says how far its log reaches, and this one's ends at entry {own}"
-                    ));
-                }
-                Ok(electorate)
-            }
+        let ordered = checked.map_err(|why| HandleError::Pointer { height, why })?;
+        let (named, ordered) = (message.meta.last_log_id, log_id(&ordered));
+        if named != Some(ordered) {
+            return Err(HandleError::Place {
+                named: named.map_or_else(|| "none".to_owned(), |named| named.to_string()),
+                ordered: ordered.to_string(),
+            });
         }
+        let last_membership = &message.meta.last_membership;
+        // What is final there may have changed who votes; now it is known.
+        let electorate = self.sanction(
+            last_membership.membership(),
+            self.electorate.load(Ordering::Acquire),
+        );
+        electorate
+            .filter(|_| last_membership.log_id().is_none_or(|since| since <= ordered))
+            .ok_or(HandleError::Membership(ordered.index))
     }
 
     /// Entries or a heartbeat. May block: it reads the log and asks the application.
     pub fn append(&self, sender: u64, body: &[u8]) -> Result<Judged, HandleError> {
-        let request: AppendEntriesRequest<TypeConfig> = parse(body)?;
+        let mut request: AppendEntriesRequest<TypeConfig> = parse(body)?;
         self.check_vote(sender, &request.vote)?;
+        self.check_elected(&request.vote)?;
         let term = request.vote.leader_id.term;
         self.check_heard(sender, term)?;
-        match self.check_entries(sender, &request) {
+        let mut checked = self.check_entries(sender, &request);
+        let mut is_cut = false;
+        if let Err(HandleError::Proposal(refusal)) = &checked
+            && refusal.is_early
+            && refusal.index > self.applied.load(Ordering::Acquire).saturating_add(1)
+        {
+            // Those below it are taken. It is sent again, until they are applied.
+            let first_early = refusal.index;
+            request.entries.retain(|entry| entry.log_id.index < first_early);
+            is_cut = true;
+            checked = self.check_entries(sender, &request);
+        }
+        match checked {
             Err(error) if !matches!(error, HandleError::Store(_)) => {
                 let for_now = matches!(&error, HandleError::Proposal(refusal) if refusal.for_now);
                 self.refused.refuse(sender, term, for_now, Instant::now());
@@ -335,8 +377,7 @@ impl Guard {
             }
             checked => {
                 let (acceptable, electorate) = checked?;
-                let is_partial = acceptable < request.entries.len();
-                let mut request = request;
+                let is_partial = is_cut || acceptable < request.entries.len();
                 request.entries.truncate(acceptable);
                 request.leader_commit = self.committed(&request)?;
                 Ok(Judged {
@@ -358,12 +399,13 @@ impl Guard {
         let Some((claimed, reach)) = request.leader_commit.zip(last.or(request.prev_log_id)) else {
             return Ok(None);
         };
+        if claimed.index.min(reach.index) <= self.applied.load(Ordering::Acquire) {
+            // It says nothing new. openraft would go back to it if its term is a later one, and end.
+            return Ok(None);
+        }
         if claimed.index > reach.index {
             // The entries between are still to come.
             return Ok((claimed.leader_id >= reach.leader_id).then_some(reach));
-        }
-        if claimed.index <= self.applied.load(Ordering::Acquire) {
-            return Ok(None);
         }
         let sent = request.entries.iter().map(|entry| entry.log_id);
         let sent = sent
@@ -394,6 +436,13 @@ impl Guard {
         sender: u64,
         request: &AppendEntriesRequest<TypeConfig>,
     ) -> Result<(usize, u64), HandleError> {
+        if let Some(previous) = &request.prev_log_id
+            && self
+                .held(previous.index)?
+                .is_some_and(|held| held.log_id != *previous)
+        {
+            self.check_cut(previous.index, &request.vote)?;
+        }
         let mut index = request
             .prev_log_id
             .map_or(Some(0), |previous| previous.index.checked_add(1))
@@ -402,8 +451,8 @@ impl Guard {
                 term: request.vote.leader_id.term,
                 why: "there is no index after it",
             })?;
-        let mut term = request.prev_log_id.map_or(0, |previous| previous.leader_id.term);
-        let mut fresh = Vec::new();
+        let mut below = request.prev_log_id.map(|previous| previous.leader_id);
+        let (mut fresh, mut retold) = (Vec::new(), Vec::new());
         let mut electorate = self.electorate.load(Ordering::Acquire);
         for (place, entry) in request.entries.iter().enumerate() {
             let (found, found_term) = (entry.log_id.index, entry.log_id.leader_id.term);
@@ -417,15 +466,26 @@ impl Guard {
             if found != index {
                 return order("the index before it is missing");
             }
-            if found_term < term || found_term > request.vote.leader_id.term {
+            let (leader, present) = (entry.log_id.leader_id, request.vote.leader_id);
+            if below.is_some_and(|below| found_term < below.term) || found_term > present.term {
                 return order("its term lies before that of the entry below, or after the leader's");
             }
-            (index, term) = (index.saturating_add(1), found_term);
-            if self.is_new(entry)? {
+            // openraft ends when it finds a term with two leaders.
+            let is_other = |known: LeaderId<u64>| known.term == found_term && known != leader;
+            if below.is_some_and(is_other) || is_other(present) {
+                return order("its term had another leader");
+            }
+            (index, below) = (index.saturating_add(1), Some(leader));
+            let held = self.compare(entry, &request.vote)?;
+            if held == Held::OtherStory {
+                retold.push(entry);
+            }
+            if held != Held::Same {
                 match self.led_to(entry, electorate)? {
                     Some(from) => electorate = from,
                     None => {
                         self.check_fresh(sender, &fresh)?;
+                        self.retell(&retold)?;
                         return Ok((place, electorate));
                     }
                 }
@@ -433,7 +493,32 @@ impl Guard {
             }
         }
         self.check_fresh(sender, &fresh)?;
+        self.retell(&retold)?;
         Ok((request.entries.len(), electorate))
+    }
+
+    /// Takes the leader's content of entries in place of what an earlier one has told only this node. Raft sees nothing of it: the places are
+    /// the same.
+    fn retell(&self, entries: &[&Entry<TypeConfig>]) -> Result<(), HandleError> {
+        for entry in entries {
+            let bytes = encode_entry(entry).map_err(|error| HandleError::Malformed(error.to_string()))?;
+            // Whoever reads the log sees the old content or the new one.
+            let mut recent = self.recent.lock();
+            self.log.replace(entry.log_id.index, &bytes)?;
+            recent.replace((*entry).clone());
+            tracing::warn!(entry = %entry.log_id, "an earlier leader told this peer another story: the present one's counts");
+        }
+        Ok(())
+    }
+
+    /// Up to where the log is committed, as far as this node knows.
+    fn known_committed(&self) -> Result<u64, HandleError> {
+        let noted: Option<LogId<u64>> = match self.log.committed()? {
+            Some(bytes) => parse(&bytes)?,
+            None => None,
+        };
+        let noted = noted.map_or(0, |noted| noted.index);
+        Ok(noted.max(self.applied.load(Ordering::Acquire)))
     }
 
     /// From which height on those vote that the membership leads to after an entry; `None` if that cannot be judged now. A
@@ -462,34 +547,80 @@ impl Guard {
         }
     }
 
-    /// Whether this node does not hold the entry yet.
-    fn is_new(&self, entry: &Entry<TypeConfig>) -> Result<bool, HandleError> {
+    /// Raft cuts off all entries from one on that the leader's log does not have. What a leader has sent in its term is in its log, so that
+    /// it never has to be cut off in that term; whoever was told to would know less after a restart than it has confirmed.
+    fn check_cut(&self, index: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
+        let last = self.log.last_index().map(|last| self.held(last)).transpose()?;
+        let is_own = last
+            .flatten()
+            .is_some_and(|last| last.log_id.leader_id == vote.leader_id);
+        if is_own && index > self.applied.load(Ordering::Acquire) {
+            let term = vote.leader_id.term;
+            return Err(HandleError::Cut { index, term });
+        }
+        Ok(())
+    }
+
+    /// What this node has at an entry's place.
+    fn compare(&self, entry: &Entry<TypeConfig>, vote: &Vote<u64>) -> Result<Held, HandleError> {
         let index = entry.log_id.index;
         let applied = self.applied.load(Ordering::Acquire);
         if self.log.last_index().is_none_or(|last| index > last) {
-            return Ok(true);
+            return Ok(Held::Nothing);
         }
         let Some(held) = self.held(index)? else {
             // Purged: it was applied, and Raft ignores it.
-            return Ok(false);
+            return Ok(Held::Same);
         };
         if held.log_id == entry.log_id {
             if held.payload == entry.payload {
-                return Ok(false);
+                return Ok(Held::Same);
             }
-            if let (EntryPayload::Normal(held), EntryPayload::Normal(sent)) = (&held.payload, &entry.payload)
-            {
-                self.application.contradiction(&held.0, &sent.0);
-            }
-            return Err(HandleError::TwoStories {
-                index,
-                term: entry.log_id.leader_id.term,
-            });
+            return self.other_story(&held, entry, vote);
         }
         if index <= applied {
-            return Err(HandleError::Applied { index, applied });
+            let (held, sent) = (proposal(&held), proposal(entry));
+            if (held.is_some() || sent.is_some())
+                && !self.application.is_void(index, sent.unwrap_or_default())
+            {
+                return Err(HandleError::Applied { index, applied });
+            }
+            // A leader that lies can have nodes commit different entries in one place. Those of which no block comes change no ledger, and
+            // Raft passes over what is committed.
+            return Ok(Held::Same);
         }
-        Ok(true)
+        self.check_cut(index, vote)?;
+        Ok(Held::Nothing)
+    }
+
+    /// One place in the log, and two contents: the leader of that term has lied to somebody. The present leader's story counts if it is another
+    /// leader, and if nothing came of the story here. Otherwise two honest nodes would refuse each other for good.
+    fn other_story(
+        &self,
+        held: &Entry<TypeConfig>,
+        sent: &Entry<TypeConfig>,
+        vote: &Vote<u64>,
+    ) -> Result<Held, HandleError> {
+        let (index, told) = (sent.log_id.index, proposal(sent));
+        if let Some((held, sent)) = proposal(held).zip(told) {
+            self.application.contradiction(held, sent);
+        }
+        // Raft has noted the membership of the one that is held.
+        let is_membership = |entry: &Entry<TypeConfig>| matches!(entry.payload, EntryPayload::Membership(_));
+        let is_retold = sent.log_id.leader_id != vote.leader_id;
+        if is_retold && !is_membership(held) && !is_membership(sent) {
+            if index > self.known_committed()? {
+                return Ok(Held::OtherStory);
+            }
+            let is_applied = index <= self.applied.load(Ordering::Acquire);
+            if is_applied && self.application.is_void(index, told.unwrap_or_default()) {
+                return Ok(Held::Same);
+            }
+        }
+        Err(HandleError::TwoStories {
+            index,
+            term: sent.log_id.leader_id.term,
+        })
     }
 
     fn check_fresh(&self, sender: u64, fresh: &[&Entry<TypeConfig>]) -> Result<(), HandleError> {
@@ -508,6 +639,14 @@ impl Guard {
             return Ok(());
         }
         Ok(self.application.validate(sender, &proposals)?)
+    }
+}
+
+/// The proposal that an entry holds, if it holds one.
+fn proposal(entry: &Entry<TypeConfig>) -> Option<&[u8]> {
+    match &entry.payload {
+        EntryPayload::Normal(payload) => Some(&payload.0),
+        EntryPayload::Blank | EntryPayload::Membership(_) => None,
     }
 }
 

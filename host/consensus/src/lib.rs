@@ -14,6 +14,7 @@ mod elections;
 mod electorates;
 mod error;
 mod flusher;
+mod followers;
 #[doc(hidden)]
 pub mod forge;
 mod guard;
@@ -35,7 +36,8 @@ mod transport;
 mod types;
 
 pub use application::{
-    Application, ApplicationError, Committed, Electorate, Incoming, NodeInfo, Refusal, SnapshotPoint,
+    Application, ApplicationError, Committed, Electorate, Incoming, NodeInfo, OrderedAt, Refusal,
+    SnapshotPoint,
 };
 pub use error::{ConsensusError, ProposeError};
 pub use guard::HandleError;

@@ -5,7 +5,8 @@
 //! that takes longer than a moment.
 
 use crate::answers::{FalseAnswer, check_append, check_election, check_vote};
-use crate::application::NodeInfo;
+use crate::application::{Application, NodeInfo};
+use crate::followers::Followers;
 use crate::leadership::Leadership;
 use crate::reached::Reached;
 use crate::transport::{MessageKind, Transport, TransportError};
@@ -15,9 +16,10 @@ use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
 };
-use openraft::{OptionalSend, Snapshot, SnapshotMeta, Vote};
+use openraft::{LeaderId, OptionalSend, Snapshot, SnapshotMeta, Vote};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,6 +36,9 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long a node is left alone that was unreachable or has refused a message, in milliseconds: longer each time, up to the
 /// last.
 const PAUSES: [u64; 5] = [100, 100, 200, 400, 1000];
+
+/// How long an answer to a request for a vote is kept back that names a later vote.
+const OTHERS_FIRST: Duration = Duration::from_millis(300);
 
 /// Longest time that a message of so many bytes may take.
 fn patience(bytes: usize) -> Duration {
@@ -62,6 +67,10 @@ pub struct Network {
     pub leadership: watch::Receiver<Leadership>,
     /// How often a leader shows that it is alive.
     pub heartbeat: Duration,
+    /// Who follows this node when it leads.
+    pub followers: Arc<Followers>,
+    /// Knows who votes.
+    pub application: Arc<dyn Application>,
 }
 
 /// A connection to one node.
@@ -93,8 +102,14 @@ enum CallError {
     Form(#[from] postcard::Error),
     #[error("the answer is not believed: {0}")]
     False(#[from] FalseAnswer),
+    #[error("it says that it votes for this node, and does not sign it: nobody else would believe the vote")]
+    UnsignedVote,
     #[error("this node does not lead any more")]
     LeadsNoMore,
+    #[error(
+        "it has voted in term {0}, and a majority follows this node: it is believed if it says so for long"
+    )]
+    Outnumbered(u64),
 }
 
 impl<E: std::error::Error> From<CallError> for RPCError<u64, NodeInfo, E> {
@@ -133,7 +148,23 @@ impl Connection {
         let answer = self.call(MessageKind::AppendEntries, encode_append(request), patience);
         let answer = answer.await?;
         check_append(request, &answer)?;
+        match &answer {
+            AppendEntriesResponse::HigherVote(later) => self.believe(&request.vote, later)?,
+            _ => (self.network.followers).follows(self.target, &request.vote, Instant::now()),
+        }
         Ok(answer)
+    }
+
+    /// Whether this node's lead has ended because the other one has voted later.
+    fn believe(&self, own: &Vote<u64>, later: &Vote<u64>) -> Result<(), CallError> {
+        let electorates = self.network.application.electorates();
+        let newest = electorates.last();
+        let voters = newest.map_or_else(BTreeSet::new, |newest| newest.voters.keys().copied().collect());
+        let followers = &self.network.followers;
+        if later <= own || followers.believes(self.target, own, &voters, Instant::now()) {
+            return Ok(());
+        }
+        Err(CallError::Outnumbered(later.leader_id.term))
     }
 
     /// Shows that the leader of this vote is alive.
@@ -208,9 +239,25 @@ impl RaftNetwork<TypeConfig> for Connection {
 
     async fn vote(&mut self, rpc: VoteRequest<u64>, _option: RPCOption) -> RpcResult<VoteResponse<u64>> {
         // openraft has written this vote, which is for this node itself.
-        self.network.reached.note(rpc.vote.leader_id.term, 0);
+        self.network.reached.note(&rpc.vote, None);
         let answer: VoteResponse<u64> = self.call(MessageKind::Vote, encode(&rpc), patience).await?;
         check_election(&rpc.vote, &answer).map_err(CallError::from)?;
+        if answer.vote_granted {
+            // With votes that it cannot show it would lead, and nobody would follow.
+            let LeaderId { term, node_id } = rpc.vote.leader_id;
+            if !self
+                .network
+                .application
+                .supporters(node_id, term)
+                .contains(&self.target)
+            {
+                return Err(CallError::UnsignedVote.into());
+            }
+        }
+        if answer.vote > rpc.vote {
+            // openraft ends its candidacy for one such answer, and a liar's may be the first. Those who vote for this node come before it.
+            tokio::time::sleep(OTHERS_FIRST).await;
+        }
         Ok(answer)
     }
 
@@ -230,6 +277,7 @@ impl RaftNetwork<TypeConfig> for Connection {
             let answer = self.call(MessageKind::Snapshot, encode(&message), |_| SNAPSHOT_TIMEOUT);
             let answer: SnapshotResponse<u64> = answer.await?;
             check_vote(&vote, &answer.vote)?;
+            self.believe(&vote, &answer.vote)?;
             Ok(answer)
         };
         tokio::select! {

@@ -4,6 +4,7 @@ use crate::application::Application;
 use crate::elections::{Candidate, Elections};
 use crate::electorates::Electorates;
 use crate::error::{ConsensusError, ProposeError};
+use crate::followers::Followers;
 use crate::guard::{Guard, HandleError, MAX_BODY};
 use crate::leadership::Leadership;
 use crate::log_standing::step_down;
@@ -11,15 +12,17 @@ use crate::log_store::LogStore;
 use crate::network::Network;
 use crate::options::RaftOptions;
 use crate::participation::{Participation, SharedParticipation};
-use crate::reached::Reached;
+use crate::reached::{Place, Reached};
 use crate::state_machine::StateMachine;
 use crate::tasks::{Proposed, bound_log, follow, hand_over};
 use crate::transport::{MessageKind, Transport};
 use crate::types::{Payload, TypeConfig, encode};
 use bytes::Bytes;
 use e2l_store::RaftLog;
-use openraft::raft::{AppendEntriesResponse, VoteRequest};
-use openraft::{ChangeMembers, CommittedLeaderId, Config, LogId, Raft, Snapshot, SnapshotPolicy, Vote};
+use openraft::raft::{AppendEntriesResponse, VoteRequest, VoteResponse};
+use openraft::{
+    ChangeMembers, CommittedLeaderId, Config, LeaderId, LogId, Raft, Snapshot, SnapshotPolicy, Vote,
+};
 use std::collections::BTreeSet;
 use std::fmt;
 use std::future::Future;
@@ -65,6 +68,8 @@ pub struct RaftNode {
     application: Arc<dyn Application>,
     node_id: u64,
     elections: Arc<Elections>,
+    /// How long a leader counts as heard or followed after the last sign of it.
+    lease: Duration,
     proposals: mpsc::Sender<Proposed>,
     leadership: watch::Receiver<Leadership>,
     fatal: watch::Receiver<Option<String>>,
@@ -101,11 +106,14 @@ impl RaftNode {
         log.note_height(options.height)?;
         let machine = StateMachine::new(application.clone(), log.clone())?;
         let participation = Arc::new(SharedParticipation::new(options.participation));
+        let store = LogStore::new(log.clone())?;
+        let recent = store.recent();
         let guard = Arc::new(Guard::new(
             application.clone(),
             log.clone(),
             machine.applied_index(),
             participation.clone(),
+            recent.clone(),
         ));
         let [lease, shortest] =
             [options.election_timeout_max_ms, options.election_timeout_min_ms].map(Duration::from_millis);
@@ -116,9 +124,9 @@ impl RaftNode {
             reached: options.reached.clone(),
             leadership: leadership.clone(),
             heartbeat: Duration::from_millis(options.heartbeat_ms),
+            followers: Arc::new(Followers::new(options.node_id, lease)),
+            application: application.clone(),
         };
-        let store = LogStore::new(log.clone())?;
-        let recent = store.recent();
         let raft = Raft::new(options.node_id, Arc::new(config), network, store, machine)
             .await
             .map_err(|error| ConsensusError::Start(error.to_string()))?;
@@ -144,6 +152,7 @@ impl RaftNode {
             application,
             node_id: options.node_id,
             elections,
+            lease,
             proposals,
             leadership,
             fatal,
@@ -274,6 +283,16 @@ impl RaftNode {
         }
     }
 
+    /// How far this node is now: what it has told others lies no farther, or its files were replaced by older ones.
+    pub fn place(&self) -> Place {
+        let LeaderId { term, node_id } = self.raft.server_metrics().borrow().vote.leader_id;
+        Place {
+            term,
+            leader: node_id,
+            entry: self.reach().last,
+        }
+    }
+
     /// Judges a message, and gives it to Raft.
     ///
     /// # Errors
@@ -307,12 +326,12 @@ impl RaftNode {
                 self.heard(&judged.request.vote);
                 let (partial, reaches, electorate) =
                     (judged.is_partial, judged.reaches(), judged.electorate());
-                let term = judged.request.vote.leader_id.term;
+                let vote = judged.request.vote;
                 let answer = self.raft.append_entries(judged.request).await;
                 let mut answer = answer.map_err(|error| stopped(&error))?;
                 if answer == AppendEntriesResponse::Success {
                     self.guard.taken(electorate);
-                    self.reached.note(term, reaches.map_or(0, |last| last.index));
+                    self.reached.note(&vote, reaches);
                 }
                 if partial && answer == AppendEntriesResponse::Success {
                     answer = AppendEntriesResponse::PartialSuccess(reaches);
@@ -323,22 +342,31 @@ impl RaftNode {
             }
             MessageKind::Vote => {
                 let request = self.guard.vote(authenticated, &body)?;
-                let term = request.vote.leader_id.term;
-                let answer = self.raft.vote(request).await.map_err(|error| stopped(&error))?;
-                if answer.vote_granted {
-                    self.reached.note(term, 0);
-                    self.elections.voted();
+                // Who stands has asked before, and a majority has answered that it hears no leader. Who stands all the same would only end a
+                // lead.
+                if self.is_led() {
+                    let (vote, last) = (
+                        self.raft.server_metrics().borrow().vote,
+                        self.raft.data_metrics().borrow().last_log,
+                    );
+                    encode(&VoteResponse::new(vote, last, false))
+                } else {
+                    let vote = request.vote;
+                    let answer = self.raft.vote(request).await.map_err(|error| stopped(&error))?;
+                    if answer.vote_granted {
+                        self.reached.note(&vote, None);
+                        self.elections.voted();
+                    }
+                    encode(&answer)
                 }
-                encode(&answer)
             }
             MessageKind::Poll => {
                 let poll = self.guard.poll(authenticated, &body)?;
-                let is_led = self.leadership.borrow().is_leader() || self.elections.hears_leader();
-                encode(&(!is_led && poll.last >= self.raft.data_metrics().borrow().last_log))
+                encode(&(!self.is_led() && poll.last >= self.raft.data_metrics().borrow().last_log))
             }
             MessageKind::Snapshot => {
                 let message = self.guard.snapshot(authenticated, &body)?;
-                let electorate = self.guard.point(authenticated, &message).await?;
+                let electorate = self.guard.point(&message).await?;
                 self.heard(&message.vote);
                 let snapshot = Snapshot {
                     meta: message.meta,
@@ -351,6 +379,13 @@ impl RaftNode {
             }
         };
         answer.map(Bytes::from).map_err(|error| stopped(&error))
+    }
+
+    /// Whether this node leads and is followed, or has heard a leader lately. One that leads nobody must not keep another from being elected.
+    fn is_led(&self) -> bool {
+        let followed = self.raft.data_metrics().borrow().millis_since_quorum_ack;
+        let is_followed = followed.is_some_and(|since| Duration::from_millis(since) <= self.lease);
+        (self.leadership.borrow().is_leader() && is_followed) || self.elections.hears_leader()
     }
 
     /// Notes that a leader was heard, unless Raft follows a later one.

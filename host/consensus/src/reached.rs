@@ -1,13 +1,17 @@
 //! How far this node has gone, as it has told others: what it must still know after a restart.
 
+use openraft::{LogId, Vote};
 use parking_lot::Mutex;
 
-/// How far a node is in Raft. A later term counts more than a longer log, since its leader may have replaced entries.
+/// How far a node is in Raft. A later vote counts more than a longer log, since its leader may have replaced entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Place {
     /// The latest term in which the node has voted, stood for election, led or followed.
     pub term: u64,
-    /// The last entry that it has confirmed in that term; 0 if it has confirmed none.
+    /// Raft id of the node that it has voted for or followed in that term. Of two in one term the higher id counts as the later.
+    pub leader: u64,
+    /// The last entry of that leader's own that it has confirmed; 0 if it has confirmed none. Raft counts entries of earlier terms as
+    /// committed only with one of these, and until then the leader may have them replaced.
     pub entry: u64,
 }
 
@@ -16,10 +20,16 @@ pub struct Place {
 pub struct Reached(Mutex<Place>);
 
 impl Reached {
-    /// The node is about to tell this of itself.
-    pub(crate) fn note(&self, term: u64, entry: u64) {
+    /// The node is about to tell that it votes for this leader, or follows it and has its log up to an entry.
+    pub(crate) fn note(&self, vote: &Vote<u64>, reaches: Option<LogId<u64>>) {
+        let own = reaches.filter(|last| last.leader_id == vote.leader_id);
+        let place = Place {
+            term: vote.leader_id.term,
+            leader: vote.leader_id.node_id,
+            entry: own.map_or(0, |last| last.index),
+        };
         let mut reached = self.0.lock();
-        *reached = Place { term, entry }.max(*reached);
+        *reached = place.max(*reached);
     }
 
     /// The farthest.
@@ -31,24 +41,23 @@ impl Reached {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use openraft::CommittedLeaderId;
 
     #[test]
-    fn a_later_term_is_farther_whatever_the_log_holds() {
+    fn a_later_vote_is_farther_whatever_the_log_holds() {
         let reached = Reached::default();
-        for (told, farthest) in [
-            ((3, 10), (3, 10)),
-            ((3, 8), (3, 10)),
-            ((4, 0), (4, 0)),
-            ((3, 11), (4, 0)),
+        for ((term, leader), last, farthest) in [
+            ((3, 1), Some((3, 10)), (3, 1, 10)),
+            ((3, 1), Some((3, 8)), (3, 1, 10)),
+            ((3, 2), None, (3, 2, 0)),
+            // Entries of earlier terms may still be replaced.
+            ((4, 1), Some((3, 11)), (4, 1, 0)),
+            ((3, 1), Some((3, 12)), (4, 1, 0)),
         ] {
-            reached.note(told.0, told.1);
-            assert_eq!(
-                reached.get(),
-                Place {
-                    term: farthest.0,
-                    entry: farthest.1
-                }
-            );
+            let last = last.map(|(term, index)| LogId::new(CommittedLeaderId::new(term, leader), index));
+            reached.note(&Vote::new(term, leader), last);
+            let (term, leader, entry) = farthest;
+            assert_eq!(reached.get(), Place { term, leader, entry });
         }
     }
 }

@@ -1,6 +1,6 @@
 //! openraft's state machine over the application.
 
-use crate::application::{Application, ApplicationError, Committed, NodeInfo, SnapshotPoint};
+use crate::application::{Application, ApplicationError, Committed, NodeInfo};
 use crate::types::{Marker, Pointer, TypeConfig, decode, encode};
 use e2l_store::RaftLog;
 use openraft::storage::RaftStateMachine;
@@ -71,13 +71,15 @@ impl StateMachine {
             .note_height(point.height)
             .map_err(|error| failed(&error, ErrorVerb::Write))?;
         let marker: Marker = decode(&point.marker).map_err(|error| failed(&error, ErrorVerb::Read))?;
+        let marker = marker.at(&point.ordered);
+        let encoded = encode(&marker).map_err(|error| failed(&error, ErrorVerb::Write))?;
         let meta = SnapshotMeta {
             last_log_id: marker.last,
             last_membership: marker.membership,
             snapshot_id: format!("height-{}", point.height),
         };
         let pointer = Pointer {
-            marker: point.marker,
+            marker: encoded,
             height: point.height,
             header: point.header,
         };
@@ -158,13 +160,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 .and_then(|()| self.log.note_height(height))
                 .map_err(|error| failed(&error, ErrorVerb::Write))?;
         }
-        let point = SnapshotPoint {
-            marker: encoded,
-            height,
-            header,
-        };
         self.application
-            .install(point)
+            .install(height, header, encoded)
             .await
             .map_err(|error| failed(&error, ErrorVerb::Write))?;
         if let Some(last) = marker.last {

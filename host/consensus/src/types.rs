@@ -1,10 +1,10 @@
 //! The types Raft is made for.
 
-use crate::application::NodeInfo;
+use crate::application::{NodeInfo, OrderedAt};
 use crate::runtime::Runtime;
 use bytes::Bytes;
 use openraft::raft::AppendEntriesRequest;
-use openraft::{Entry, EntryPayload, LogId, StoredMembership};
+use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, StoredMembership};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -47,6 +47,27 @@ pub struct Marker {
     pub last: Option<LogId<u64>>,
     /// Membership in force.
     pub membership: StoredMembership<u64, NodeInfo>,
+}
+
+impl Marker {
+    /// This marker, moved back to the entry of a block. The membership stays. If its own entry comes after the block's, it gets the block's log id:
+    /// a marker must not name an entry above its own, and the membership's entry follows in the log anyway.
+    pub fn at(self, ordered: &OrderedAt) -> Self {
+        let last = log_id(ordered);
+        let since = self.membership.log_id().map(|since| since.min(last));
+        Self {
+            last: Some(last),
+            membership: StoredMembership::new(since, self.membership.membership().clone()),
+        }
+    }
+}
+
+/// The id of a block's entry.
+pub fn log_id(ordered: &OrderedAt) -> LogId<u64> {
+    LogId::new(
+        CommittedLeaderId::new(ordered.term, ordered.leader),
+        ordered.index,
+    )
 }
 
 /// Encodes for the log and the wire between peers of one release.

@@ -8,7 +8,7 @@ use e2l_consensus::conformance::{Marker, Payload, Pointer, SnapshotMessage, Type
 use e2l_consensus::{
     Application, Electorate, HandleError, MessageKind, NodeInfo, RaftNode, RaftOptions, Reached,
 };
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use openraft::{
     CommittedLeaderId, Entry, EntryPayload, LogId, Membership, SnapshotMeta, StoredMembership, Vote,
 };
@@ -251,6 +251,78 @@ async fn what_is_applied_is_not_replaced() {
 }
 
 #[tokio::test]
+async fn who_says_that_it_leads_shows_who_voted_for_it() {
+    let follower = Follower::new().await;
+    for supporters in [BTreeSet::new(), BTreeSet::from([3, 4])] {
+        *follower.ledger.supporters.lock() = Some(supporters);
+        let error = follower.refused(&Follower::heartbeat(3)).await;
+        assert!(
+            matches!(error, HandleError::NotElected { leader: 3, term: 3 }),
+            "{error}"
+        );
+        let body = pointer(Some(log_id(1, 1, 2)), [7; 32]);
+        let changed = encode(&Vote::<u64>::new_committed(3, 3)).unwrap();
+        let of_other = [&changed[..], &body[changed.len()..]].concat().into();
+        let answer = follower.node.handle(3, 3, MessageKind::Snapshot, of_other).await;
+        let error = answer.unwrap_err();
+        assert!(matches!(error, HandleError::NotElected { .. }), "{error}");
+    }
+    // Its leader needs to show it once.
+    follower.append(&Follower::heartbeat(1)).await.unwrap();
+    *follower.ledger.supporters.lock() = Some(BTreeSet::from([1]));
+    follower.append(&Follower::heartbeat(3)).await.unwrap();
+}
+
+#[tokio::test]
+async fn no_candidate_ends_the_lead_of_a_leader_that_is_heard() {
+    let follower = Follower::new().await;
+    follower.append(&Follower::heartbeat(1)).await.unwrap();
+    let request = VoteRequest::new(Vote::new(9, 3), Some(log_id(9, 3, 1 << 40)));
+    let body = encode(&request).unwrap().into();
+    let answer = follower.node.handle(3, 3, MessageKind::Vote, body).await.unwrap();
+    let answer: VoteResponse<u64> = e2l_consensus::conformance::decode(&answer).unwrap();
+    assert!(!answer.vote_granted && answer.vote == Vote::new_committed(1, 1));
+    follower.append(&Follower::heartbeat(1)).await.unwrap();
+}
+
+#[tokio::test]
+async fn nodes_that_were_told_different_empty_entries_go_on() {
+    let follower = Follower::new().await;
+    let blank = entry(2, 4, EntryPayload::Blank);
+    let previous = Some(log_id(1, 1, 3));
+    let one = append(2, previous, vec![blank.clone()], Some(blank.log_id));
+    follower.append(&one).await.unwrap();
+    eventually("it is applied", || async { follower.node.reach().applied == 4 }).await;
+    // The others have applied another one there.
+    let entries = vec![entry(1, 4, EntryPayload::Blank), proposal(3, 5, "third")];
+    let other = append(3, previous, entries, Some(log_id(3, 3, 5)));
+    assert_eq!(
+        follower.append(&other).await.unwrap(),
+        AppendEntriesResponse::Success
+    );
+    eventually("ordering goes on", || async {
+        follower.ledger.proposals() == ["first", "second", "third"]
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_leader_cuts_off_nothing_that_it_has_sent() {
+    let previous = Some(log_id(1, 1, 3));
+    let replacing = append(3, Some(log_id(1, 1, 2)), vec![proposal(3, 3, "other")], None);
+    let without_entries = append(3, Some(log_id(2, 2, 3)), Vec::new(), None);
+    for cut in [replacing, without_entries] {
+        let follower = Follower::new().await;
+        let own = append(3, previous, vec![proposal(3, 4, "third")], None);
+        follower.append(&own).await.unwrap();
+        assert_eq!(follower.reached.get().entry, 4);
+        let error = follower.refused(&cut).await;
+        assert!(matches!(error, HandleError::Cut { index: 3, term: 3 }), "{error}");
+        assert_eq!(follower.node.reach().last, 4);
+    }
+}
+
+#[tokio::test]
 async fn what_a_leader_calls_committed_must_be_there() {
     let follower = Follower::new().await;
     let blank = entry(2, 4, EntryPayload::Blank);
@@ -390,7 +462,7 @@ async fn membership_is_what_governance_decided() {
 
         let follower = Follower::new().await;
         let marker = Marker {
-            last: Some(log_id(1, 1, 9)),
+            last: Some(log_id(1, 1, 2)),
             membership: StoredMembership::new(Some(LogId::default()), membership(nodes)),
         };
         let message = SnapshotMessage {
@@ -398,18 +470,18 @@ async fn membership_is_what_governance_decided() {
             meta: SnapshotMeta {
                 last_log_id: marker.last,
                 last_membership: marker.membership.clone(),
-                snapshot_id: "height-9".to_owned(),
+                snapshot_id: "height-1".to_owned(),
             },
             pointer: Pointer {
                 marker: encode(&marker).unwrap(),
-                height: 9,
+                height: 1,
                 header: [7; 32],
             },
         };
         let body = encode(&message).unwrap().into();
         let answer = follower.node.handle(1, 1, MessageKind::Snapshot, body).await;
         let error = answer.unwrap_err();
-        assert!(matches!(error, HandleError::Membership(9)), "{error}");
+        assert!(matches!(error, HandleError::Membership(2)), "{error}");
         assert_eq!(follower.ledger.proposals(), ["first"]);
     }
 }
@@ -449,23 +521,15 @@ fn pointer(last: Option<LogId<u64>>, header: [u8; 32]) -> Bytes {
 #[tokio::test]
 async fn a_pointer_to_an_invented_place_in_the_log_is_refused() {
     let follower = Follower::new().await;
-    let places = [
-        // No entry of a later term than its leader's, and none of a leader that there is not.
-        (None, log_id(2, 2, 9)),
-        (None, log_id(u64::MAX, 1, 9)),
-        (None, log_id(1, 7, 9)),
-        // Beyond what the others hold, and, when none says, beyond all reason.
-        (Some(9), log_id(1, 1, 10)),
-        (Some(9), log_id(1, 1, u64::MAX)),
-        (None, log_id(1, 1, u64::MAX)),
-        (None, log_id(1, 1, 1_000_000)),
-    ];
-    for (others_end, place) in places {
-        *follower.ledger.log_end.lock() = others_end;
-        let body = pointer(Some(place), [7; 32]);
+    // Height 1 was ordered by entry 2.
+    let mut places = vec![None];
+    places.extend([log_id(1, 1, 1), log_id(1, 1, 3), log_id(1, 2, 2), log_id(2, 1, 2)].map(Some));
+    places.extend([log_id(1, 1, 1 << 40), log_id(u64::MAX, 1, u64::MAX)].map(Some));
+    for place in places {
+        let body = pointer(place, [7; 32]);
         let answer = follower.node.handle(1, 1, MessageKind::Snapshot, body).await;
         let error = answer.unwrap_err();
-        assert!(matches!(error, HandleError::Place { .. }), "{place}: {error}");
+        assert!(matches!(error, HandleError::Place { .. }), "{place:?}: {error}");
     }
     assert_eq!(
         follower
@@ -525,7 +589,7 @@ async fn mutated_messages_neither_stop_a_node_nor_change_what_is_applied() {
         Some(log_id(1, 1, 3)),
     );
     let marker = Marker {
-        last: Some(log_id(1, 1, 3)),
+        last: Some(log_id(1, 1, 2)),
         membership: StoredMembership::new(Some(LogId::default()), membership(voters())),
     };
     let pointer = SnapshotMessage {
@@ -533,11 +597,11 @@ async fn mutated_messages_neither_stop_a_node_nor_change_what_is_applied() {
         meta: SnapshotMeta {
             last_log_id: marker.last,
             last_membership: marker.membership.clone(),
-            snapshot_id: "height-3".to_owned(),
+            snapshot_id: "height-1".to_owned(),
         },
         pointer: Pointer {
             marker: encode(&marker).unwrap(),
-            height: 3,
+            height: 1,
             header: [7; 32],
         },
     };
@@ -617,4 +681,97 @@ async fn a_node_notes_how_far_it_is_before_it_tells_others() {
         .await
         .unwrap_err();
     assert_eq!(place(), (5, 0));
+}
+
+#[tokio::test]
+async fn the_next_leaders_story_counts_where_nothing_came_of_the_other() {
+    let follower = Follower::new().await;
+    // Leader 1 has given another content to node 3 at entry 3, and one at entry 1, of which nothing came.
+    let retold = vec![proposal(1, 3, "another"), entry(3, 4, EntryPayload::Blank)];
+    let retold = append(3, Some(log_id(1, 1, 2)), retold, Some(log_id(1, 1, 3)));
+    assert_eq!(
+        follower.append(&retold).await.unwrap(),
+        AppendEntriesResponse::Success
+    );
+    eventually("the story of the present leader is applied", || async {
+        follower.ledger.proposals() == ["first", "another"]
+    })
+    .await;
+    let nothing = append(3, Some(LogId::default()), vec![proposal(1, 1, "void")], None);
+    assert_eq!(
+        follower.append(&nothing).await.unwrap(),
+        AppendEntriesResponse::Success
+    );
+    // Also if it was told in another term.
+    let nothing = append(3, Some(LogId::default()), vec![proposal(2, 1, "void")], None);
+    assert_eq!(
+        follower.append(&nothing).await.unwrap(),
+        AppendEntriesResponse::Success
+    );
+    // What the ledger has stays.
+    let changed = append(3, Some(log_id(1, 1, 2)), vec![proposal(1, 3, "void")], None);
+    let error = follower.append(&changed).await.unwrap_err();
+    assert!(
+        matches!(error, HandleError::TwoStories { index: 3, .. }),
+        "{error}"
+    );
+}
+
+#[tokio::test]
+async fn what_cannot_be_judged_yet_is_not_taken_yet() {
+    let follower = Follower::new().await;
+    let entries = vec![proposal(1, 4, "third"), proposal(1, 5, "bad early")];
+    let answer = follower
+        .append(&append(1, Some(log_id(1, 1, 3)), entries, None))
+        .await;
+    let taken = AppendEntriesResponse::PartialSuccess(Some(log_id(1, 1, 4)));
+    assert_eq!(answer.unwrap(), taken);
+    let commit = append(1, Some(log_id(1, 1, 4)), Vec::new(), Some(log_id(1, 1, 4)));
+    follower.append(&commit).await.unwrap();
+    eventually("all below is applied", || async {
+        follower.ledger.proposals().len() == 3
+    })
+    .await;
+    let late = append(1, Some(log_id(1, 1, 4)), vec![proposal(1, 5, "bad early")], None);
+    let error = follower.append(&late).await.unwrap_err();
+    assert!(matches!(error, HandleError::Proposal(_)), "{error}");
+}
+
+#[tokio::test]
+async fn a_term_has_one_leader() {
+    let of = |term, leader, index| Entry {
+        log_id: log_id(term, leader, index),
+        payload: EntryPayload::Blank,
+    };
+    // The entry below is of leader 1, and the present leader is the node of the term's number.
+    let entries = [
+        (3, vec![of(3, 2, 4)]),
+        (3, vec![of(3, 3, 4), of(3, 1, 5)]),
+        (3, vec![of(1, 2, 4)]),
+    ];
+    for (term, entries) in entries {
+        let follower = Follower::new().await;
+        let error = follower
+            .refused(&append(term, Some(log_id(1, 1, 3)), entries, None))
+            .await;
+        assert!(matches!(error, HandleError::Order { .. }), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn what_is_committed_does_not_go_back() {
+    let follower = Follower::new().await;
+    let empty = Entry {
+        log_id: log_id(3, 3, 0),
+        payload: EntryPayload::Blank,
+    };
+    let far = Some(log_id(3, 3, 1 << 40));
+    let _ = follower.append(&append(3, None, vec![empty], far)).await;
+    // It has not ended.
+    let next = append(3, Some(log_id(1, 1, 3)), Vec::new(), Some(log_id(1, 1, 3)));
+    follower.append(&next).await.unwrap();
+    eventually("the second proposal is applied", || async {
+        follower.ledger.proposals() == ["first", "second"]
+    })
+    .await;
 }

@@ -162,7 +162,9 @@ async fn a_follower_that_answers_with_lies_ends_no_ordering() {
     let liar = group.ids().into_iter().find(|id| *id != leader).unwrap();
     let term = group.node(leader).leadership().borrow().term;
     let far = LogId::new(CommittedLeaderId::new(term, leader), u64::MAX);
-    let lies: [AppendEntriesResponse<u64>; 5] = [
+    let lies: [AppendEntriesResponse<u64>; 7] = [
+        AppendEntriesResponse::HigherVote(Vote::new(term + 1, liar)),
+        AppendEntriesResponse::HigherVote(Vote::new_committed(term + 1, liar)),
         AppendEntriesResponse::HigherVote(Vote::new(u64::MAX, liar)),
         AppendEntriesResponse::HigherVote(Vote::new_committed(term + 1, leader)),
         AppendEntriesResponse::HigherVote(Vote::new(0, liar)),
@@ -179,4 +181,24 @@ async fn a_follower_that_answers_with_lies_ends_no_ordering() {
     group.agreed(lies.len() + 1).await;
     let now = group.node(leader).leadership().borrow().clone();
     assert!(now.is_leader() && now.term == term, "{now:?}");
+}
+
+/// Nobody would believe its lead, and it would keep the others from leading.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_cannot_show_the_votes_it_got_does_not_lead() {
+    let mut group = Group::found().await;
+    propose_all(&group, 0..1).await;
+    let leader = group.leader().await;
+    let others: Vec<u64> = group.ids().into_iter().filter(|id| *id != leader).collect();
+    for id in &others {
+        // Each knows of no signature but its own.
+        *group.ledger(*id).supporters.lock() = Some([*id].into());
+    }
+    group.stop(leader).await;
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    for id in &others {
+        assert!(!group.node(*id).leadership().borrow().is_leader());
+        *group.ledger(*id).supporters.lock() = None;
+    }
+    propose_all(&group, 1..2).await;
 }

@@ -12,7 +12,7 @@ use e2l_ledger::governance::GOVERNANCE;
 use e2l_ledger::{
     Call, Canonical, Certificate, Digest, Envelope, Header, InForce, Inspection, LogHead, Member,
     ProposalHeader, Provenance, QuotaUse, Refused, SenderHead, StateKey, TransactionResult, ValidationCode,
-    check_code, check_envelope, failures, over_quota,
+    check_code, check_envelope, failures, over_quota, refused_certificate, refused_envelope,
 };
 use e2l_runtime::{CallContext, Failure, Outcome, RejectionKind, Session};
 use std::collections::HashMap;
@@ -28,11 +28,15 @@ pub(crate) struct BlockRun<'a> {
     pub(crate) time_nano: i64,
     /// One instance per chaincode and block, under its name.
     sessions: HashMap<Arc<str>, Session<CallHost>>,
-    /// Lent to the session that runs a call; always here in between.
-    pub(crate) overlay: Option<Overlay>,
+    /// Lent to the session that runs a call; always here in between. Boxed, because each call moves it several times.
+    pub(crate) overlay: Option<Box<Overlay>>,
     results: Vec<TransactionResult>,
     /// Entries that the calls of the current envelope have written.
     writes: u64,
+    /// The peer that has proposed the block.
+    leader: Member,
+    /// Bytes of the proposal that came to nothing.
+    refused_bytes: u64,
     /// Proposals whose policy this block has met, in order.
     pub(crate) approved: Vec<Approved>,
     /// Actors whose peers have said in this block that they are ready to vote.
@@ -57,9 +61,11 @@ impl<'a> BlockRun<'a> {
             height: proposal.height,
             time_nano: proposal.time_nano,
             sessions: HashMap::new(),
-            overlay: Some(overlay),
+            overlay: Some(Box::new(overlay)),
             results: Vec::new(),
             writes: 0,
+            leader: proposal.leader.clone(),
+            refused_bytes: 0,
             approved: Vec::new(),
             ready: Vec::new(),
         }
@@ -82,26 +88,51 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Puts certificates on the ledger that are not there yet. One that the configuration does not trust is
-    /// left out: whatever it signed is refused for want of it.
+    /// Puts certificates on the ledger that are not there yet. One that the configuration does not trust, or whose actor has brought too many,
+    /// is left out: whatever it signed is refused for want of it.
     pub(crate) fn register_certificates(&mut self, certificates: &[Vec<u8>]) -> Result<(), ExecutionError> {
         for der in certificates {
-            let Ok(certificate) = Certificate::parse(der) else {
-                continue;
-            };
-            let key = StateKey::certificate(&certificate.digest());
-            let trusted = certificate.check(self.config, self.time_nano).is_ok();
-            if trusted && self.overlay().get(&key)?.is_none() {
-                let holder = StateKey::holder(&certificate.key_digest(), &certificate.member().actor);
-                let digest = certificate.digest().0.to_vec();
-                self.overlay().put_system(holder, digest);
-                self.overlay().put_system(key, der.clone());
-                let (member, quota) = (certificate.member(), self.config.limits.actor_daily_bytes);
-                let used = self.quota_use(member)?;
-                let used = used.after_certificate(der.len() as u64, quota, self.time_nano);
-                self.overlay().put_system(StateKey::quota(member), used.encode());
+            if !self.register_certificate(der)? {
+                self.refused_bytes = self.refused_bytes.saturating_add(refused_certificate(der));
             }
         }
+        Ok(())
+    }
+
+    /// Says whether it is on the ledger by this.
+    fn register_certificate(&mut self, der: &[u8]) -> Result<bool, ExecutionError> {
+        let Ok(certificate) = Certificate::parse(der) else {
+            return Ok(false);
+        };
+        let (member, quota) = (certificate.member(), self.config.limits.actor_daily_bytes);
+        let key = StateKey::certificate(&certificate.digest());
+        let is_trusted = certificate.check(self.config, self.time_nano).is_ok();
+        if !is_trusted || self.overlay().get(&key)?.is_some() {
+            return Ok(false);
+        }
+        let used = self.quota_use(member)?;
+        if !used.may_bring_certificate(quota, self.time_nano) {
+            return Ok(false);
+        }
+        let holder = StateKey::holder(&certificate.key_digest(), &certificate.member().actor);
+        let digest = certificate.digest().0.to_vec();
+        self.overlay().put_system(holder, digest);
+        self.overlay().put_system(key, der.to_vec());
+        let used = used.after_certificate(der.len() as u64, quota, self.time_nano);
+        self.overlay().put_system(StateKey::quota(member), used.encode());
+        Ok(true)
+    }
+
+    /// Counts what the proposal has brought in vain against the quota of the peer that has proposed it.
+    pub(crate) fn charge_leader(&mut self) -> Result<(), ExecutionError> {
+        if self.refused_bytes == 0 {
+            return Ok(());
+        }
+        let (leader, quota) = (self.leader.clone(), self.config.limits.actor_daily_bytes);
+        let used = self
+            .quota_use(&leader)?
+            .after_refused(self.refused_bytes, quota, self.time_nano);
+        self.overlay().put_system(StateKey::quota(&leader), used.encode());
         Ok(())
     }
 
@@ -112,6 +143,7 @@ impl<'a> BlockRun<'a> {
         inspection: &Inspection,
     ) -> Result<(), ExecutionError> {
         if let Err(refused) = self.judge(envelope, inspection)? {
+            self.refused_bytes = self.refused_bytes.saturating_add(refused_envelope(envelope));
             self.results.push(TransactionResult {
                 id: envelope.digest(),
                 code: refused.code,
@@ -396,7 +428,7 @@ impl<'a> BlockRun<'a> {
 
     /// What the block writes and changes in the state map, the heads of its logs, and its results.
     pub(crate) fn finish(self) -> (Writes, Vec<MapChange>, HeadCache, Vec<TransactionResult>) {
-        let finished = self.overlay.map(Overlay::finish);
+        let finished = self.overlay.map(|overlay| overlay.finish());
         let (writes, changes, heads) =
             finished.unwrap_or_else(|| unreachable!("a session gives the overlay back or the block fails"));
         (writes, changes, heads, self.results)

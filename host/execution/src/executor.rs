@@ -177,13 +177,15 @@ impl Executor {
     }
 
     /// Executes a proposal that [`crate::check_proposal`] and [`crate::check_chain`] accepted, on top of
-    /// `previous`, whose state is `base`. The caller must write the result before it executes the next.
+    /// `previous`, whose state is `base`. `raft_index` is the index of the Raft log's entry that held it. The caller must write the
+    /// result before it executes the next.
     ///
     /// # Errors
     /// See [`ExecutionError`]; the executor must not be used after one.
     pub fn execute(
         &mut self,
         inspected: InspectedProposal,
+        raft_index: u64,
         previous: &Header,
         config: &InForce,
         base: Arc<View>,
@@ -198,13 +200,19 @@ impl Executor {
             config,
             previous,
             &proposal.header,
-            Overlay::new(base, std::mem::take(&mut self.heads), label_keys(config)),
+            Overlay::new(
+                base,
+                self.state.newest(),
+                std::mem::take(&mut self.heads),
+                label_keys(config),
+            ),
         );
         run.append_header(previous)?;
         run.register_certificates(&proposal.certificates)?;
         for (envelope, inspection) in proposal.envelopes.iter().zip(&inspections) {
             run.envelope(envelope, inspection)?;
         }
+        run.charge_leader()?;
         let next_config = run.put_in_force()?;
         let (writes, changes, heads, results) = run.finish();
         let config_root = config.root();
@@ -225,6 +233,7 @@ impl Executor {
             config_root,
             next_config_root,
             time_nano: proposal.header.time_nano,
+            raft_index,
         };
         Ok(Execution {
             block: Block {

@@ -21,8 +21,9 @@ impl Default for HeadCache {
 
 impl HeadCache {
     /// The hash of a log's key, and its head.
-    pub fn get(&mut self, log: &StateKey) -> Option<(Digest, LogHead)> {
-        self.0.get(log).cloned()
+    pub fn get(&self, log: &StateKey) -> Option<(Digest, LogHead)> {
+        // The block's `put` marks it as used.
+        self.0.peek(log).cloned()
     }
 
     /// A block has made this the head.

@@ -71,7 +71,7 @@ fn size(limit: u64) -> usize {
 
 /// The state of one call.
 pub(crate) struct CallHost {
-    overlay: Overlay,
+    overlay: Box<Overlay>,
     keys: KeySpace,
     provenance: Provenance,
     argument: SharedArgument,
@@ -81,7 +81,7 @@ pub(crate) struct CallHost {
 impl CallHost {
     /// For a call whose argument has this digest.
     pub(crate) fn new(
-        overlay: Overlay,
+        overlay: Box<Overlay>,
         chaincode: Arc<str>,
         provenance: Provenance,
         (argument, argument_digest): (SharedArgument, Digest),
@@ -95,7 +95,7 @@ impl CallHost {
         }
     }
 
-    pub(crate) fn into_overlay(self) -> Overlay {
+    pub(crate) fn into_overlay(self) -> Box<Overlay> {
         self.overlay
     }
 }

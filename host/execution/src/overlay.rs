@@ -1,7 +1,7 @@
 //! What a block writes, on top of the state below it, with a savepoint per call.
 
 use crate::head_cache::HeadCache;
-use e2l_ledger::{Canonical, Digest, Domain, Envelope, LogEntry, LogHead, Provenance, StateKey};
+use e2l_ledger::{Canonical, Digest, Domain, Envelope, LogEntry, LogHead, Provenance, StateKey, StateMap};
 use e2l_store::{LogItem, LogNode, LogRun, LogValue, StoreError, View};
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::ops::Range;
@@ -95,6 +95,8 @@ struct BlockLog {
 /// The state of a block in execution.
 pub struct Overlay {
     base: Arc<View>,
+    /// The state map as of the base. It is in memory, so a key that does not exist costs no search through the database's files.
+    map: Arc<StateMap>,
     /// Heads of logs as of the base.
     heads: HeadCache,
     /// What the actors have agreed on for the block: keys of the labels by which containers are to be found.
@@ -134,9 +136,10 @@ pub struct Writes {
 
 impl Overlay {
     /// Nothing written yet. `heads` are heads of logs as of the base, for those that are known.
-    pub fn new(base: Arc<View>, heads: HeadCache, label_keys: Arc<[String]>) -> Self {
+    pub fn new(base: Arc<View>, map: Arc<StateMap>, heads: HeadCache, label_keys: Arc<[String]>) -> Self {
         Self {
             base,
+            map,
             heads,
             label_keys,
             written: BTreeMap::new(),
@@ -154,7 +157,10 @@ impl Overlay {
         if let Some(value) = self.call.written.get(key).or_else(|| self.written.get(key)) {
             return Ok(value.clone());
         }
-        self.base.get(key)
+        match self.map.get(&key.hash()) {
+            Some(_) => self.base.get(key),
+            None => Ok(None),
+        }
     }
 
     /// Writes or removes a value in the current call.
@@ -219,7 +225,10 @@ impl Overlay {
         }
         let (hash, head) = match self.heads.get(&key) {
             Some(known) => known,
-            None => (key.hash(), self.base.log_head(&key)?),
+            None => match key.hash() {
+                hash if self.map.get(&hash).is_some() => (hash, self.base.log_head(&key)?),
+                hash => (hash, LogHead::default()),
+            },
         };
         self.logs.push(BlockLog {
             key: key.clone(),

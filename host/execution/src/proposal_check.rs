@@ -2,7 +2,8 @@
 
 use crate::signatures::SignatureCache;
 use e2l_ledger::{
-    Certificate, CertificateError, Digest, InForce, ProposalError, SignatureError, SignedProposal, StateKey,
+    Certificate, CertificateError, Digest, InForce, NetworkConfig, ProposalError, QuotaUse, SignatureError,
+    SignedProposal, StateKey,
 };
 use e2l_store::{StoreError, View};
 
@@ -17,6 +18,8 @@ pub struct ChainTip {
     pub time_nano: i64,
     /// Whether the state after it says that a preparation is under way, whose steps need blocks: see [`is_preparing`].
     pub preparing: bool,
+    /// What the leader of the next proposal has used of its quota, as the state after it says.
+    pub leader: QuotaUse,
 }
 
 /// Whether the state says that a preparation is under way.
@@ -65,6 +68,11 @@ pub enum VoidProposal {
     /// Nothing to execute.
     #[error("it is empty, and no preparation is under way that needs a block")]
     Empty,
+    /// What its leader has had ordered in vain.
+    #[error(
+        "its leader, {0}, has had so much ordered that was refused that it proposes nothing more today: see what its peer does"
+    )]
+    LeaderOverQuota(String),
     /// Its time lies before that of the block below.
     #[error("its time {found} lies before that of the block below, {tip}")]
     Time {
@@ -114,8 +122,13 @@ pub fn check_proposal(
 /// Checks that a proposal follows the last block.
 ///
 /// # Errors
-/// Another height, another proposal below, a time before the last block's, or nothing in it without need.
-pub fn check_chain(proposal: &SignedProposal, tip: &ChainTip) -> Result<(), VoidProposal> {
+/// Another height, another proposal below, a time before the last block's, nothing in it without need, or a leader whose proposals were
+/// refused too often.
+pub fn check_chain(
+    proposal: &SignedProposal,
+    tip: &ChainTip,
+    config: &NetworkConfig,
+) -> Result<(), VoidProposal> {
     let header = &proposal.header;
     if header.height != tip.height + 1 || header.previous != tip.proposal {
         return Err(VoidProposal::Chain {
@@ -127,6 +140,12 @@ pub fn check_chain(proposal: &SignedProposal, tip: &ChainTip) -> Result<(), Void
     }
     if proposal.envelopes.is_empty() && !tip.preparing {
         return Err(VoidProposal::Empty);
+    }
+    if !tip
+        .leader
+        .may_propose(config.limits.actor_daily_bytes, header.time_nano)
+    {
+        return Err(VoidProposal::LeaderOverQuota(header.leader.to_string()));
     }
     if header.time_nano < tip.time_nano {
         return Err(VoidProposal::Time {

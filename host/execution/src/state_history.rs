@@ -4,6 +4,7 @@
 use e2l_ledger::proof::MapProof;
 use e2l_ledger::{Digest, StateMap};
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 /// Heights below the newest that are remembered, at most.
 const HEIGHTS: usize = 256;
@@ -21,7 +22,7 @@ struct Undo {
 
 /// The map with its past.
 pub(crate) struct StateHistory {
-    map: StateMap,
+    map: Arc<StateMap>,
     height: u64,
     /// What the last heights changed, the newest last.
     past: VecDeque<Undo>,
@@ -32,7 +33,7 @@ impl StateHistory {
     /// The map of a height, whose past is not known.
     pub(crate) fn new(map: StateMap, height: u64) -> Self {
         Self {
-            map,
+            map: Arc::new(map),
             height,
             past: VecDeque::new(),
             changes: 0,
@@ -42,7 +43,7 @@ impl StateHistory {
     /// Applies what the block of a height changes; returns the new root.
     pub(crate) fn update(&mut self, height: u64, changes: Vec<(Digest, Option<Digest>)>) -> Digest {
         let keys = self.map.len();
-        let held = self.map.replace(changes);
+        let held = Arc::make_mut(&mut self.map).replace(changes);
         if height != self.height + 1 {
             self.past.clear();
             self.changes = 0;
@@ -55,6 +56,11 @@ impl StateHistory {
             self.changes -= forgotten.map_or(0, |undo| undo.held.len());
         }
         self.map.root()
+    }
+
+    /// The map of the newest height. Drop it before the next [`update`](Self::update), which would otherwise copy the whole map.
+    pub(crate) fn newest(&self) -> Arc<StateMap> {
+        Arc::clone(&self.map)
     }
 
     /// Number of keys at the newest height.

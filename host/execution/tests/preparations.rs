@@ -7,7 +7,7 @@ use crate::common::{call, contracts, deep};
 use e2l_chaincode_builder::build_once;
 use e2l_execution::{ChainTip, VoidProposal, check_chain};
 use e2l_ledger::governance::{Change, Preparations, ProposalStatus};
-use e2l_ledger::{Canonical, Digest, Limits, StateKey, ValidationCode};
+use e2l_ledger::{Canonical, Digest, Limits, QuotaUse, StateKey, ValidationCode};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -111,8 +111,9 @@ fn may_be_empty(stage: &Stage<'_>) -> bool {
         proposal: tip.proposal_digest,
         time_nano: tip.header.time_nano,
         preparing: e2l_execution::is_preparing(&peer.store.view()).unwrap(),
+        leader: QuotaUse::default(),
     };
-    match check_chain(&proposal, &tip) {
+    match check_chain(&proposal, &tip, peer.config()) {
         Ok(()) => true,
         Err(error) => {
             assert_eq!(error, VoidProposal::Empty);

@@ -1,27 +1,30 @@
 //! What Raft drives: validates what a leader wants to append, applies what is committed.
 
 use crate::admission::inspect;
-use crate::catch_up::{catch_up, check_point};
+use crate::catch_up::{catch_up, check_point, ordered_at};
 use crate::chain::{ChainError, leader_certificate};
 use crate::chain_thread::ChainThread;
+use crate::election::supporters;
 use crate::evidence::check_proposals;
 use crate::links::Links;
 use crate::node::Node;
+use crate::out_of_turn::{OutOfTurn, check_signed};
 use crate::proposal_cache::Kept;
-use crate::standing::log_end;
 use crate::votes_in::now_nano;
 use e2l_consensus::{
-    Application, ApplicationError, Committed, Electorate, Incoming, NodeInfo, Refusal, SnapshotPoint,
+    Application, ApplicationError, Committed, Electorate, Incoming, NodeInfo, OrderedAt, Refusal,
+    SnapshotPoint,
 };
 use e2l_execution::{VoidProposal, check_proposal, is_preparing};
 use e2l_ledger::{
     ActorConfig, Canonical, Certificate, InForce, NetworkConfig, PackedProposal, PackedProposalError,
-    PeerConfig, SignedProposal,
+    PeerConfig, ProposalHeader, SignedProposal,
 };
+use e2l_store::StoreError;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
@@ -30,11 +33,26 @@ struct Objection {
     why: String,
     /// Whether there may be none later.
     for_now: bool,
+    /// Whether blocks that this peer has still to execute decide on it.
+    is_early: bool,
 }
 
 impl From<String> for Objection {
     fn from(why: String) -> Self {
-        Self { why, for_now: false }
+        Self {
+            why,
+            for_now: false,
+            is_early: false,
+        }
+    }
+}
+
+/// It can be judged when what comes before it is executed.
+fn early(why: String) -> Objection {
+    Objection {
+        why,
+        for_now: true,
+        is_early: true,
     }
 }
 
@@ -47,6 +65,11 @@ fn ahead_ms(time_nano: i64, now_nano: i64, reached_nano: i64) -> i64 {
     time_nano.saturating_sub(now_nano) / 1_000_000
 }
 
+/// Whether a proposal is for the height after the newest block. Only then can all its rules be checked.
+fn comes_next(header: &ProposalHeader, newest: u64) -> bool {
+    header.height == newest.saturating_add(1)
+}
+
 /// The ledger, as Raft sees it.
 pub struct LedgerApplication {
     node: Arc<Node>,
@@ -56,6 +79,7 @@ pub struct LedgerApplication {
     latest_nano: AtomicI64,
     /// Those of the configurations that are known.
     electorates: Mutex<Arc<[Electorate]>>,
+    out_of_turn: OutOfTurn,
 }
 
 impl LedgerApplication {
@@ -67,26 +91,46 @@ impl LedgerApplication {
             links,
             latest_nano: AtomicI64::new(i64::MIN),
             electorates: Mutex::new(Arc::new([])),
+            out_of_turn: OutOfTurn::default(),
         }
     }
 
     /// One proposal that a leader wants to append.
-    fn judge(&self, entry: &Incoming<'_>) -> Result<(), Objection> {
+    fn judge(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
         loop {
             let config = self.node.config();
             let judged = self.judge_under(&config, entry);
             // A block that was executed meanwhile may have changed the rules, also so that nothing is wrong any more.
             if judged.is_ok() || Arc::ptr_eq(&config, &self.node.config()) {
-                return judged;
+                return self.check_room(leader, &judged?, entry.payload.len());
             }
         }
     }
 
-    fn judge_under(&self, config: &InForce, entry: &Incoming<'_>) -> Result<(), Objection> {
+    /// Whether there is room for a proposal that does not come next.
+    fn check_room(&self, leader: u64, header: &ProposalHeader, bytes: usize) -> Result<(), Objection> {
+        let (newest, signer) = (self.node.newest().header.height, &header.leader);
+        if comes_next(header, newest) {
+            return Ok(());
+        }
+        let mut epochs = self.node.anchor.epochs().into_iter();
+        let is_own = epochs.any(|epoch| {
+            let peer = epoch.config.peer_of(signer);
+            peer.is_some_and(|(_, peer)| peer.raft_id == leader)
+        });
+        if self.out_of_turn.has_room(newest, signer, is_own, bytes) {
+            return Ok(());
+        }
+        Err(early(format!(
+            "{signer} has sent much for later heights, and no block came of it yet"
+        )))
+    }
+
+    fn judge_under(&self, config: &InForce, entry: &Incoming<'_>) -> Result<ProposalHeader, Objection> {
         let inspected = match inspect(&self.node, entry.payload, &config.limits) {
             Ok(inspected) => inspected,
             Err(PackedProposalError::Encoding(error)) => return Err(error.to_string().into()),
-            Err(error) => return Ok(self.unless_out_of_turn(entry.payload, error.to_string())?),
+            Err(error) => return self.unless_out_of_turn(entry.payload, error.to_string()),
         };
         let proposal = &inspected.proposal;
         let header = &proposal.header;
@@ -98,26 +142,26 @@ impl LedgerApplication {
             .into());
         }
         let certificate = leader_certificate(&self.node, proposal).map_err(|error| error.to_string())?;
-        // A peer that has still to execute the blocks below may not know the leader's certificate yet; the
-        // chain checks it again, with the ledger's state, before the proposal becomes a block.
-        if let Some(certificate) = certificate {
-            let node = &self.node;
-            let checked = check_proposal(proposal, &certificate, &node.network, config, &node.signatures);
-            match checked {
-                Ok(()) => {}
-                Err(error) if error.depends_on_configuration() => {
-                    return Ok(self.unless_out_of_turn(entry.payload, error.to_string())?);
-                }
-                Err(error) => return Err(error.to_string().into()),
+        // A peer that has still to execute the blocks below may not know the leader's certificate yet. The chain checks it again, with the
+        // ledger's state, before the proposal becomes a block.
+        let certificate =
+            certificate.ok_or_else(|| early("its signer's certificate is not known here".to_owned()))?;
+        let node = &self.node;
+        match check_proposal(proposal, &certificate, &node.network, config, &node.signatures) {
+            Ok(()) => {}
+            Err(error) if error.depends_on_configuration() => {
+                return self.unless_out_of_turn(entry.payload, error.to_string());
             }
+            Err(error) => return Err(error.to_string().into()),
         }
         self.check_not_idle(proposal)?;
+        self.check_quota(proposal, config)?;
         self.check_time(header.time_nano, config)?;
         self.verify_envelopes(proposal);
-        let limits = config.limits.clone();
+        let (limits, header) = (config.limits.clone(), header.clone());
         let kept = Kept { inspected, limits };
         self.node.proposals.keep(entry.payload.clone(), kept);
-        Ok(())
+        Ok(header)
     }
 
     /// No leader may date a block far ahead of this peer's clock.
@@ -133,6 +177,7 @@ impl LedgerApplication {
                      clocks"
                 ),
                 for_now: true,
+                is_early: false,
             });
         }
         self.latest_nano.fetch_max(time_nano, Ordering::AcqRel);
@@ -144,7 +189,7 @@ impl LedgerApplication {
     fn check_not_idle(&self, proposal: &SignedProposal) -> Result<(), String> {
         let newest = self.node.newest();
         if !proposal.envelopes.is_empty()
-            || proposal.header.height != newest.header.height.saturating_add(1)
+            || !comes_next(&proposal.header, newest.header.height)
             || is_preparing(&newest.view).map_err(|error| error.to_string())?
         {
             return Ok(());
@@ -152,17 +197,33 @@ impl LedgerApplication {
         Err(VoidProposal::Empty.to_string())
     }
 
+    /// A leader whose proposals were refused too often is not heard: no block would come of what it sends, and the log would grow. What comes
+    /// later the chain judges.
+    fn check_quota(&self, proposal: &SignedProposal, config: &NetworkConfig) -> Result<(), String> {
+        let header = &proposal.header;
+        let used = self.node.quota_use(&header.leader);
+        let used = used.map_err(|error| error.to_string())?;
+        if !comes_next(header, self.node.newest().header.height)
+            || used.may_propose(config.limits.actor_daily_bytes, header.time_nano)
+        {
+            return Ok(());
+        }
+        Err(VoidProposal::LeaderOverQuota(header.leader.to_string()).to_string())
+    }
+
     /// A proposal that breaks a rule of the configuration that this peer has come to: it is refused if it comes next.
     /// Blocks that this peer has still to execute may change the configuration, and then the chain decides: whoever
     /// refuses what the others accept is never told that those blocks are committed. Blocks that it has executed, before
     /// Raft came to them, may have changed it: no block comes of such a proposal.
-    fn unless_out_of_turn(&self, payload: &[u8], why: String) -> Result<(), String> {
+    fn unless_out_of_turn(&self, payload: &[u8], why: String) -> Result<ProposalHeader, Objection> {
         let packed = PackedProposal::decode(payload).map_err(|error| error.to_string())?;
-        if packed.header.height != self.node.newest().header.height.saturating_add(1) {
-            tracing::debug!(%why, "a proposal is judged by the chain, when its turn comes");
-            return Ok(());
+        if comes_next(&packed.header, self.node.newest().header.height) {
+            return Err(why.into());
         }
-        Err(why)
+        let statement = packed.into_statement();
+        check_signed(&self.node, &statement).map_err(early)?;
+        tracing::debug!(%why, "a proposal is judged by the chain, when its turn comes");
+        Ok(statement.header)
     }
 
     /// Checks the senders' signatures now, off the execution thread, so that execution finds them checked. A
@@ -217,23 +278,33 @@ impl Application for LedgerApplication {
             return Ok(None);
         };
         let at = &finalized.at;
-        if at.marker.is_empty() {
+        if at.marker.is_empty() || at.header.height == 0 {
             return Ok(None);
         }
+        let block = at.view.block(at.header.height);
+        let Some(block) = block.map_err(|error| ApplicationError::new(&error))? else {
+            return Ok(None);
+        };
+        let ordered = ordered_at(&self.node, &block).map_err(|why| ApplicationError::new(&why))?;
         Ok(Some(SnapshotPoint {
             marker: at.marker.clone(),
             height: at.header.height,
             header: at.header.digest().0,
+            ordered,
         }))
     }
 
-    fn install(&self, point: SnapshotPoint) -> BoxFuture<'_, Result<(), ApplicationError>> {
+    fn install(
+        &self,
+        height: u64,
+        header: [u8; 32],
+        marker: Vec<u8>,
+    ) -> BoxFuture<'_, Result<(), ApplicationError>> {
         async move {
-            let header = e2l_ledger::Digest(point.header);
-            catch_up(&self.node, &self.links, &self.chain, point.height, header)
+            let header = e2l_ledger::Digest(header);
+            catch_up(&self.node, &self.links, &self.chain, height, header)
                 .await
                 .map_err(|error| ApplicationError::new(&error))?;
-            let marker = point.marker;
             match self.chain.run(move |chain| chain.save_marker(marker)).await {
                 Ok(result) => result.map_err(|error| ApplicationError::new(&error)),
                 Err(_) => Err(ApplicationError::new(&ChainError::Stopped)),
@@ -242,12 +313,13 @@ impl Application for LedgerApplication {
         .boxed()
     }
 
-    fn validate(&self, _leader: u64, entries: &[Incoming<'_>]) -> Result<(), Refusal> {
+    fn validate(&self, leader: u64, entries: &[Incoming<'_>]) -> Result<(), Refusal> {
         for entry in entries {
-            self.judge(entry).map_err(|Objection { why, for_now }| Refusal {
+            self.judge(leader, entry).map_err(|objection| Refusal {
                 index: entry.index,
-                why,
-                for_now,
+                why: objection.why,
+                for_now: objection.for_now,
+                is_early: objection.is_early,
             })?;
         }
         Ok(())
@@ -264,12 +336,20 @@ impl Application for LedgerApplication {
         }
     }
 
-    fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<(), String>> {
+    fn is_void(&self, index: u64, payload: &[u8]) -> bool {
+        let found = is_void(&self.node, index, payload);
+        found.unwrap_or_else(|error| {
+            tracing::error!(%error, "a block's header cannot be read");
+            false
+        })
+    }
+
+    fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
         check_point(&self.node, &self.links, height, e2l_ledger::Digest(header)).boxed()
     }
 
-    fn log_end(&self, except: u64) -> BoxFuture<'_, Option<u64>> {
-        log_end(&self.node, &self.links, except).boxed()
+    fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64> {
+        supporters(&self.node, leader, term)
     }
 
     fn electorates(&self) -> Arc<[Electorate]> {
@@ -286,6 +366,23 @@ impl Application for LedgerApplication {
         }
         known.clone()
     }
+}
+
+/// See [`Application::is_void`]. The blocks are in the order of their entries, so that the one at or above the place is found by halves.
+fn is_void(node: &Node, index: u64, payload: &[u8]) -> Result<bool, StoreError> {
+    let newest = node.newest();
+    let (mut below, mut above) = (0, newest.header.height.saturating_add(1));
+    while above - below > 1 {
+        let middle = below + (above - below) / 2;
+        let ordered = newest.view.header(middle)?.map_or(0, |header| header.raft_index);
+        match ordered.cmp(&index) {
+            std::cmp::Ordering::Less => below = middle,
+            std::cmp::Ordering::Equal => return Ok(false),
+            std::cmp::Ordering::Greater => above = middle,
+        }
+    }
+    // A proposal for any other height than the next one is void.
+    Ok(PackedProposal::decode(payload).map_or(true, |sent| sent.header.height != below + 1))
 }
 
 /// The voters of a configuration, by Raft id.

@@ -7,6 +7,7 @@ use crate::first_good::first_good;
 use crate::links::{Link, Links};
 use crate::node::Node;
 use e2l_client::wire::GetBlockReply;
+use e2l_consensus::OrderedAt;
 use e2l_ledger::proof::{FinalHeaderProof, ProofError};
 use e2l_ledger::{Block, Canonical, Certificate, Digest};
 use e2l_reader::learn_changes_from;
@@ -82,28 +83,52 @@ pub async fn catch_up(
 }
 
 /// Checks, before Raft is told, that a height is final with this header, here or as any other peer proves: blocks
-/// that nobody has would be waited for without end, and another header would stop this peer.
+/// that nobody has would be waited for without end, and another header would stop this peer. Returns where it was ordered.
 ///
 /// # Errors
 /// What each of the others said.
-pub async fn check_point(node: &Node, links: &Links, height: u64, expected: Digest) -> Result<(), String> {
+pub async fn check_point(
+    node: &Node,
+    links: &Links,
+    height: u64,
+    expected: Digest,
+) -> Result<OrderedAt, String> {
     let newest = node.newest();
-    if height <= newest.header.height {
-        let own = newest.view.header(height).map_err(|error| error.to_string())?;
-        let own = own.map(|header| header.digest()).unwrap_or_default();
-        return same_header(own, expected);
-    }
-    match fetch_block(node, links.quickest_first(), height).await {
-        Ok((_, block, _)) => same_header(block.header.digest(), expected),
-        Err(why) => Err(format!("no peer proves that it is final ({why})")),
-    }
-}
-
-fn same_header(found: Digest, expected: Digest) -> Result<(), String> {
+    let block = if height <= newest.header.height {
+        let own = newest.view.block(height).map_err(|error| error.to_string())?;
+        own.ok_or_else(|| format!("this peer has no block {height}"))?
+    } else {
+        match fetch_block(node, links.quickest_first(), height).await {
+            Ok((_, block, _)) => block,
+            Err(why) => return Err(format!("no peer proves that it is final ({why})")),
+        }
+    };
+    let found = block.header.digest();
     if found == expected {
-        return Ok(());
+        return ordered_at(node, &block);
     }
     Err(format!("its header is {found}, the pointer names {expected}"))
+}
+
+/// Where the proposal of a block was ordered: its index is in the header, which is endorsed, and leader and term are in the proposal that the
+/// header names.
+///
+/// # Errors
+/// The configuration of that height is not known here, or the leader has no peer in it.
+pub fn ordered_at(node: &Node, block: &Block) -> Result<OrderedAt, String> {
+    let proposal = &block.proposal.header;
+    let config = node.anchor.config_at(block.header.height);
+    let Some((_, peer)) = config.peer_of(&proposal.leader) else {
+        return Err(format!(
+            "block {} was proposed by {}, which is no peer then",
+            block.header.height, proposal.leader
+        ));
+    };
+    Ok(OrderedAt {
+        index: block.header.raft_index,
+        term: proposal.term,
+        leader: peer.raft_id,
+    })
 }
 
 /// A block with its proof, from whichever of these peers has it here first.
@@ -228,7 +253,7 @@ pub(crate) async fn fetch_up_to(
             }
             keep_endorsements(node, &proof)?;
             any = true;
-            match chain.run(move |chain| chain.import(block, None)).await {
+            match chain.run(move |chain| chain.import(block)).await {
                 Ok(Ok(())) => {}
                 Ok(Err(ChainError::Foreign { height, why })) => {
                     return Ok(Err(format!("block {height}: {why}")));

@@ -3,7 +3,7 @@
 
 use crate::admission::inspect;
 use crate::evidence::check_ledger_batch;
-use crate::node::{Executed, Node};
+use crate::node::{Executed, HeadError, Node};
 use e2l_consensus::Committed;
 use e2l_execution::{
     ChainTip, Execution, ExecutionError, Executor, VoidProposal, check_chain, check_proposal, is_preparing,
@@ -120,7 +120,7 @@ impl Chain {
                     self.marker = marker;
                     saved = match self.judge(&bytes, term) {
                         Ok(inspected) => {
-                            self.acknowledge_and_execute(inspected)?;
+                            self.acknowledge_and_execute(inspected, index)?;
                             true
                         }
                         // So are those that a restored ledger has executed: Raft resumes below its height.
@@ -133,7 +133,7 @@ impl Chain {
                             self.node.pool.unpropose();
                             false
                         }
-                        Err(Judged::Failed(error)) => return Err(error.into()),
+                        Err(Judged::Failed(error)) => return Err(error),
                     };
                 }
             }
@@ -178,6 +178,7 @@ impl Chain {
             proposal: self.tip.proposal,
             time_nano: self.tip.time_nano,
             preparing: proposal.envelopes.is_empty() && is_preparing(&node.newest().view)?,
+            leader: node.quota_use(&proposal.header.leader)?,
         };
         check_proposal(
             proposal,
@@ -186,7 +187,7 @@ impl Chain {
             &self.config,
             &node.signatures,
         )
-        .and_then(|()| check_chain(proposal, &tip))
+        .and_then(|()| check_chain(proposal, &tip, &self.config))
         .map_err(|rule| Judged::Void(rule.into()))
     }
 
@@ -244,7 +245,11 @@ impl Chain {
     /// A large block, or one after a slow one, is acknowledged before it is executed, so that nobody waits for the slowest
     /// peer's execution. For any other that would only be one more sync and one more message: the acknowledgement goes
     /// with the endorsement.
-    fn acknowledge_and_execute(&mut self, inspected: InspectedProposal) -> Result<(), ChainError> {
+    fn acknowledge_and_execute(
+        &mut self,
+        inspected: InspectedProposal,
+        raft_index: u64,
+    ) -> Result<(), ChainError> {
         self.node.engine.check(&self.config)?;
         let votes = self.node.me.votes_under(&self.config);
         let together = self.quick && inspected.proposal.transactions() <= SMALL_BLOCK;
@@ -253,7 +258,9 @@ impl Chain {
         }
         let base = self.node.newest().view;
         let begun = Instant::now();
-        let execution = self.executor.execute(inspected, &self.tip, &self.config, base)?;
+        let execution = self
+            .executor
+            .execute(inspected, raft_index, &self.tip, &self.config, base)?;
         self.quick = begun.elapsed() < QUICK;
         self.write(execution, votes && together)
     }
@@ -339,12 +346,30 @@ impl Chain {
         Ok(Some((self.node.me.member().actor.clone(), vote)))
     }
 
-    /// Executes a block that another peer sent and that this peer's own log no longer holds. `marker` is
-    /// where Raft stands after it, if known.
+    /// Endorses the newest block, and with it all below. A peer signs nothing while it joins. Without this, the blocks that it has fetched
+    /// would stay unsealed until the next event.
+    ///
+    /// # Errors
+    /// The store failed.
+    pub fn endorse_tip(&self) -> Result<(), ChainError> {
+        let (height, header) = (self.tip.height, self.tip.digest());
+        if !self.node.me.votes_under(&self.node.anchor.config_at(height)) {
+            return Ok(());
+        }
+        if let Some(vote) = self.endorse(height, header)? {
+            self.node.store.reserve_endorsement(height, &header)?;
+            self.node.store.save_votes(std::slice::from_ref(&vote))?;
+            self.node.offer([&vote.1]);
+            self.node.on_endorsed(height);
+        }
+        Ok(())
+    }
+
+    /// Executes a block that another peer sent and that this peer's own log no longer holds.
     ///
     /// # Errors
     /// It does not follow, or execution gives another header; store and engine failures.
-    pub fn import(&mut self, block: Block, marker: Option<Vec<u8>>) -> Result<(), ChainError> {
+    pub fn import(&mut self, block: Block) -> Result<(), ChainError> {
         let height = block.header.height;
         if height <= self.tip.height {
             return Ok(());
@@ -354,14 +379,12 @@ impl Chain {
         match self.check(&block.proposal) {
             Ok(()) => {}
             Err(Judged::Void(why)) => return Err(foreign(why.to_string())),
-            Err(Judged::Failed(error)) => return Err(error.into()),
-        }
-        if let Some(marker) = marker {
-            self.marker = marker;
+            Err(Judged::Failed(error)) => return Err(error),
         }
         let base = self.node.newest().view;
         let execution = self.executor.execute(
             InspectedProposal::of(block.proposal),
+            block.header.raft_index,
             &self.tip,
             &self.config,
             base,
@@ -454,7 +477,7 @@ impl Chain {
 
 enum Judged {
     Void(Void),
-    Failed(StoreError),
+    Failed(ChainError),
 }
 
 impl From<Void> for Judged {
@@ -465,7 +488,16 @@ impl From<Void> for Judged {
 
 impl From<StoreError> for Judged {
     fn from(error: StoreError) -> Self {
-        Self::Failed(error)
+        Self::Failed(error.into())
+    }
+}
+
+impl From<HeadError> for Judged {
+    fn from(error: HeadError) -> Self {
+        Self::Failed(match error {
+            HeadError::Store(error) => error.into(),
+            HeadError::Record(error) => ExecutionError::from(error).into(),
+        })
     }
 }
 

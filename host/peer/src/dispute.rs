@@ -12,8 +12,10 @@ pub struct Dispute {
     pub divergence: Divergence,
     /// When it was found.
     pub found_nano: i64,
-    /// When the operator decided to go on on this peer's chain.
+    /// When this peer has gone on on its own chain; `None` while the dispute stops finality.
     pub accepted_nano: Option<i64>,
+    /// The height at which the other actor is heard again about proposals, once its peer votes for this chain there or above.
+    pub heard_from: u64,
 }
 
 /// Why a dispute cannot be accepted.

@@ -37,7 +37,7 @@ impl DisputeBook {
                 continue;
             }
             match dispute.accepted_nano {
-                Some(_) => finality.accept(actor, *height),
+                Some(_) => finality.accept(actor, dispute.heard_from),
                 None => finality.dispute(dispute.divergence.clone()),
             }
             known.insert(name, dispute);
@@ -70,10 +70,12 @@ impl DisputeBook {
             if known.contains_key(&name) {
                 continue;
             }
+            let divergence_height = divergence.height;
             let dispute = Dispute {
                 divergence,
                 found_nano: now_nano(),
                 accepted_nano: None,
+                heard_from: divergence_height,
             };
             node.alarms.tell(&name, dispute.alarm());
             if let Err(error) = dispute.save(&node.store) {
@@ -107,28 +109,58 @@ impl DisputeBook {
         }
         let mut actors = Vec::new();
         for dispute in open {
-            node.alarms.end(&Dispute::name(&dispute.divergence));
-            dispute.accepted_nano = Some(now_nano());
-            dispute.save(&node.store)?;
-            record(node, dispute)?;
+            go_on(node, dispute, OPERATOR)?;
             actors.push(dispute.divergence.actor.clone());
         }
         Ok(actors)
     }
+
+    /// Ends the dispute about proposals with an actor that stands alone: it is heard again from a height on. Says whether there was one.
+    ///
+    /// # Errors
+    /// The store cannot be written.
+    pub fn go_on_without(&self, node: &Node, actor: &str, heard_from: u64) -> Result<bool, StoreError> {
+        let mut known = self.0.lock();
+        let mut open = known.values_mut().filter(|dispute| {
+            let about = &dispute.divergence;
+            dispute.accepted_nano.is_none() && about.what == Disputed::Proposal && about.actor == actor
+        });
+        let Some(dispute) = open.next() else {
+            return Ok(false);
+        };
+        dispute.heard_from = heard_from;
+        go_on(node, dispute, OTHERS)?;
+        Ok(true)
+    }
 }
 
-fn record(node: &Node, dispute: &Dispute) -> Result<(), StoreError> {
+/// Who has decided that this peer goes on on its own chain, and how an incident says it.
+type Decider = (&'static str, &'static str);
+const OPERATOR: Decider = (
+    "operator",
+    "the operator has decided that this peer goes on on its own chain",
+);
+const OTHERS: Decider = (
+    "other peers",
+    "so many others have signed what this peer has, and nothing else, that it goes on without that actor; ask it why its peer says so",
+);
+
+fn go_on(node: &Node, dispute: &mut Dispute, decider: Decider) -> Result<(), StoreError> {
+    node.alarms.end(&Dispute::name(&dispute.divergence));
+    dispute.accepted_nano = Some(now_nano());
+    dispute.save(&node.store)?;
+    record(node, dispute, decider)
+}
+
+fn record(node: &Node, dispute: &Dispute, (found_by, why): Decider) -> Result<(), StoreError> {
     let (divergence, now) = (&dispute.divergence, now_nano());
     let incident = Incident {
         found_nano: dispute.found_nano,
         what: format!("dispute with {}", divergence.actor),
         height: divergence.height,
         last_height: divergence.height,
-        found_by: "operator".to_owned(),
-        why: format!(
-            "{}; the operator has decided that this peer goes on on its own chain",
-            divergence.alarm()
-        ),
+        found_by: found_by.to_owned(),
+        why: format!("{}; {why}", divergence.alarm()),
         quarantined: 0,
         repaired_from: Some(node.me.member().actor.clone()),
         repaired_nano: Some(now),

@@ -231,7 +231,8 @@ pub fn check_proposals(node: &Node, one: &SignedProposal, other: &SignedProposal
     }
 }
 
-/// What this peer was told about a height: the proposal it executed, and the votes it heard.
+/// What this peer was told about a height: the proposal it executed, and the votes it heard, with the newest of each peer. Those show who is on
+/// this peer's chain, whatever the height.
 ///
 /// # Errors
 /// The store cannot be read.
@@ -243,7 +244,9 @@ pub fn told(node: &Node, height: u64) -> Result<Option<Told>, StoreError> {
         return Ok(None);
     };
     let mut votes = Vec::new();
-    for (_, vote) in node.store.votes(height)? {
+    let newest = node.store.newest_votes().into_iter();
+    let newest = newest.filter(|(_, vote)| vote.vote.height() != height);
+    for (_, vote) in node.store.votes(height)?.into_iter().chain(newest) {
         if let Some(certificate) = node.endorsers.get(&vote.signature.certificate)? {
             votes.push(signed_vote(&vote, &certificate));
         }

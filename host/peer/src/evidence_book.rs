@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use e2l_ledger::proof::{Anchor, Evidence};
-use e2l_ledger::{Canonical, Domain, Member};
+use e2l_ledger::{Canonical, Domain, Member, Role};
 use e2l_store::{LedgerStore, StoreError};
 use parking_lot::Mutex;
 
@@ -105,6 +105,13 @@ impl EvidenceBook {
         }
         pieces.push(piece);
         Ok(true)
+    }
+
+    /// Whether a peer of this actor has signed two stories.
+    pub fn convicts_peer_of(&self, actor: &str) -> bool {
+        let pieces = self.pieces.lock();
+        let mut guilty = pieces.iter().map(|piece| &piece.guilty);
+        guilty.any(|guilty| guilty.actor == actor && guilty.role == Role::Peer)
     }
 
     /// What an actor's members are convicted of, in one sentence, the newest first.

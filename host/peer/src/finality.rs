@@ -119,8 +119,8 @@ impl Finality {
         self.diverged(divergence);
     }
 
-    /// The operator has decided to go on without an actor that is on another chain since about a height: what it says
-    /// about proposals stops finality no more, until it votes for this peer's chain at that height or above.
+    /// This peer goes on without an actor that is on another chain: what it says about proposals stops finality no more, until it votes for this
+    /// peer's chain at this height or above.
     pub fn accept(&mut self, actor: &str, height: u64) {
         self.accepted.insert(actor.to_owned(), height);
     }
@@ -436,6 +436,11 @@ impl Finality {
         let voters = self.eras.at(height).voters();
         let endorsed = voters.filter(|(actor, _)| self.endorsed_of(actor, height) >= height);
         endorsed.map(|(actor, _)| actor.to_owned()).collect()
+    }
+
+    /// How many of them make a height final.
+    pub fn required(&self, height: u64) -> usize {
+        self.eras.at(height).required()
     }
 
     /// Number of actors that vote about a height.

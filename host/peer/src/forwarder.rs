@@ -1,10 +1,11 @@
 //! Sends what this peer has taken to the leader, in order, and again to the next leader. A leader that does not reach this peer
 //! can still be reached from here: the others say who it is.
 
-use crate::admission::QUOTA_RETRY_MS;
+use crate::admission::{Brought, QUOTA_RETRY_MS, check};
 use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::pool::Pooled;
+use e2l_client::refusal;
 use e2l_client::wire::{ForwardRequest, ForwardedEnvelope, Refusal, refusal::Reason};
 use e2l_consensus::Leadership;
 use e2l_ledger::{Canonical, Member};
@@ -19,6 +20,9 @@ const MAX_BYTES: usize = 4 << 20;
 const PAUSE: Duration = Duration::from_millis(20);
 /// How long a leader may lack what comes before a batch: it may still be executing it.
 const PATIENCE: Duration = Duration::from_secs(3);
+
+/// When a sender may ask again whose envelope only the leader refuses, milliseconds.
+const AGAIN_MS: u64 = 1000;
 
 /// How long a peer hears no leader before it goes by what the others say. Elections take less.
 const LEADERLESS: Duration = Duration::from_secs(2);
@@ -144,7 +148,11 @@ async fn forward_some(
             }
             // It would fill every message to the leader until its sender may write again, and keep others from it.
             Reason::Busy if outcome.retry_after_ms >= QUOTA_RETRY_MS => {
-                refuse(node, pooled, &outcome);
+                let refused = Refusal {
+                    retry_after_ms: QUOTA_RETRY_MS,
+                    ..outcome
+                };
+                refuse(node, pooled, &refused);
                 held_up.insert(sender.clone());
             }
             Reason::Busy | Reason::Unavailable => {
@@ -155,12 +163,31 @@ async fn forward_some(
             }
             _ => {
                 gaps.remove(sender);
-                refuse(node, pooled, &outcome);
+                refuse(node, pooled, &own_verdict(node, pooled, &outcome));
                 held_up.insert(sender.clone());
             }
         }
     }
     held_up.is_empty()
+}
+
+/// What this peer says of an envelope that the leader refuses. A leader may lie: a collector that believed it would give up. What is wrong with an
+/// envelope this peer finds itself, now or when it has executed more.
+fn own_verdict(node: &Node, pooled: &Pooled, leaders: &Refusal) -> Refusal {
+    let brought = Brought::Packed(pooled.packed().encode().into());
+    let Err(own) = check(node, &brought, pooled.certificate.clone()) else {
+        return Refusal {
+            retry_after_ms: AGAIN_MS,
+            ..refusal(
+                Reason::Unavailable,
+                format!(
+                    "the leader refuses it, and this peer sees no reason: {}",
+                    leaders.message
+                ),
+            )
+        };
+    };
+    own
 }
 
 /// Since when the leader lacks what comes before this sender's batch.

@@ -8,8 +8,9 @@
 //! | `admission`, `pool`, `forwarder`, `proposer` | an envelope's way to the leader's proposal |
 //! | `application`, `chain`, `chain_thread`, `catch_up` | a proposal's way to a block |
 //! | `finality`, `vote_log`, `votes_in`, `announcer`, `standpoint` | a block's way to finality |
-//! | `inquiry`, `evidence`, `evidence_book`, `dispute`, `dispute_book` | who told two stories, and what comes of it |
+//! | `inquiry`, `evidence`, `evidence_book`, `dispute`, `dispute_book`, `lone_dispute` | who told two stories, and what comes of it |
 //! | `api`, `waiters`, `chain_query` | what callers see |
+//! | `election`, `told_standing` | who has voted for a leader |
 //! | `links`, `membership`, `join` | connections to other peers, who votes, and those that do not |
 //! | `soundness`, `proofs`, `read_check`, `scrubber`, `repair`, `incident_log` | nothing unproven is served, and what is damaged is mended |
 //! | `lookout`, `outlook`, `situation`, `silence`, `alarms`, `metrics` | what an operator is told |
@@ -35,6 +36,7 @@ mod daemon;
 mod dispute;
 mod dispute_book;
 mod divergence;
+mod election;
 mod engine;
 mod evidence;
 mod evidence_book;
@@ -53,6 +55,7 @@ pub mod inside;
 mod join;
 mod link;
 mod links;
+mod lone_dispute;
 mod lookout;
 mod membership;
 mod metrics;
@@ -61,6 +64,7 @@ mod node;
 pub mod offline;
 mod open_ledger;
 mod options;
+mod out_of_turn;
 mod outlook;
 mod own_request;
 mod peer;

@@ -2,6 +2,7 @@
 
 pub use crate::link::Link;
 
+use crate::election::hear_vote;
 use crate::node::Node;
 use bytes::Bytes;
 use e2l_client::wire::RaftRequest;
@@ -132,6 +133,7 @@ impl Transport for Links {
         body: Bytes,
         timeout: Duration,
     ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
+        let leads = matches!(kind, MessageKind::AppendEntries | MessageKind::Snapshot);
         let request = RaftRequest {
             sender: self.node.me.raft_id().unwrap_or_default(),
             target,
@@ -139,6 +141,10 @@ impl Transport for Links {
             body,
             format: MESSAGE_FORMAT,
             standing: self.node.raft_standing(),
+            election: match leads {
+                true => self.node.standing.election(),
+                false => Vec::new(),
+            },
         };
         async move {
             let Some(link) = self.get(target) else {
@@ -149,6 +155,9 @@ impl Transport for Links {
             match link.raft(request, timeout).await {
                 Ok(reply) => {
                     self.node.standing.hear(target, &reply.standing);
+                    if kind == MessageKind::Vote {
+                        hear_vote(&self.node, &reply.standing, &reply.certificate);
+                    }
                     Ok(reply.body)
                 }
                 Err(status) if status.code() == tonic::Code::FailedPrecondition => {

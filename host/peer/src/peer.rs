@@ -10,6 +10,7 @@ use crate::divergence::report_divergence;
 use crate::forwarder::forward;
 use crate::join::join;
 use crate::links::Links;
+use crate::lone_dispute::end_lone_disputes;
 use crate::lookout::look_out;
 use crate::membership::{bring_in_voters, keep_company, keep_up, leave_when_removed, serve_in_role};
 use crate::metrics::Watched;
@@ -125,7 +126,10 @@ impl Peer {
             restore(&node, &links, &chain, &log, why).await?;
         }
         let my_raft_id = join(&node, &links, &chain).await?;
-        node.me.take_part_as(my_raft_id);
+        if node.me.raft_id().is_none() {
+            node.me.take_part_as(my_raft_id);
+            chain.run(|chain| chain.endorse_tip()).await??;
+        }
         let application = LedgerApplication::new(node.clone(), chain.clone(), links.clone());
         let raft = RaftNode::start(
             RaftOptions {
@@ -271,6 +275,7 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(bring_in_voters(node.clone(), raft.clone()));
     node.run(leave_when_removed(node.clone()));
     node.run(report_divergence(node.clone(), links.clone()));
+    node.run(end_lone_disputes(node.clone(), links.clone()));
     node.run(look_out(node.clone(), raft.clone()));
     node.run(tell_expiry(node.clone()));
     node.run(watch_silence(node.clone()));

@@ -139,13 +139,6 @@ pub async fn ask_until(node: &Node, links: &Links, patience: Duration) -> Vec<St
     heard.into_values().collect()
 }
 
-/// How far the logs of others reach, that of the Raft id `except` left out: the highest index that one names.
-pub async fn log_end(node: &Node, links: &Links, except: u64) -> Option<u64> {
-    let asked = links.all().into_iter().filter(|link| link.peer.raft_id != except);
-    let answers = join_all(asked.map(|link| ask(node, link))).await;
-    answers.into_iter().flatten().map(|answer| answer.last).max()
-}
-
 /// A vote that bears this peer's own signature; anything else says nothing about this peer.
 fn own_vote(node: &Node, vote: &[u8], der: &[u8]) -> Option<Vote> {
     let SignedVote { vote, signature } = SignedVote::decode(vote).ok()?;

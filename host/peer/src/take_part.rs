@@ -103,8 +103,8 @@ async fn wait_for_voters(node: &Node, raft: &RaftNode, links: &Links) {
 /// What others show that this peer has said and does not know of.
 fn what_is_lost(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Option<String> {
     // Read after the answers came: what this peer knows only grows.
-    let (signed, reach) = (node.store.signed(), raft.reach());
-    let (last, term) = (reach.last, reach.term);
+    let (signed, place) = (node.store.signed(), raft.place());
+    let (term, last) = (place.term, place.entry);
     for answer in answers {
         for vote in &answer.own_votes {
             // What this actor's peer has signed with another disk is not this one's to know.
@@ -126,7 +126,7 @@ fn what_is_lost(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Option<St
         if let Some(told) = answer
             .own_standing
             .as_ref()
-            .filter(|told| told.place() > (term, last))
+            .filter(|told| told.place() > (term, place.leader, last))
         {
             return Some(format!(
                 "this peer has told that of {} that it is in term {} and holds the Raft log up to entry {}: here it is in term {term} and \

@@ -2,10 +2,14 @@
 
 use bytes::Bytes;
 use e2l_consensus::{Place, Reached};
+use e2l_ledger::proof::Signed;
 use e2l_ledger::{Canonical, Digest, RaftStanding, SignedStanding, Signer};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+/// Most bytes of what a leader shows of its election: those of about a hundred votes.
+const MAX_ELECTION: usize = 64 << 10;
 
 /// This peer's own standing, and the farthest that each other peer has told since this one was started.
 #[derive(Default)]
@@ -14,6 +18,17 @@ pub struct ToldStanding {
     /// The last one that was signed, where it is, and the certificate of the key.
     own: Mutex<Option<(Place, Digest, Bytes)>>,
     heard: Mutex<BTreeMap<u64, SignedStanding>>,
+    election: Mutex<Election>,
+    /// What each other peer has shown last of who has voted for it.
+    shown: Mutex<BTreeMap<u64, Vec<Bytes>>>,
+}
+
+/// Who has voted for this peer.
+#[derive(Default)]
+struct Election {
+    term: u64,
+    /// Signed, with their certificates, by Raft id.
+    supporters: BTreeMap<u64, Bytes>,
 }
 
 impl ToldStanding {
@@ -35,6 +50,7 @@ impl ToldStanding {
             network,
             raft_id,
             term: place.term,
+            leader: place.leader,
             entry: place.entry,
         };
         let bytes = Bytes::from(SignedStanding::sign(standing, signer).encode());
@@ -56,6 +72,42 @@ impl ToldStanding {
         if known.is_none_or(|known| known < told.standing.place()) {
             heard.insert(raft_id, told);
         }
+    }
+
+    /// A peer has voted for this one, in this term; the signature was checked.
+    pub fn support(&self, vote: &Signed<RaftStanding>) {
+        let (term, voter) = (vote.statement.term, vote.statement.raft_id);
+        let mut election = self.election.lock();
+        if election.term < term {
+            *election = Election {
+                term,
+                supporters: BTreeMap::new(),
+            };
+        }
+        if election.term == term {
+            election
+                .supporters
+                .entry(voter)
+                .or_insert_with(|| vote.encode().into());
+        }
+    }
+
+    /// Who has voted for this peer in the last term in which anybody has: what it shows when it leads.
+    pub fn election(&self) -> Vec<Bytes> {
+        self.election.lock().supporters.values().cloned().collect()
+    }
+
+    /// The peer of a Raft id shows who has voted for it. Nobody checks it before that is asked for.
+    pub fn show(&self, raft_id: u64, election: Vec<Bytes>) {
+        let size: usize = election.iter().map(Bytes::len).sum();
+        if !election.is_empty() && size <= MAX_ELECTION {
+            self.shown.lock().insert(raft_id, election);
+        }
+    }
+
+    /// What the peer of a Raft id has shown last.
+    pub fn shown(&self, raft_id: u64) -> Vec<Bytes> {
+        self.shown.lock().get(&raft_id).cloned().unwrap_or_default()
     }
 
     /// The farthest that the peer of a Raft id has told.

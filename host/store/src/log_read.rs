@@ -74,9 +74,12 @@ impl View {
             return Ok(());
         }
         let prefix = log_prefix(log);
-        let mut iterator = self.iterate(LOGS, &log_key(&prefix, 0), &log_key(&prefix, end))?;
-        // The run that holds `from` may begin before it.
-        iterator.seek_for_prev(log_key(&prefix, from));
+        let mut iterator = self.unpositioned(LOGS, &log_key(&prefix, 0), &log_key(&prefix, end))?;
+        match from {
+            0 => iterator.seek(log_key(&prefix, 0)),
+            // The run that holds `from` may begin before it. Seeking backwards costs a second seek at the next step forwards.
+            _ => iterator.seek_for_prev(log_key(&prefix, from)),
+        }
         let mut next = None;
         while next.is_none_or(|next| next < end) {
             let wanted = next.unwrap_or(from);

@@ -291,6 +291,28 @@ impl RaftLog {
         Ok(())
     }
 
+    /// Replaces the payload of an entry; durable on return. Does nothing if the log has no entry with this index.
+    ///
+    /// # Errors
+    /// A write or sync that failed, now or before.
+    pub fn replace(&self, index: u64, payload: &[u8]) -> Result<(), StoreError> {
+        let database = &self.0.database;
+        let column = database.column(ENTRIES)?;
+        let bounds = self.0.bounds.write();
+        if !bounds
+            .entries
+            .is_some_and(|(first, last)| (first..=last).contains(&index))
+        {
+            return Ok(());
+        }
+        let (mut batch, mut record, key) = (WriteBatch::default(), Vec::new(), index.to_be_bytes());
+        seal_with(ENTRIES, &key, &mut record, |record| {
+            record.extend_from_slice(payload)
+        });
+        batch.put_cf(column, key, &record);
+        database.write(batch, true)
+    }
+
     /// Syncs: when it returns, everything appended before is durable. Appends may go on meanwhile.
     ///
     /// # Errors

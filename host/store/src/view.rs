@@ -114,12 +114,23 @@ impl View {
         start: &[u8],
         end: &[u8],
     ) -> Result<DBRawIterator<'_>, StoreError> {
-        let mut options = ReadOptions::default();
-        options.set_iterate_upper_bound(end);
-        let column = self.database().column(column)?;
-        let mut iterator = self.0.snapshot.snapshot().raw_iterator_cf_opt(column, options);
+        let mut iterator = self.unpositioned(column, start, end)?;
         iterator.seek(start);
         Ok(iterator)
+    }
+
+    /// An iterator over the keys from `start` to before `end`, for a caller that seeks by itself: each seek reads from every level's files.
+    pub(crate) fn unpositioned(
+        &self,
+        column: &'static str,
+        start: &[u8],
+        end: &[u8],
+    ) -> Result<DBRawIterator<'_>, StoreError> {
+        let mut options = ReadOptions::default();
+        options.set_iterate_lower_bound(start);
+        options.set_iterate_upper_bound(end);
+        let column = self.database().column(column)?;
+        Ok(self.0.snapshot.snapshot().raw_iterator_cf_opt(column, options))
     }
 
     pub(crate) fn finish(
@@ -347,7 +358,7 @@ impl View {
             self.database().corrupt(TRANSACTIONS, name, why)
         };
         let (start, end) = (transaction_key(height, 0), transaction_key(height + 1, 0));
-        let mut iterator = self.iterate(TRANSACTIONS, &start, &end)?;
+        let mut iterator = self.unpositioned(TRANSACTIONS, &start, &end)?;
         iterator.seek_for_prev(transaction_key(height, index));
         let Some((key, record)) = iterator.item() else {
             self.finish(TRANSACTIONS, &iterator)?;

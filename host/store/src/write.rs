@@ -157,7 +157,8 @@ impl BlockWrite<'_> {
         }
         writer.close();
         drop(writer);
-        places.sort_unstable();
+        // As numbers they sort like their bytes, without a call of `memcmp` for each comparison.
+        places.sort_unstable_by_key(|(id, place)| (u128::from_be_bytes(*id), *place));
         for (id, place) in places {
             batch.put_cf(ids, id, place);
         }

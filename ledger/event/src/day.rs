@@ -27,6 +27,11 @@ impl Day {
         Self::of(time_nano).min(Self(Self::of(block_time_nano).0 + 1))
     }
 
+    /// This day and the following ones, up to and including `last`.
+    pub fn through(self, last: Self) -> impl Iterator<Item = Self> {
+        (self.0..=last.0).map(Self)
+    }
+
     /// Reads the text. `None` for another form, and for a day that the calendar or this type does not have.
     pub fn parse(text: &str) -> Option<Self> {
         let number = |from: usize, to: usize| text.get(from..to)?.parse::<u32>().ok();

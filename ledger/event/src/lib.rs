@@ -7,9 +7,11 @@ mod day;
 mod event;
 mod glance;
 pub mod logs;
+mod routine;
 mod subject;
 
 pub use day::Day;
 pub use event::{Event, EventError, EventKind, Facts, Observation, Resources};
 pub use glance::{Attributes, Glance};
+pub use routine::{Stretch, is_probe};
 pub use subject::{Subject, made_up_id};

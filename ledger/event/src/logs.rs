@@ -143,6 +143,11 @@ pub fn heartbeat_key(actor: &str, collector: &str) -> Vec<u8> {
     join(&["heartbeat", actor, collector])
 }
 
+/// The [`Stretch`](crate::Stretch)es of routine events in a history. `history` is the name of its log.
+pub fn routine(history: &[u8]) -> Vec<u8> {
+    [b"routine/", history].concat()
+}
+
 /// Every event of a day.
 pub fn of_day(day: Day) -> [u8; 14] {
     let mut name = *b"day/0000-00-00";

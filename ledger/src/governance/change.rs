@@ -98,12 +98,13 @@ impl Change {
             }
             Self::Limits(_) => borsh::to_vec(&config.limits).ok(),
             Self::Revoke(_) => None,
-            Self::Authorities { actor, .. } => {
+            // Not more of an actor that is to be removed: what it may change alone, such as its peer's address, must not keep it in the network.
+            Self::Authorities { actor, .. } | Self::RemoveActor(actor) => {
                 return config
                     .actor(actor)
                     .map_or(Digest::ZERO, |actor| authorities_digest(&actor.authorities));
             }
-            Self::AddActor(NewActor { name: actor, .. }) | Self::RemoveActor(actor) => {
+            Self::AddActor(NewActor { name: actor, .. }) => {
                 config.actor(actor).and_then(|actor| borsh::to_vec(actor).ok())
             }
             Self::ReplacePeer { actor, .. } | Self::MovePeer { actor, .. } => {

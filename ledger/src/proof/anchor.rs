@@ -1,10 +1,10 @@
-use super::{ConfigChange, FinalHeaderProof, ProofError};
+use super::{ConfigChange, FinalHeader, FinalHeaderProof, ProofError};
 use crate::block::Header;
 use crate::genesis::{Genesis, GenesisError, GenesisFile};
 use crate::hash::Digest;
 use crate::in_force::InForce;
 use std::collections::BTreeSet;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 /// What is in force from a height on.
 #[derive(Debug, Clone)]
@@ -50,6 +50,16 @@ pub struct Anchor {
     created_nano: i64,
     /// In order; the genesis's is the first.
     epochs: RwLock<Vec<Epoch>>,
+    last_verified: Mutex<Option<Verified>>,
+}
+
+/// A proof that was found valid.
+#[derive(Debug)]
+struct Verified {
+    proof: FinalHeaderProof,
+    block: FinalHeader,
+    /// How many configurations were known then. With one more the verdict may differ.
+    epochs: usize,
 }
 
 impl Anchor {
@@ -73,6 +83,7 @@ impl Anchor {
             network: genesis.digest(),
             created_nano: genesis.created_nano,
             epochs: RwLock::new(vec![Epoch::new(0, genesis.in_force(), None)]),
+            last_verified: Mutex::default(),
         }
     }
 
@@ -82,6 +93,7 @@ impl Anchor {
             network: self.network,
             created_nano: self.created_nano,
             epochs: RwLock::new(vec![self.epoch_at(0)]),
+            last_verified: Mutex::default(),
         }
     }
 
@@ -269,6 +281,30 @@ impl Anchor {
         let change = ConfigChange::new(&known, &epoch.config, finality.clone());
         self.learn(&change).ok()?;
         Some(change)
+    }
+
+    /// Runs `check`, unless this very proof was the last one found valid. The pages of one reading mostly carry the same proof, and its
+    /// signatures cost more than the rest of a small page.
+    pub(super) fn verified_once(
+        &self,
+        proof: &FinalHeaderProof,
+        check: impl FnOnce() -> Result<FinalHeader, ProofError>,
+    ) -> Result<FinalHeader, ProofError> {
+        let last = || self.last_verified.lock().unwrap_or_else(PoisonError::into_inner);
+        let epochs = self.count();
+        if let Some(last) = last()
+            .as_ref()
+            .filter(|last| last.epochs == epochs && last.proof == *proof)
+        {
+            return Ok(last.block.clone());
+        }
+        let block = check()?;
+        *last() = Some(Verified {
+            proof: proof.clone(),
+            block: block.clone(),
+            epochs,
+        });
+        Ok(block)
     }
 
     fn read<T>(&self, read: impl FnOnce(&[Epoch]) -> T) -> T {

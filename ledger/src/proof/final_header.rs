@@ -53,6 +53,10 @@ impl FinalHeaderProof {
     /// # Errors
     /// The first check that fails.
     pub fn verify(&self, anchor: &Anchor) -> Result<FinalHeader, ProofError> {
+        anchor.verified_once(self, || self.check(anchor))
+    }
+
+    fn check(&self, anchor: &Anchor) -> Result<FinalHeader, ProofError> {
         let config = anchor.config_of(&self.header)?;
         for header in &self.descendants {
             anchor.config_of(header)?;

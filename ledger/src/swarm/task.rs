@@ -1,5 +1,6 @@
 //! What a manager's collector says of a service's tasks.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// Action of these events, whose type is `collector` and whose `Actor.ID` is the service's id.
@@ -18,6 +19,8 @@ pub struct SwarmTask {
     pub slot: u64,
     /// Id of its container, which it has for good.
     pub container: String,
+    /// What the Swarm has reserved for it: billionths of a CPU, and bytes of memory; 0 for nothing. Not part of the text.
+    pub reserved: (u64, u64),
 }
 
 impl fmt::Display for SwarmTask {
@@ -38,6 +41,7 @@ impl SwarmTask {
             node,
             slot: slot.parse().ok()?,
             container,
+            reserved: (0, 0),
         })
     }
 
@@ -81,6 +85,22 @@ impl TaskStatement {
         attribute: impl Fn(&str) -> Option<&'a str>,
     ) -> Self {
         let tasks = attribute("tasks").unwrap_or_default();
+        let reserved = attribute("reservations")
+            .unwrap_or_default()
+            .split(' ')
+            .filter_map(|text| {
+                let (task, amounts) = text.split_once('@')?;
+                let (cpus, memory) = amounts.split_once('@')?;
+                Some((task, (cpus.parse().ok()?, memory.parse().ok()?)))
+            });
+        let reserved: BTreeMap<&str, (u64, u64)> = reserved.collect();
+        let tasks = tasks
+            .split(' ')
+            .filter_map(SwarmTask::parse)
+            .map(|task| SwarmTask {
+                reserved: reserved.get(task.id.as_str()).copied().unwrap_or_default(),
+                ..task
+            });
         Self {
             actor: actor.to_owned(),
             collector: collector.to_owned(),
@@ -90,7 +110,7 @@ impl TaskStatement {
             parts: attribute("parts")
                 .and_then(|parts| parts.parse().ok())
                 .unwrap_or(1),
-            tasks: tasks.split(' ').filter_map(SwarmTask::parse).collect(),
+            tasks: tasks.collect(),
         }
     }
 
@@ -103,10 +123,15 @@ impl TaskStatement {
         };
         let of_part = |(number, part): (usize, &&[SwarmTask])| {
             let texts: Vec<String> = part.iter().map(SwarmTask::to_string).collect();
+            let reserving = part.iter().filter(|task| task.reserved != (0, 0));
+            let reservations: Vec<String> = reserving
+                .map(|task| format!("{}@{}@{}", task.id, task.reserved.0, task.reserved.1))
+                .collect();
             vec![
                 ("every_s", every_s.to_string()),
                 ("part", (number + 1).to_string()),
                 ("parts", parts.len().to_string()),
+                ("reservations", reservations.join(" ")),
                 ("tasks", texts.join(" ")),
                 ("whole", is_whole.to_string()),
             ]
@@ -125,6 +150,7 @@ mod tests {
             node: "n1".to_owned(),
             slot: number as u64,
             container: format!("c{number}"),
+            reserved: (number as u64, 2 * number as u64),
         }
     }
 

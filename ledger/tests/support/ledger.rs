@@ -207,6 +207,7 @@ impl Ledger {
             config_root: self.config.root(),
             next_config_root: next.root(),
             time_nano: proposal.header.time_nano,
+            raft_index: proposal.header.height,
         };
         let block = Block {
             header,

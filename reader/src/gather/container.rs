@@ -1,9 +1,10 @@
 //! What one collector has recorded of a container.
 
 use super::recorder::Recorder;
-use crate::usage::{Life, LifeEvents, Watch};
+use crate::usage::{Interval, Life, LifeEvents, Watch};
+use e2l_ledger::Digest;
 use e2l_ledger::event::logs::Recording;
-use e2l_ledger::event::{Event, EventKind};
+use e2l_ledger::event::{Event, EventKind, is_probe};
 use std::collections::BTreeMap;
 
 /// Characters of an id that engines print.
@@ -11,7 +12,18 @@ const SHORT_ID: usize = 12;
 /// Attributes that describe something else than labels do.
 const NO_LABELS: [&str; 4] = ["name", "image", "exitCode", "execDuration"];
 
-/// See the module.
+/// Where an event stands on the ledger.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EventRef {
+    /// What happened, such as `start`.
+    pub action: String,
+    /// The engine's time, nanoseconds since the Unix epoch.
+    pub time_nano: i64,
+    /// Its transaction: `e2l receipt` proves it.
+    pub transaction: Digest,
+}
+
+/// One collector's recording of a container.
 #[derive(Debug, Clone)]
 pub struct Container {
     /// Its id.
@@ -29,6 +41,12 @@ pub struct Container {
     is_from_start: bool,
     /// How many events tell of it.
     events: u64,
+    /// How many of them are health checks or steps of an `exec`.
+    probes: u64,
+    /// Further such events, which were not read.
+    pub(super) skipped: u64,
+    /// The events that decide its usage, by time. Only filled where its history was read, not from the logs of days.
+    pub(super) deciding: Vec<EventRef>,
 }
 
 impl Container {
@@ -42,6 +60,9 @@ impl Container {
             names: Vec::new(),
             begun,
             events: 0,
+            probes: 0,
+            skipped: 0,
+            deciding: Vec::new(),
             is_from_start: first.kind == EventKind::Container && first.action == "create",
         }
     }
@@ -52,6 +73,13 @@ impl Container {
         self.events += 1;
         if event.kind != EventKind::Container {
             return;
+        }
+        if is_probe(&event.action) {
+            self.probes += 1;
+            // Readers may skip later probes, so these must not name or describe the container.
+            if self.events > 1 {
+                return;
+            }
         }
         if self.described.is_empty() && event.attributes.contains_key("image") {
             self.described.clone_from(&event.attributes);
@@ -78,9 +106,25 @@ impl Container {
         self.begun
     }
 
-    /// How many events were read of it.
+    /// How many events its history has.
     pub fn events(&self) -> u64 {
-        self.events
+        self.events + self.skipped
+    }
+
+    /// How many of its events are health checks or steps of an `exec`.
+    pub fn probes(&self) -> u64 {
+        self.probes + self.skipped
+    }
+
+    /// The events within a time that decide its usage: starts, ends, pauses, changed limits and gaps. Empty unless a list led to the container.
+    pub fn deciding_events(&self, time: Interval) -> &[EventRef] {
+        let at = |nano: i64| self.deciding.partition_point(|event| event.time_nano < nano);
+        self.deciding.get(at(time.from)..at(time.to)).unwrap_or_default()
+    }
+
+    /// See [`LifeEvents::doubtful_times`].
+    pub(super) fn doubtful_times(&self) -> Vec<Interval> {
+        self.told.doubtful_times()
     }
 
     /// An attribute, as the first event has it that describes the container.

@@ -4,7 +4,7 @@ use super::container::Container;
 use super::recorder::Recorder;
 use crate::usage::{Interval, inventory};
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::event::{Day, Event, EventError, EventKind, Observation, Subject};
+use e2l_ledger::event::{Day, Event, EventError, EventKind, Observation, Subject, is_probe};
 use e2l_ledger::proof::PageEntry;
 use e2l_ledger::{LogHead, Member};
 use std::collections::{BTreeSet, HashMap};
@@ -19,12 +19,12 @@ const CHANGING: [&str; 2] = ["name", "exitCode"];
 /// Actions that say nothing of when a container ran.
 const NEEDLESS: [&str; 2] = ["kill", "stop"];
 
-/// When a day is, in UTC.
+/// When a day is, in UTC. Beyond the year 2262, where nanoseconds have no room, it is at the end of all time.
 pub fn time_of(day: Day) -> Interval {
     let date = Date::parse(&day.to_string(), format_description!("[year]-[month]-[day]"));
-    // Every day is a date, and begins within the range of the type.
+    // Every day is a date, and none lies before 1970.
     let from = date.map_or(0, |date| date.midnight().assume_utc().unix_timestamp_nanos());
-    let from = i64::try_from(from).unwrap_or_default();
+    let from = i64::try_from(from).unwrap_or(i64::MAX);
     Interval::new(from, from.saturating_add(DAY))
 }
 
@@ -92,7 +92,7 @@ impl DayRecord {
     }
 
     fn push_one(&mut self, entry: &PageEntry) -> Result<(), EventError> {
-        let event = Event::decode(&entry.value)?;
+        let event = credible(Event::decode(&entry.value)?, entry.provenance.block_time_nano);
         let recorder = self.number_of(&entry.provenance.sender);
         for id in inventory(&event).filter(|id| is_container(id)) {
             self.present.insert((recorder, id.to_owned()));
@@ -166,6 +166,14 @@ impl DayRecord {
     }
 }
 
+/// Dates a probe no later than its block: it cannot show that a container is alive in the future.
+pub fn credible(mut event: Event, block_time_nano: i64) -> Event {
+    if is_probe(&event.action) {
+        event.time_nano = event.time_nano.min(block_time_nano);
+    }
+    event
+}
+
 /// Whether this is the whole id of a container.
 pub fn is_container(id: &str) -> bool {
     matches!(Subject::of(id), Some(Subject::Container(_)))
@@ -173,5 +181,5 @@ pub fn is_container(id: &str) -> bool {
 
 /// Whether an event has the container's image and labels: see [`Container::note`].
 fn describes(event: &Event) -> bool {
-    event.kind == EventKind::Container && event.attributes.contains_key("image")
+    event.kind == EventKind::Container && !is_probe(&event.action) && event.attributes.contains_key("image")
 }

@@ -37,7 +37,7 @@ impl Key {
             "service" => Self::Service,
             "image" => Self::Image,
             "container" | "name" => Self::Container,
-            "host" => Self::Host,
+            "host" | "node" => Self::Host,
             "project" => Self::Project,
             _ => match text.strip_prefix("label:").filter(|key| !key.is_empty()) {
                 Some(key) => Self::Label(key.to_owned()),

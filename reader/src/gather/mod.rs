@@ -7,39 +7,35 @@ mod compared;
 mod container;
 mod day;
 mod fold;
+mod histories;
 mod key;
+mod period;
 mod recorder;
+mod running;
 mod seen;
+mod sparse;
 
 pub use compared::compared_life;
-pub use container::Container;
+pub use container::{Container, EventRef};
 pub use day::{DAY, time_of};
 pub use key::{Filter, Key};
 pub use recorder::Recorder;
+pub use running::{Running, RunningNow};
 
-use crate::usage::{Interval, Usage, Watch};
+use crate::usage::{Interval, Life, Usage, Watch};
 use crate::verify::{Source, Unproven, Verifier, actors_of};
-use day::{DayRecord, is_container};
-use e2l_ledger::event::logs::{DAYS, Index, collectors, of_day};
-use e2l_ledger::event::{Day, Event};
+use day::is_container;
+use e2l_ledger::LogEntry;
+use e2l_ledger::event::logs::Index;
 use e2l_ledger::proof::FinalHeader;
-use e2l_ledger::{Domain, LogEntry, LogHead};
-use fold::{FoldedDay, Sum};
+use futures::future::try_join_all;
 use futures::lock::Mutex;
-use futures::{StreamExt, TryStreamExt};
 use seen::Seen;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
-/// Part of the names on the shelf. Raise it when what is kept has another form, or when the same events come to something else.
-const VERSION: u32 = 2;
-/// A collector's inventories may name containers of which no event was read. Up to this many are looked up one by one. Beyond it, the list of
-/// all containers that the collector has recorded is read first, so that made-up ids do not cost one request each.
-const MOST_NAMED: usize = 500;
-/// Histories that are asked for at the same time.
-const AT_ONCE: usize = 8;
-/// Days that are read at the same time: while one is computed, a peer prepares others.
-const DAYS_AT_ONCE: usize = 3;
+/// The usual name of the contract that keeps events.
+pub const EVENTS_CONTRACT: &str = "eventdb";
 
 /// Keeps what was verified once. Whatever is there may be gone the next time.
 pub trait Shelf: Sync {
@@ -112,6 +108,13 @@ impl Gathered {
         compared::add(usage, by, recordings.collect());
     }
 
+    /// When a container ran. What other collectors contradict is marked as unknown.
+    pub fn life(&self, container: &Container) -> Life {
+        let others = self.others.get(&container.id).into_iter().flatten();
+        let recordings = std::iter::once(container).chain(others);
+        compared_life(&recordings.map(|one| (one, self.watch(one))).collect::<Vec<_>>())
+    }
+
     /// Whether there is nothing.
     pub fn is_empty(&self) -> bool {
         self.containers.is_empty() && self.sum.is_empty()
@@ -134,6 +137,7 @@ pub struct Gatherer<'a, S> {
     shelf: Option<&'a dyn Shelf>,
     /// What was recorded above this height is left out, and no older answer counts.
     up_to: Option<u64>,
+    skips_routine: bool,
     /// Is told the unit, how many are read, and how many there are.
     progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
     /// Height and time of the oldest block that an answer was given for.
@@ -155,6 +159,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             chaincode,
             shelf,
             up_to: None,
+            skips_routine: true,
             progress,
             as_of: std::sync::Mutex::default(),
             watches: Mutex::default(),
@@ -165,6 +170,14 @@ impl<'a, S: Source> Gatherer<'a, S> {
     pub fn up_to(self, height: u64) -> Self {
         Self {
             up_to: Some(height),
+            ..self
+        }
+    }
+
+    /// Reads routine events too. The usage is the same, but statements of the first rules carry the proofs of such a reading.
+    pub fn reading_everything(self) -> Self {
+        Self {
+            skips_routine: false,
             ..self
         }
     }
@@ -189,7 +202,11 @@ impl<'a, S: Source> Gatherer<'a, S> {
         let counts = |recorder: &Recorder| question.recorded_by.is_none_or(|wanted| recorder.is(wanted));
         seen.retain(counts);
         let (mut containers, others) = seen.split();
-        let others = self.recorded(others).await?;
+        // Lists have only what was recorded. Inventories may name anything.
+        let others = match &lists {
+            Some(_) => others,
+            None => self.recorded(others).await?,
+        };
         containers.extend(self.histories(others).await?);
         let watches = self.watches(&seen.recorders, &containers).await?;
         if let Some(filter) = question.of {
@@ -227,16 +244,23 @@ impl<'a, S: Source> Gatherer<'a, S> {
 
     async fn log(&self, log: &[u8]) -> Result<Vec<LogEntry>, S::Error> {
         let mut read = self.verifier.log(self.chaincode, log).await?;
-        self.saw(&read.block);
+        self.check_age(&read.block)?;
         if let Some(height) = self.up_to {
-            let shown = read.block.header.height;
-            if shown < height {
-                let newest = height;
-                return Err(Unproven::Older { shown, newest }.into());
-            }
             read.entries.retain(|entry| entry.provenance.height <= height);
         }
         Ok(read.entries)
+    }
+
+    /// Notes as of which block an answer was given, which must not be older than what is asked for.
+    fn check_age(&self, block: &FinalHeader) -> Result<(), Unproven> {
+        self.saw(block);
+        match self.up_to {
+            Some(newest) if block.header.height < newest => Err(Unproven::Older {
+                shown: block.header.height,
+                newest,
+            }),
+            _ => Ok(()),
+        }
     }
 
     /// Those in lists that the contract keeps.
@@ -246,281 +270,20 @@ impl<'a, S: Source> Gatherer<'a, S> {
         if let Some(wanted) = question.recorded_by {
             actors.retain(|actor| wanted.split('/').next() == Some(actor));
         }
-        for list in lists {
-            for actor in &actors {
-                for entry in self.log(&list.log(actor)).await? {
-                    let id = String::from_utf8_lossy(&entry.value).into_owned();
-                    if is_container(&id) {
-                        seen.name(Recorder::from(&*entry.provenance.sender), id);
-                    }
-                }
-            }
-        }
-        Ok(seen)
-    }
-
-    /// Containers that the logs of the period's days mention.
-    async fn of_period(&self, question: Question<'_>) -> Result<Seen, S::Error> {
-        let period = question.period;
-        // What ran when the period began is named in an inventory, which may have come the day before.
-        let first = Day::of(period.from.saturating_sub(DAY));
-        let last = Day::of(period.to.saturating_sub(1));
-        let days = self.log(DAYS).await?;
-        let days = days
+        let logs = lists
             .iter()
-            .filter_map(|entry| Day::parse(std::str::from_utf8(&entry.value).ok()?));
-        let days: BTreeSet<Day> = days.filter(|day| *day <= last).collect();
-        // Before a silence of all it is the last day that has anything.
-        let first = days.range(..=first).next_back().copied().unwrap_or(first);
-        let mut wanted: BTreeSet<Day> = days.range(first..).copied().collect();
-        // What runs while its collector is silent was told before that.
-        for watch in self.own_words(&self.collectors().await?).await? {
-            if let Some(spoke) = watch.last_day(Day::of(period.from)).filter(|day| *day < first) {
-                wanted.extend(days.range(..=spoke).rev().take(2));
-            }
-        }
-        let days = wanted;
-        let mut apart = BTreeSet::new();
-        loop {
-            let mut seen = self.days(&days, question, &apart).await?;
-            let again = seen.several_days();
-            if again.is_empty() {
-                return Ok(seen);
-            }
-            // Of these another day tells something, too: they are put together from all days.
-            apart.extend(again);
-        }
-    }
-
-    /// All collectors that have said anything of themselves.
-    async fn collectors(&self) -> Result<Vec<Recorder>, S::Error> {
-        let mut found = Vec::new();
-        for actor in actors_of(self.verifier.anchor()) {
-            let entries = self.log(&collectors(&actor)).await?;
-            found.extend(
-                entries
-                    .iter()
-                    .map(|entry| Recorder::from(&*entry.provenance.sender)),
-            );
-        }
-        Ok(found)
-    }
-
-    async fn days(
-        &self,
-        days: &BTreeSet<Day>,
-        question: Question<'_>,
-        apart: &BTreeSet<u64>,
-    ) -> Result<Seen, S::Error> {
-        let mut seen = Seen::within(question.period);
-        let each: Vec<Day> = days.iter().copied().collect();
-        let parts = futures::stream::iter(each).map(|day| self.day(day, question, apart));
-        let mut parts = std::pin::pin!(parts.buffered(DAYS_AT_ONCE));
-        let mut done = 0;
-        while let Some(part) = parts.try_next().await? {
-            seen.note(part);
-            done += 1;
-            (self.progress)("day", done, days.len() as u64);
-        }
-        Ok(seen)
-    }
-
-    /// A day, added up as far as it can be if that is wanted.
-    async fn day(
-        &self,
-        day: Day,
-        question: Question<'_>,
-        apart: &BTreeSet<u64>,
-    ) -> Result<FoldedDay, S::Error> {
-        let (period, time) = (question.period, time_of(day));
-        let Some(by) = question.sum_by else {
-            return Ok(FoldedDay::apart(self.record(day).await?, period));
-        };
-        let sum = Sum {
-            by,
-            of: question.of,
-            recorded_by: question.recorded_by,
-        };
-        // Totals of a part of a day are not kept: they are rarely asked for again.
-        let is_part = period.common(time) != Some(time);
-        let name = format!(
-            "{VERSION}-{day}-{}",
-            Domain::Value.hash(sum.to_string().as_bytes())
-        );
-        let kept = if is_part { None } else { self.kept(&name) };
-        let kept = kept.and_then(|bytes| FoldedDay::read(&bytes));
-        if let Some(kept) = kept.filter(|kept| !kept.has_any_of(apart))
-            && self.is_head(day, &kept.rest.head).await
+            .flat_map(|list| actors.iter().map(|actor| list.log(actor)));
+        let logs: Vec<Vec<u8>> = logs.collect();
+        for entry in try_join_all(logs.iter().map(|log| self.log(log)))
+            .await?
+            .iter()
+            .flatten()
         {
-            let watches = self.own_words(&kept.rest.recorders).await?;
-            if kept.rests_on(&watches, time) {
-                return Ok(kept);
+            let id = String::from_utf8_lossy(&entry.value).into_owned();
+            if is_container(&id) {
+                seen.name(Recorder::from(&*entry.provenance.sender), id);
             }
         }
-        let record = self.record(day).await?;
-        let watches = self.own_words(&record.recorders).await?;
-        let folded = FoldedDay::of(record, (time, period), &watches, sum, apart);
-        if !is_part {
-            self.keep(&name, || folded.write());
-        }
-        Ok(folded)
+        Ok(seen)
     }
-
-    /// Whether a day's log still ends with this head. If the peer is behind or has another log the answer is no, and the day is read again.
-    async fn is_head(&self, day: Day, head: &LogHead) -> bool {
-        let log = of_day(day);
-        let pages = self.verifier.log_pages(self.chaincode, &log);
-        let Ok(Some(page)) = pages.after(head.clone()).next().await else {
-            return false;
-        };
-        let is_same = page.proof.entries.is_empty();
-        if is_same {
-            self.saw(&page.block);
-        }
-        is_same
-    }
-
-    /// All that a day tells. What the shelf has is not asked for again.
-    async fn record(&self, day: Day) -> Result<DayRecord, S::Error> {
-        let name = format!("{VERSION}-{day}");
-        match self.kept(&name).and_then(|bytes| DayRecord::read(&bytes)) {
-            None => self.after(day, DayRecord::default(), &name).await,
-            Some(kept) => match self.after(day, kept, &name).await {
-                // Whatever is wrong may be wrong with what was kept.
-                Err(_) => self.after(day, DayRecord::default(), &name).await,
-                read => read,
-            },
-        }
-    }
-
-    async fn after(&self, day: Day, mut record: DayRecord, name: &str) -> Result<DayRecord, S::Error> {
-        let (log, before) = (of_day(day), record.head.length);
-        let pages = self.verifier.log_pages(self.chaincode, &log);
-        let mut pages = pages.after(record.head.clone());
-        while let Some(page) = pages.next().await? {
-            self.saw(&page.block);
-            record.push(&page.proof.entries).map_err(Unproven::from)?;
-        }
-        if pages.head().length > before {
-            record.head = pages.head().clone();
-            self.keep(name, || record.write());
-        }
-        Ok(record)
-    }
-
-    fn kept(&self, name: &str) -> Option<Vec<u8>> {
-        self.shelf?.get(name)
-    }
-
-    fn keep(&self, name: &str, content: impl FnOnce() -> Vec<u8>) {
-        if let Some(shelf) = self.shelf {
-            shelf.put(name, &content());
-        }
-    }
-
-    /// Drops ids that their collector has never recorded. Only collectors that name more than [`MOST_NAMED`] are checked.
-    async fn recorded(
-        &self,
-        mut others: BTreeSet<(Recorder, String)>,
-    ) -> Result<BTreeSet<(Recorder, String)>, S::Error> {
-        let mut counts: BTreeMap<Recorder, usize> = BTreeMap::new();
-        for (recorder, _) in &others {
-            *counts.entry(recorder.clone()).or_default() += 1;
-        }
-        for (recorder, _) in counts.into_iter().filter(|(_, count)| *count > MOST_NAMED) {
-            let list = Index::Host(&recorder.name).log(&recorder.actor);
-            let entries = self.log(&list).await?;
-            let ids: BTreeSet<&[u8]> = entries.iter().map(|entry| entry.value.as_slice()).collect();
-            others.retain(|(by, id)| *by != recorder || ids.contains(id.as_bytes()));
-        }
-        Ok(others)
-    }
-
-    async fn histories(&self, wanted: BTreeSet<(Recorder, String)>) -> Result<Vec<Container>, S::Error> {
-        let all = wanted.len() as u64;
-        let histories = futures::stream::iter(wanted).map(|(recorder, id)| async move {
-            let entries = self.log(&recorder.recording(&id).log()).await?;
-            Ok::<_, S::Error>(whole(recorder, id, &entries)?)
-        });
-        let mut histories = std::pin::pin!(histories.buffer_unordered(AT_ONCE));
-        let (mut containers, mut done) = (Vec::new(), 0);
-        while let Some(container) = histories.try_next().await? {
-            containers.extend(container);
-            done += 1;
-            (self.progress)("container", done, all);
-        }
-        Ok(containers)
-    }
-
-    /// What collectors say of themselves, without the containers in their inventories.
-    async fn own_words(&self, recorders: &[Recorder]) -> Result<Vec<Arc<Watch>>, S::Error> {
-        // Held while it reads: the other day waits for the same.
-        let mut known = self.watches.lock().await;
-        let mut watches = Vec::with_capacity(recorders.len());
-        for recorder in recorders {
-            if !known.contains_key(recorder) {
-                let watch = self.watch(recorder, |_| false).await?;
-                known.insert(recorder.clone(), Arc::new(watch));
-            }
-            watches.extend(known.get(recorder).cloned());
-        }
-        Ok(watches)
-    }
-
-    async fn watch(&self, recorder: &Recorder, wanted: impl Fn(&str) -> bool) -> Result<Watch, S::Error> {
-        let mut watch = Watch::default();
-        for entry in self.log(&recorder.own_log()).await? {
-            let event = Event::decode(&entry.value).map_err(Unproven::from)?;
-            watch.note(&event, &wanted);
-        }
-        Ok(watch)
-    }
-
-    /// What collectors say of themselves and of containers.
-    async fn watches(
-        &self,
-        recorders: &BTreeSet<Recorder>,
-        containers: &[Container],
-    ) -> Result<BTreeMap<Recorder, Arc<Watch>>, S::Error> {
-        let mut wanted: BTreeMap<&Recorder, BTreeSet<&str>> = BTreeMap::new();
-        for container in containers {
-            wanted
-                .entry(&container.recorder)
-                .or_default()
-                .insert(&container.id);
-        }
-        let mut watches = BTreeMap::new();
-        for (recorder, ids) in &wanted {
-            let watch = self.watch(recorder, |id| ids.contains(id)).await?;
-            watches.insert((*recorder).clone(), Arc::new(watch));
-        }
-        let others: Vec<Recorder> = recorders
-            .iter()
-            .filter(|one| !wanted.contains_key(one))
-            .cloned()
-            .collect();
-        let own = self.own_words(&others).await?;
-        watches.extend(others.into_iter().zip(own));
-        Ok(watches)
-    }
-}
-
-/// A container as its whole history tells it, in the order in which the days have it; `None` if there is no history.
-fn whole(recorder: Recorder, id: String, entries: &[LogEntry]) -> Result<Option<Container>, Unproven> {
-    let events = entries.iter().map(|entry| {
-        let event = Event::decode(&entry.value)?;
-        Ok((
-            Day::filed(event.time_nano, entry.provenance.block_time_nano),
-            event,
-        ))
-    });
-    let mut events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
-    events.sort_by_key(|(day, _)| *day);
-    let Some((entry, (_, first))) = entries.first().zip(events.first()) else {
-        return Ok(None);
-    };
-    let begun = (entry.provenance.height, entry.provenance.index);
-    let mut container = Container::new(recorder, id, first, begun);
-    events.iter().for_each(|(_, event)| container.note(event));
-    Ok(Some(container))
 }

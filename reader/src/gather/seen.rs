@@ -37,6 +37,11 @@ impl Seen {
         self.containers.entry((recorder, id)).or_default();
     }
 
+    /// A container whose whole history must be read, whatever the days have said about it.
+    pub fn lacks_events(&mut self, recorder: Recorder, id: String) {
+        self.containers.insert((recorder, id), None);
+    }
+
     /// Takes the next day.
     pub fn note(&mut self, day: FoldedDay) {
         self.sum.append(day.usage);

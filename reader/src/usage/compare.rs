@@ -1,7 +1,8 @@
 //! What several collectors have recorded of one container, compared. Recordings are never added up.
 
 use super::interval::{Interval, held_at, merged};
-use super::life::{End, Life, Run, TOLD_WITHIN, Unknown, Why};
+use super::life::{End, Life, Run, Unknown, Why};
+use super::life_events::TOLD_WITHIN;
 use super::limits::Held;
 use super::measure::Share;
 use super::watch::{Host, Watch};

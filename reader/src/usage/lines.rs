@@ -88,6 +88,28 @@ impl Usage {
         }
     }
 
+    /// Each group's run time between every two neighbours of the ascending `bounds`, nanoseconds. It is the time of the recorded runs,
+    /// without lowest and highest: for charts.
+    pub fn run_times(&self, bounds: &[i64]) -> BTreeMap<String, Vec<i128>> {
+        let of_group = |group: &Group| {
+            let until = |bound: &i64| -> i128 {
+                let since = |(at, change): &(i64, i32)| {
+                    i128::from(Interval::new(*at, *bound).length()) * i128::from(*change)
+                };
+                group.changes.iter().map(since).sum()
+            };
+            let sums: Vec<i128> = bounds.iter().map(until).collect();
+            sums.iter()
+                .zip(sums.iter().skip(1))
+                .map(|(before, after)| after - before)
+                .collect()
+        };
+        self.groups
+            .iter()
+            .map(|(name, group)| (name.clone(), of_group(group)))
+            .collect()
+    }
+
     /// Whether nothing ran.
     pub fn is_empty(&self) -> bool {
         self.groups.is_empty()

@@ -3,6 +3,7 @@
 mod compare;
 mod interval;
 mod life;
+mod life_events;
 mod limits;
 mod lines;
 mod measure;
@@ -10,7 +11,8 @@ mod watch;
 
 pub use compare::OtherLimits;
 pub use interval::{Interval, merged};
-pub use life::{End, Life, LifeEvents, Run, Unknown, Why};
+pub use life::{End, Life, Run, Unknown, Why};
+pub use life_events::LifeEvents;
 pub use lines::{Line, Usage};
 pub use measure::{Measured, Range, Share};
-pub use watch::{Host, Watch, inventory};
+pub use watch::{Host, Watch, inventory, inventory_with_starts};

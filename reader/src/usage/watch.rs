@@ -140,12 +140,18 @@ impl Watch {
 
 /// Ids of the containers that an inventory says have a process; none for another event.
 pub fn inventory(event: &Event) -> impl Iterator<Item = &str> {
+    inventory_with_starts(event).map(|(id, _)| id)
+}
+
+/// The containers of an inventory, each with the start of its process if that is known, nanoseconds since the Unix epoch.
+pub fn inventory_with_starts(event: &Event) -> impl Iterator<Item = (&str, Option<i64>)> {
     let is_inventory = event.kind == EventKind::Collector && event.action == INVENTORY;
     let named = event.attributes.get("containers").filter(|_| is_inventory);
     // Each as `ID@STARTED`.
     let ids = named.into_iter().flat_map(|named| named.split(' '));
-    ids.filter_map(|named| named.split('@').next())
-        .filter(|id| !id.is_empty())
+    ids.map(|named| named.split_once('@').unwrap_or((named, "")))
+        .filter(|(id, _)| !id.is_empty())
+        .map(|(id, started)| (id, started.parse().ok()))
 }
 
 fn number(text: Option<&str>) -> Option<i64> {

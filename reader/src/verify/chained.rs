@@ -76,6 +76,7 @@ mod tests {
                 config_root: Digest::ZERO,
                 next_config_root: Digest::ZERO,
                 time_nano: 0,
+                raft_index: height,
             };
             previous = header.digest();
             header

@@ -90,7 +90,7 @@ impl<'a, S: Source> LogPages<'a, S> {
         loop {
             let (proof, page) = self
                 .verifier
-                .log_page(self.chaincode, self.log, self.found.length)
+                .log_page(self.chaincode, self.log, self.found.length, u64::MAX)
                 .await?;
             let shown = page.block.header.height;
             if shown >= self.newest && proof.head.length >= self.found.length {

@@ -5,6 +5,7 @@ mod chained;
 mod checkpoint;
 mod configurations;
 mod log_pages;
+mod log_parts;
 mod source;
 mod unproven;
 mod verifier;

@@ -10,6 +10,9 @@ pub trait Source: Sync {
     /// Why there is no answer, or why it is not believed.
     type Error: From<Unproven> + Send;
 
+    /// How many small pages a reader should ask for at the same time.
+    const SMALL_PAGES_AT_ONCE: usize = 8;
+
     /// A final block.
     fn block(&self, height: u64) -> impl Future<Output = Result<SentBlock, Self::Error>> + Send;
 

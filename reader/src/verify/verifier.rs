@@ -5,13 +5,15 @@ use super::configurations::learn_changes;
 use super::log_pages::LogPages;
 use super::source::Source;
 use super::unproven::Unproven;
+use crate::record::{Endorsers, EventRecord};
+use e2l_ledger::event::EventError;
 use e2l_ledger::proof::{
     Anchor, CollectorApproval, Evidence, FinalHeader, FinalHeaderProof, Guilt, LogPage, LogPageProof,
     ProofError, Receipt, SenderHeadProof, Signed, StateValueProof, VerifiedTransaction,
     last_collector_change,
 };
 use e2l_ledger::{BatchHeader, Block, Canonical, Digest, Domain, LogEntry, Member, SenderHead, StateKey};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// Most entries asked for at a time. Pages begin at its multiples, where peers keep the hashes of what is beside them.
 const PAGE: u32 = 1024;
@@ -36,6 +38,21 @@ pub struct LogRead {
     pub proofs: Vec<LogPageProof>,
 }
 
+impl LogRead {
+    /// The entries as events, with who has endorsed them.
+    ///
+    /// # Errors
+    /// One is no event.
+    pub fn events(&self, anchor: &Anchor) -> Result<Vec<EventRecord>, EventError> {
+        let endorsers = Endorsers::from(&self.block);
+        let record = |entry: &LogEntry| {
+            let limits = &anchor.config_at(entry.provenance.height).limits;
+            EventRecord::of_entry(entry, limits, endorsers.clone())
+        };
+        self.entries.iter().map(record).collect()
+    }
+}
+
 /// A reader that trusts only a genesis and, if it has one, its last checkpoint.
 #[derive(Clone)]
 pub struct Verifier<S> {
@@ -44,6 +61,8 @@ pub struct Verifier<S> {
     chain: Option<Arc<Chain>>,
     /// Whether logs are taken on the source's word.
     believes: bool,
+    /// See [`Self::oldest_answer`].
+    oldest: Arc<Mutex<Option<FinalHeaderProof>>>,
 }
 
 impl<S: Source> Verifier<S> {
@@ -54,6 +73,7 @@ impl<S: Source> Verifier<S> {
             anchor,
             chain: None,
             believes: false,
+            oldest: Arc::default(),
         }
     }
 
@@ -108,6 +128,23 @@ impl<S: Source> Verifier<S> {
             anchor: Arc::clone(&self.anchor),
             chain: self.chain.clone(),
             believes: self.believes,
+            oldest: Arc::default(),
+        }
+    }
+
+    /// Each answer about a log or a value is proven against a block. This returns the oldest of those blocks. Results are complete only up
+    /// to it, because a peer can mix old and new answers.
+    pub fn oldest_answer(&self) -> Option<FinalHeaderProof> {
+        self.oldest.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn note_age(&self, proof: &FinalHeaderProof) {
+        let mut oldest = self.oldest.lock().unwrap_or_else(PoisonError::into_inner);
+        if oldest
+            .as_ref()
+            .is_none_or(|oldest| proof.header.height < oldest.header.height)
+        {
+            *oldest = Some(proof.clone());
         }
     }
 
@@ -243,20 +280,21 @@ impl<S: Source> Verifier<S> {
         })
     }
 
-    /// The same page after page, for lists that are longer than memory should hold.
+    /// A log page after page, for lists that are longer than memory should hold.
     pub fn log_pages<'a>(&'a self, chaincode: &'a str, log: &'a [u8]) -> LogPages<'a, S> {
         LogPages::new(self, chaincode, log)
     }
 
-    /// Entries of a log from a position on, with their proof.
+    /// Entries of a log from a position on, with their proof. The source may send more or fewer than are `wanted`.
     pub(super) async fn log_page(
         &self,
         chaincode: &str,
         log: &[u8],
         from: u64,
+        wanted: u64,
     ) -> Result<(LogPageProof, LogPage), S::Error> {
-        // What is left of a page is below its size.
-        let limit = PAGE - u32::try_from(from % u64::from(PAGE)).unwrap_or_default();
+        let left = u64::from(PAGE) - from % u64::from(PAGE);
+        let limit = u32::try_from(left.min(wanted)).unwrap_or(PAGE);
         let proof = read_page(&self.source.log_page(chaincode, log, from, limit).await?)?;
         let page = if self.believes {
             let block = FinalHeader {
@@ -277,6 +315,7 @@ impl<S: Source> Verifier<S> {
                 Unproven::OtherSubject(format!("entries from {} of another list", proof.from)).into(),
             );
         }
+        self.note_age(&proof.finality);
         Ok((proof, page))
     }
 
@@ -292,6 +331,7 @@ impl<S: Source> Verifier<S> {
         }
         self.may_be_newest(block.header.height)?;
         self.is_of_chain(&block).await?;
+        self.note_age(&proof.finality);
         Ok((proof.value, block))
     }
 

@@ -1082,7 +1082,8 @@ def case_liar_change(r):
     root = v.object_digest("config", v.CONFIG, known if r.random() < .6 else c | {"next_raft_id": 99})
     new = v.object_digest("config", v.CONFIG, c)
     h = {"network": d.network, "height": height, "previous": Z, "proposal": Z, "transactions_root": Z, "transactions": 1,
-         "state_root": Z, "config_root": root, "next_config_root": new, "time_nano": 1797709347 * 10 ** 9}
+         "state_root": Z, "config_root": root, "next_config_root": new, "time_nano": 1797709347 * 10 ** 9,
+         "raft_index": height}
     peer = d.members[actor, "peer"][0]
 
     def final(h, n):

@@ -228,7 +228,7 @@ PROPOSAL = Struct(("network", DIGEST), ("leader", MEMBER), ("term", U64), ("heig
                   ("time_nano", I64), ("certificates_root", DIGEST), ("envelopes_root", DIGEST), ("envelopes", U32))
 HEADER = Struct(("network", DIGEST), ("height", U64), ("previous", DIGEST), ("proposal", DIGEST),
                 ("transactions_root", DIGEST), ("transactions", U32), ("state_root", DIGEST), ("config_root", DIGEST),
-                ("next_config_root", DIGEST), ("time_nano", I64))
+                ("next_config_root", DIGEST), ("time_nano", I64), ("raft_index", U64))
 RESULT = Struct(("id", DIGEST), ("code", Code(1)), ("fuel", U64), ("output", BYTES))
 ABOUT = Struct(("network", DIGEST), ("height", U64), ("digest", DIGEST))
 VOTE = Enum(ABOUT, ABOUT)

@@ -243,7 +243,7 @@ class World:
                 "proposal": self.rng.randbytes(32), "transactions_root": v.digest("merkle empty", b""),
                 "transactions": 0, "state_root": Z, "config_root": root,
                 "next_config_root": v.object_digest("config", v.CONFIG, next_config) if next_config else root,
-                "time_nano": self.created + height * 10 ** 9, **other}
+                "time_nano": self.created + height * 10 ** 9, "raft_index": height, **other}
 
     def peers(self):
         return [self.members[a["name"], "peer"] for a in self.config["actors"]]

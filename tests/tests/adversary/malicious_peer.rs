@@ -11,9 +11,10 @@ use e2l_client::wire::{
 use e2l_client::{IncomingLimits, Target, TlsIncoming, connect_lazy, peering_server, serve};
 use e2l_consensus::{
     Application, ApplicationError, Committed, Electorate, Incoming, MESSAGE_FORMAT, MessageKind, NodeInfo,
-    RaftNode, RaftOptions, Refusal, SnapshotPoint, Transport, TransportError, forge,
+    OrderedAt, RaftNode, RaftOptions, Refusal, SnapshotPoint, Transport, TransportError, forge,
 };
 use e2l_identity::{Identity, StaticTrust, server_config};
+use e2l_ledger::proof::Signed;
 use e2l_ledger::{
     Canonical, Digest, Envelope, GenesisFile, Limits, PackedEnvelope, PackedProposal, ProposalHeader,
     RaftStanding, Role, SignedProposal, SignedStanding, SignedVote, Signer,
@@ -129,6 +130,7 @@ impl MaliciousPeer {
         }
         let lines = Arc::new(Lines {
             raft_id,
+            election: Mutex::default(),
             channels,
             lies: lies.clone(),
         });
@@ -355,6 +357,8 @@ impl MaliciousPeer {
 /// Connections to the others.
 struct Lines {
     raft_id: u64,
+    /// Who has voted for it, as it shows the others.
+    election: Mutex<BTreeMap<u64, Bytes>>,
     channels: BTreeMap<u64, Channel>,
     lies: Arc<Lies>,
 }
@@ -373,10 +377,21 @@ impl Lines {
             kind: kind.into(),
             body,
             format: MESSAGE_FORMAT,
+            election: self.election.lock().unwrap().values().cloned().collect(),
             ..RaftRequest::default()
         };
         let mut stub = PeeringClient::new(self.channels[&target].clone());
-        stub.raft(request).await.map(Response::into_inner)
+        let reply = stub.raft(request).await?.into_inner();
+        if kind == MessageKind::Vote {
+            let vote = SignedStanding::decode(&reply.standing).unwrap();
+            let vote = Signed {
+                statement: vote.standing,
+                signature: vote.signature,
+                certificate: reply.certificate.to_vec(),
+            };
+            self.election.lock().unwrap().insert(target, vote.encode().into());
+        }
+        Ok(reply)
     }
 
     /// What this follower is told instead.
@@ -445,7 +460,12 @@ impl Application for Nothing {
         Ok(None)
     }
 
-    fn install(&self, _point: SnapshotPoint) -> BoxFuture<'_, Result<(), ApplicationError>> {
+    fn install(
+        &self,
+        _height: u64,
+        _header: [u8; 32],
+        _marker: Vec<u8>,
+    ) -> BoxFuture<'_, Result<(), ApplicationError>> {
         futures::future::ready(Ok(())).boxed()
     }
 
@@ -455,12 +475,16 @@ impl Application for Nothing {
 
     fn contradiction(&self, _held: &[u8], _sent: &[u8]) {}
 
-    fn check_point(&self, _height: u64, _header: [u8; 32]) -> BoxFuture<'_, Result<(), String>> {
-        futures::future::ready(Ok(())).boxed()
+    fn is_void(&self, _index: u64, _payload: &[u8]) -> bool {
+        false
     }
 
-    fn log_end(&self, _except: u64) -> BoxFuture<'_, Option<u64>> {
-        futures::future::ready(None).boxed()
+    fn check_point(&self, _height: u64, _header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
+        futures::future::ready(Err("it follows nobody".to_owned())).boxed()
+    }
+
+    fn supporters(&self, _leader: u64, _term: u64) -> BTreeSet<u64> {
+        self.voters.keys().copied().collect()
     }
 
     fn electorates(&self) -> Arc<[Electorate]> {
@@ -535,6 +559,7 @@ impl Peering for Service {
             network: self.network,
             raft_id: 1,
             term: u64::MAX,
+            leader: u64::MAX,
             entry: u64::MAX,
         };
         Ok(Response::new(StandingReply {

@@ -22,6 +22,7 @@ async fn forged_and_replayed_messages_change_nothing() {
     stage.until("all have endorsed", PATIENCE, stands).await;
     let before = stage.outcome().await;
     let newest = stage.header(0, 3).await.0;
+    let second = stage.header(0, 2).await.0;
 
     let (me, term) = (stage.liar.raft_id, stage.liar.term());
     for (actor, other_actor) in [(HONEST[0], HONEST[1]), (HONEST[1], HONEST[0])] {
@@ -76,18 +77,20 @@ async fn forged_and_replayed_messages_change_nothing() {
                 "no peer proves that it is final",
             ),
             (me, Snapshot, pointer(2, [9; 32]), "the pointer names"),
-            // Pointers to what is final, at places in the log that nobody has reached.
-            (
-                me,
-                Snapshot,
-                placed(1000, 3, newest),
-                "the others' logs end at entry",
-            ),
+            // Pointers to what is final, at other places in the log than its own: a peer would skip what lies between.
+            (me, Snapshot, placed(4, 2, second), "its height was ordered at"),
             (
                 me,
                 Snapshot,
                 placed(u64::MAX, 3, newest),
-                "the others' logs end at entry",
+                "its height was ordered at",
+            ),
+            // A lead that nobody has voted for.
+            (
+                me,
+                AppendEntries,
+                forge::heartbeat(term + 1, me).unwrap(),
+                "does not show that a majority has voted for it",
             ),
         ];
         for (sender, kind, body, says) in cases {

@@ -36,6 +36,7 @@ fn term(network: &Network) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "minutes: `make test-long` runs it"]
 async fn a_large_contract_is_deployed_over_slow_lines_and_ends_no_lead() {
     let behind = free_addresses();
     let mut lines = Vec::new();

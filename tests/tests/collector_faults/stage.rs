@@ -38,7 +38,7 @@ pub struct Stage {
     pub random: fastrand::Rng,
     events: usize,
     inferred: usize,
-    known: usage::Known,
+    pub known: usage::Known,
     /// How often what was asserted was on the ledger.
     counted: BTreeMap<String, usize>,
 }
@@ -141,6 +141,39 @@ impl Stage {
             (false, _) => return self.remove(&id),
         }
         self.settle(&id);
+    }
+
+    /// One container from its creation to its removal. Ten kinds of lives take turns by `number`.
+    pub fn whole_life(&mut self, number: u8) {
+        let limits = self.any_limits();
+        let id = match number % 10 {
+            0 => return self.live_and_vanish(limits),
+            1 => self.create_with(&["--restart", "on-failure:2"], &CRASHES, limits, Some(3)),
+            2 => self.create_with(
+                &[],
+                &TAKES_ALL,
+                Limits {
+                    memory: LITTLE,
+                    ..limits
+                },
+                Some(137),
+            ),
+            3 => self.create_with(&[], &["/bin/sh", "-c", "exit 0"], limits, Some(0)),
+            _ => self.create_with(&[], &["/bin/sleep", "3600"], limits, None),
+        };
+        match number % 10 {
+            4 => self.pause(&id),
+            5 => self.update(&id),
+            6 => self.kill_while_paused(&id),
+            7 => drop(self.engine.run(&["restart", "-t", "0", &id])),
+            _ => {}
+        }
+        self.settle(&id);
+        if self.alive().contains(&id) {
+            self.engine.run(&["kill", &id]);
+            self.settle(&id);
+        }
+        self.remove(&id);
     }
 
     /// Creates and starts a container.
@@ -371,9 +404,17 @@ impl Stage {
 
     pub fn summary(&self) -> String {
         let resident = self.collector.as_ref().map_or(0, CollectorProcess::resident_kib);
+        let (containers, known) = (self.truth.lives.len(), &self.known);
         format!(
-            "{} events of containers on the ledger, {} of them inferred; {} of {} runs are exact; the collector holds {resident} KiB",
-            self.events, self.inferred, self.known.exact, self.known.runs
+            "{containers} containers, {} events of them on the ledger, {} of these inferred; {} of {} runs are exact, and all but {} of {} outside \
+             gaps ({}); the collector holds {resident} KiB",
+            self.events,
+            self.inferred,
+            known.exact,
+            known.runs,
+            known.inexact_outside.len(),
+            known.outside,
+            known.inexact_outside.join("; ")
         )
     }
 }

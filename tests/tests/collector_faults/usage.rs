@@ -9,12 +9,16 @@ use e2l_reader::{Interval, Life, Measured, Range, Watch, Why};
 const TOLD_WITHIN: u128 = 1_000_000_000;
 
 /// How well the ledger knows the runs.
-#[derive(Debug, Default, Clone, Copy)]
+#[derive(Debug, Default, Clone)]
 pub struct Known {
     /// Runs on the ledger.
     pub runs: usize,
     /// Those of them whose times are those of inspection.
     pub exact: usize,
+    /// Runs that overlap no gap.
+    pub outside: usize,
+    /// Those of them whose times are not those of inspection, each with what happened to it.
+    pub inexact_outside: Vec<String>,
 }
 
 /// Compares run time, paused time, and reserved CPU and memory of each container, up to the collector's last word, with what
@@ -103,8 +107,26 @@ pub fn check(events: &[Event], truth: &Truth, host: Limits, round: &str) -> Know
         if life.runs.len() == true_life.runs.len() && life.runs.iter().all(|run| run.is_exact) {
             assert_eq!(measured.out_of_memory, killed as u64, "{}", context());
         }
-        known.runs += life.runs.len();
-        known.exact += life.runs.iter().filter(|run| run.is_exact).count();
+        let gaps_of_all = watch.gaps().iter().map(|(gap, _)| *gap);
+        let unknown = life.unknown.iter();
+        let own_gaps = unknown.filter(|unknown| matches!(unknown.why, Why::Gap(_) | Why::Before));
+        let gaps: Vec<Interval> = gaps_of_all.chain(own_gaps.map(|gap| gap.time)).collect();
+        for (number, run) in (1..).zip(&life.runs) {
+            let is_outside = gaps.iter().all(|gap| gap.common(run.time).is_none());
+            known.runs += 1;
+            known.exact += usize::from(run.is_exact);
+            known.outside += usize::from(is_outside);
+            if is_outside && !run.is_exact {
+                let removed = if true_life.ended_within.is_some() {
+                    ", removed by the engine"
+                } else {
+                    ""
+                };
+                let (runs, length) = (life.runs.len(), run.time.length() / 1_000_000);
+                let what = format!("run {number} of {runs}, {length} ms{removed}");
+                known.inexact_outside.push(what);
+            }
+        }
     }
     known
 }

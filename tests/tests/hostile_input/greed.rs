@@ -98,6 +98,7 @@ async fn an_actor_with_ever_more_members_shuts_out_neither_peers_nor_collectors(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "minutes: `make test-long` runs it"]
 async fn an_actor_that_writes_without_end_is_held_to_its_quota_and_the_others_go_on() {
     let network = Network::start(1);
     let members = Members::of(&network).unwrap();

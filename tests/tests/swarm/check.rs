@@ -81,14 +81,14 @@ fn as_recorded(event: &Value) -> Value {
         .collect()
 }
 
-/// What engines emitted: a collector also says that it is there and what it reads, once at each start, and on a manager which
-/// tasks there are.
+/// The events that engines emitted. The others are the collectors' own reports: heartbeats, the engine, the opening inventory,
+/// and on a manager the tasks.
 fn of_engines(events: &[Value]) -> impl Iterator<Item = &Value> {
     events.iter().filter(|event| !is_statement(event))
 }
 
 fn is_statement(event: &Value) -> bool {
-    let own = ["heartbeat", "engine", "tasks"];
+    let own = ["heartbeat", "engine", "inventory", "tasks"];
     event["type"] == "collector" && own.iter().any(|action| event["action"] == *action)
 }
 

@@ -24,8 +24,16 @@ fn the_life_of_a_service_is_on_every_ledger_as_its_engines_told_it() {
         "0",
         "--container-label-add",
         "changed=yes",
+        "--reserve-cpu=0.1",
+        "--reserve-memory=16M",
         SERVICE,
     ]);
+    wait_until("the reservations are recorded", PATIENCE, || {
+        let tasks = scene
+            .network
+            .json("user", &["events", "--type", "collector", "--action", "tasks"]);
+        tasks.to_string().contains("@100000000@16777216").then_some(())
+    });
     scene.remove_service();
     let recorded = scene.check();
 

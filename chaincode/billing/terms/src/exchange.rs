@@ -1,5 +1,6 @@
 //! What was said about a tariff and its statements, and who may say what next.
 
+use crate::MAX_OPEN_VERSIONS;
 use crate::tariff::{Extra, Tariff, is_text};
 use e2l_event::Day;
 use serde::{Deserialize, Serialize};
@@ -217,6 +218,13 @@ impl Exchange {
         tariff.check()?;
         if tariff.name != name {
             return Err(format!("the tariff is called `{}`", tariff.name));
+        }
+        let open = self.versions.len() - self.agreed_version().unwrap_or(0) as usize;
+        if open >= MAX_OPEN_VERSIONS {
+            return Err(format!(
+                "{} has not answered the last {MAX_OPEN_VERSIONS} versions: wait for that",
+                self.customer
+            ));
         }
         let next = self.versions.len() as u64 + 1;
         if u64::from(tariff.version) != next {

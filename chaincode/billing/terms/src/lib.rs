@@ -9,10 +9,19 @@ mod tariff;
 pub use exchange::{Deed, Exchange, Issued, Message, Place, Refused, StatementState, VersionState};
 pub use tariff::{Bills, Extra, Rate, Rounding, Tariff, Unit};
 
+/// Most tariffs of one issuer that one customer has not agreed to: anybody can propose tariffs to anybody.
+pub const MAX_UNANSWERED: u32 = 16;
+/// Most versions of a tariff after the one that is agreed on.
+pub const MAX_OPEN_VERSIONS: usize = 8;
+/// Most bytes of a message: its customer reads it, whether it wants to or not.
+pub const MAX_MESSAGE: usize = 64 << 10;
+
 /// Names of the logs.
 pub mod logs {
-    /// Every tariff's issuer and name, as `ISSUER/NAME`, in the order in which they were proposed first.
-    pub const TARIFFS: &[u8] = b"tariffs";
+    /// The tariffs that an actor issues or is to pay, as `ISSUER/NAME`, in the order in which they were proposed first.
+    pub fn tariffs(actor: &str) -> Vec<u8> {
+        ["tariffs/", actor].concat().into_bytes()
+    }
 
     /// All that was said about one tariff.
     pub fn exchange(issuer: &str, tariff: &str) -> Vec<u8> {

@@ -79,7 +79,8 @@ pub fn kept() -> Option<PathBuf> {
 /// # Errors
 /// The file cannot be read, is a package that was altered, or peers would refuse the component.
 pub fn load_contract(path: &Path) -> CliResult<(Component, Option<Package>)> {
-    if path == Path::new(e2l_billing::CHAINCODE) && !path.exists() {
+    // A directory may well have that name: this repository has one.
+    if path == Path::new(e2l_billing::CHAINCODE) && !path.is_file() {
         let component = Component::admit(BILLING_CONTRACT.to_vec(), "the billing contract of this release")?;
         return Ok((component, None));
     }

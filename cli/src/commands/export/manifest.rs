@@ -63,7 +63,8 @@ pub struct DayFile {
     pub blake3: Digest,
     /// Events that the ledger had of the day.
     pub events: u64,
-    /// Whether nothing in it can change but by further events of the day.
+    /// Whether the next export may keep the file. An event of any later day can change a day's runs and usage, so these are only kept
+    /// when an interrupted export goes on.
     pub settled: bool,
 }
 
@@ -154,6 +155,9 @@ impl Manifest {
     pub fn verify(&self, directory: &Path, genesis: &Anchor) -> CliResult<()> {
         let refused =
             |what: String| CliError::refused(what, "do not rely on it: export again, or ask whoever sent it");
+        if self.network != *genesis.network() {
+            return Err(refused("it is of another network than the genesis".to_owned()));
+        }
         let as_of = self
             .as_of
             .as_ref()

@@ -19,9 +19,12 @@ pub fn compare(histories: &[History]) -> String {
         .collect();
     let only = told.iter().filter_map(|(name, events)| {
         let others = told.iter().filter(|(other, _)| other != name);
-        // Who began later cannot have what was before.
+        // A collector that began later cannot have earlier events. But nothing happens before `create`.
         let had_begun = |other: &Told<'_>, (time, _): &(i64, &str)| {
-            other.keys().next().is_some_and(|(first, _)| first <= time)
+            other
+                .keys()
+                .next()
+                .is_some_and(|(first, action)| first <= time || *action == "create")
         };
         let lacks = |(_, other): &(String, Told<'_>), what: &(i64, &str), count: &u32| {
             had_begun(other, what) && other.get(what).is_none_or(|known| known < count)
@@ -42,7 +45,12 @@ pub fn compare(histories: &[History]) -> String {
     let only: Vec<String> = only.collect();
     let count = histories.len();
     match only.as_slice() {
-        [] => format!("these {count} recordings agree"),
+        [] if told.windows(2).all(|pair| pair[0].1 == pair[1].1) => {
+            format!("these {count} recordings agree in times and actions")
+        }
+        [] => format!(
+            "these {count} recordings begin at different times: they agree where they overlap, and earlier events lack a witness"
+        ),
         _ => format!(
             "these {count} recordings DIFFER, or are of different containers: {}",
             only.join("; ")
@@ -102,7 +110,10 @@ mod tests {
         let gap = ("collector", "gap", 3);
         let one = history("c1", &[start, die, gap]);
         let other = history("c2", &[start, die]);
-        assert_eq!(compare(&[one, other]), "these 2 recordings agree");
+        assert_eq!(
+            compare(&[one, other]),
+            "these 2 recordings agree in times and actions"
+        );
 
         let told = compare(&[history("c1", &[start, die]), history("c2", &[start])]);
         assert!(told.contains("DIFFER"), "{told}");
@@ -112,7 +123,10 @@ mod tests {
         );
         assert!(!told.contains("provider/c2 has"), "{told}");
         let later = compare(&[history("c1", &[start, die]), history("c2", &[die])]);
-        assert_eq!(later, "these 2 recordings agree", "one began later");
+        assert!(later.contains("earlier events lack a witness"), "{later}");
+        let create = ("container", "create", 3_000_000_000);
+        let before_its_creation = compare(&[history("c1", &[start, die, create]), history("c2", &[create])]);
+        assert!(before_its_creation.contains("DIFFER"), "{before_its_creation}");
         let twice = compare(&[history("c1", &[start, start]), history("c2", &[start])]);
         assert!(twice.contains("provider/c1 has `start`"), "{twice}");
     }

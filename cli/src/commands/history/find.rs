@@ -7,7 +7,7 @@ use crate::history_read::{Reader, WholeLog};
 use crate::output::sanitise;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::Subject;
-use e2l_ledger::event::logs::{Recording, recorded};
+use e2l_ledger::event::logs::{Recording, collectors, recorded};
 
 /// Collectors that are named where none of them is the one that is wanted.
 const MAX_NAMED: usize = 10;
@@ -37,27 +37,16 @@ pub enum Found {
 /// # Errors
 /// It stands for nothing, or for several; what a peer answers is not proven.
 pub async fn find(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliResult<Found> {
-    match Subject::of(text) {
-        Some(collector @ Subject::Collector { actor, name }) => {
-            return Ok(Found::Histories {
-                id: text.to_owned(),
-                logs: vec![Recording::by(actor, name, collector).log()],
-            });
-        }
-        Some(subject) => {
-            let recordings = Recordings::read(reader, text, subject).await?;
-            if !recordings.logs.is_empty() {
-                return recordings.of(wanted);
-            }
-            if let Some(found) = collector_in_short(reader, text).await? {
-                return Ok(found);
-            }
-            return Ok(Found::Unknown {
-                list: Box::new(recordings.list),
-                named: Listed::named(reader, text, wanted, |_| true).await?.ids(),
-            });
-        }
-        None => {}
+    // A narrow table cuts long ids.
+    let cut = text.strip_suffix('…');
+    if let Some(found) = collector(reader, cut.unwrap_or(text), cut.is_some(), wanted).await? {
+        return Ok(found);
+    }
+    if let Some(start) = cut {
+        return searched(reader, start, wanted).await;
+    }
+    if let Some(subject) = Subject::of(text) {
+        return of_whole_id(reader, text, subject, wanted).await;
     }
     let listed = match leads(reader, text, wanted, None).await? {
         Leads::Id(id, list) => {
@@ -69,6 +58,11 @@ pub async fn find(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliR
     if let Some(id) = listed {
         return all_of(reader, &id, wanted).await;
     }
+    searched(reader, text, wanted).await
+}
+
+/// Looks through all events.
+async fn searched(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliResult<Found> {
     let search = search(reader, text, wanted).await?;
     match choose(text, &search.found)? {
         Some(id) => {
@@ -81,21 +75,72 @@ pub async fn find(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliR
     }
 }
 
-/// A collector as tables show it, such as `provider/host-1`. Containers of containerd are named alike: they come first.
-async fn collector_in_short(reader: &Reader<'_>, text: &str) -> CliResult<Option<Found>> {
-    let Some((actor, collector)) = text.split_once('/') else {
+/// The histories of a whole id. Anybody can record an id that looks like a name, so those who have that name are pointed out.
+async fn of_whole_id(
+    reader: &Reader<'_>,
+    id: &str,
+    subject: Subject<'_>,
+    wanted: Option<&str>,
+) -> CliResult<Found> {
+    if matches!(subject, Subject::Collector { .. }) {
+        return Err(CliError::refused(
+            format!("no collector {id} has said anything about itself"),
+            "`e2l collectors` shows the whole names of all collectors",
+        ));
+    }
+    let recordings = Recordings::read(reader, id, subject).await?;
+    let named = Listed::named(reader, id, wanted, |_| true).await?.ids();
+    if recordings.logs.is_empty() {
+        return Ok(Found::Unknown {
+            list: Box::new(recordings.list),
+            named,
+        });
+    }
+    for other in named.iter().filter(|other| *other != id).take(MAX_NAMED) {
+        reader.session().note(&format!(
+            "`{id}` is taken as an id. It is ALSO the name of {other}"
+        ));
+    }
+    recordings.of(wanted)
+}
+
+/// The collector that a text names, by its id or as `ACTOR/NAME`; with `is_cut` also by the start of these. It comes before a container of
+/// containerd with the same id, which any member could record: `--collector` leads to that one.
+async fn collector(
+    reader: &Reader<'_>,
+    text: &str,
+    is_cut: bool,
+    wanted: Option<&str>,
+) -> CliResult<Option<Found>> {
+    let actor = text.split_once('/').map(|(actor, _)| actor);
+    let Some(actor) = actor.filter(|actor| reader.session().actors().contains(*actor)) else {
         return Ok(None);
     };
-    if !reader.session().actors().contains(actor) {
-        return Ok(None);
+    let listed = reader.log(&collectors(actor)).await?.entries;
+    let all = listed.iter().map(|entry| Recording::Collector {
+        actor,
+        collector: &entry.provenance.sender.name,
+    });
+    let fits = |name: String| name == text || is_cut && name.starts_with(text);
+    let is_wanted = |one: &Recording<'_>| wanted.is_none_or(|wanted| is_by(wanted, &one.recorder()));
+    let found: Vec<_> = all
+        .filter(|one| fits(one.id()) || fits(one.recorder()) && is_wanted(one))
+        .collect();
+    match found.as_slice() {
+        [] => Ok(None),
+        [only] => Ok(Some(Found::Histories {
+            id: only.id(),
+            logs: vec![only.log()],
+        })),
+        several => Err(CliError::refused(
+            format!(
+                "`{}` is the start of {} collectors",
+                sanitise(text),
+                several.len()
+            ),
+            "name one that `e2l collectors` shows",
+        )),
     }
-    let recording = Recording::Collector { actor, collector };
-    let log = recording.log();
-    let is_there = !reader.log(&log).await?.entries.is_empty();
-    Ok(is_there.then(|| Found::Histories {
-        id: recording.id(),
-        logs: vec![log.clone()],
-    }))
 }
 
 /// What a text names among all containers, or all services.
@@ -118,7 +163,7 @@ pub async fn named(reader: &Reader<'_>, text: &str, kind: &str, wanted: Option<&
     } else {
         match leads(reader, text, wanted, Some(kind)).await? {
             Leads::Id(id, _) => (vec![id], true),
-            Leads::Name(names) => (names.ids(), false),
+            Leads::Name(names) => (names.all_ids(text)?, false),
         }
     };
     ids.sort_unstable();

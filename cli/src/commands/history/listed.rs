@@ -10,6 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Objects that are listed when a text stands for several.
 const MAX_CANDIDATES: usize = 10;
+/// Entries of each actor's list that are read, the newest, and up to a page more: whoever records the same name again and again keeps nobody
+/// waiting.
+const NEWEST: u64 = 1000;
 /// What to do then.
 const NAME_ONE: &str =
     "give the whole id of the one you mean, or whom to believe with --collector ACTOR/NAME";
@@ -19,6 +22,8 @@ const NAME_ONE: &str =
 pub struct Listed {
     /// In the order in which they were appended to the lists.
     entries: Vec<Listing>,
+    /// Whether older entries were left out.
+    is_cut: bool,
     /// Of the list that was read last.
     height: u64,
     time_nano: i64,
@@ -61,6 +66,12 @@ pub async fn leads(
     let begun = Listed::read(reader, Index::Short(text), wanted, begins).await?;
     let named = Listed::named(reader, text, wanted, is_of_kind).await?;
     let (ids, others) = (begun.ids(), named.ids());
+    let is_short_start = (4..12).contains(&text.len()) && text.bytes().all(|digit| digit.is_ascii_hexdigit());
+    if is_short_start && !(ids.is_empty() && others.is_empty()) {
+        reader.session().note(&format!(
+            "`{text}` is taken as a name. If you mean the start of an id, give 12 characters"
+        ));
+    }
     let Some(id) = ids.first() else {
         return Ok(Leads::Name(named));
     };
@@ -118,8 +129,9 @@ impl Listed {
             .iter()
             .filter(|actor| wanted.is_none_or(|wanted| actor_of(wanted) == **actor))
         {
-            let list = reader.log(&index.log(actor)).await?;
+            let list = reader.newest(&index.log(actor), NEWEST).await?;
             (listed.height, listed.time_nano) = (list.height, list.time_nano);
+            listed.is_cut |= list.entries.first().is_some_and(|first| first.position > 0);
             let read = |entry: &LogEntry| {
                 let Provenance {
                     sender,
@@ -142,6 +154,23 @@ impl Listed {
         }
         listed.entries.sort_by_key(|entry| entry.place);
         Ok(listed)
+    }
+
+    /// Every id once, where all of them are needed.
+    ///
+    /// # Errors
+    /// There are too many.
+    pub fn all_ids(&self, text: &str) -> CliResult<Vec<String>> {
+        if self.is_cut {
+            return Err(CliError::refused(
+                format!(
+                    "more than {NEWEST} objects have or had the name `{}`",
+                    sanitise(text)
+                ),
+                NAME_ONE,
+            ));
+        }
+        Ok(self.ids())
     }
 
     /// Every id once, the newest first.

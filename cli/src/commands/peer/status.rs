@@ -9,6 +9,7 @@ use e2l_client::{ClientError, LedgerClient, PeerAddress};
 use e2l_identity::{EndsIn, unix_now};
 use futures::future::join_all;
 use serde::Serialize;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::time::Duration;
@@ -187,16 +188,26 @@ enum Answer {
     },
 }
 
+async fn ask_all(session: &Session) -> Vec<Answer> {
+    // Where nobody answers those of the genesis are named.
+    let client = session.current_client().await;
+    let client = client.unwrap_or_else(|_| session.client().clone());
+    let peers: Vec<PeerAddress> = client.peers().cloned().collect();
+    join_all(peers.iter().map(|peer| ask(&client, peer))).await
+}
+
+/// What every peer says of itself, as objects; with `error` where one does not answer.
+pub async fn objects(session: &Session) -> Vec<Value> {
+    let answers = ask_all(session).await;
+    answers.iter().map(|answer| json!(answer)).collect()
+}
+
 /// Asks every peer, and compares them.
 ///
 /// # Errors
 /// A peer does not answer, or two contradict each other.
 pub(super) async fn every(session: &Session) -> CliResult<()> {
-    // Where nobody answers those of the genesis are named.
-    let client = session.current_client().await;
-    let client = client.unwrap_or_else(|_| session.client().clone());
-    let peers: Vec<PeerAddress> = client.peers().cloned().collect();
-    let answers = join_all(peers.iter().map(|peer| ask(&client, peer))).await;
+    let answers = ask_all(session).await;
     let listing = Listing {
         columns: &FIELDS,
         table: overview(&answers),

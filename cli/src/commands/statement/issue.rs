@@ -1,19 +1,19 @@
 //! `e2l statement draft` and `issue`.
 
-use super::file::StatementFile;
+use super::file::write_file;
 use super::state::{is_as_issued, state};
 use super::{StatementName, show};
 use crate::commands::billing::{Wanted, caller, only, say};
 use crate::commands::events::moment;
-use crate::commands::usage::{EVENTS_CONTRACT, month};
+use crate::commands::usage::month;
 use crate::error::{CliError, CliResult};
 use crate::output::{csv_header, csv_row, stamp};
 use crate::replace_file::replace_file;
 use crate::session::{Session, anchor_of};
 use crate::unix_now_nano;
 use e2l_billing::contract::{Deed, Extra};
-use e2l_billing::{Biller, Draft, Statement, TariffName, Until, focus, page};
-use e2l_reader::{Keeping, Verifier};
+use e2l_billing::{Biller, Draft, Record, Statement, StatementFile, TariffName, Until, focus, page};
+use e2l_reader::{EVENTS_CONTRACT, Keeping, Verifier};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ pub struct DraftArgs {
     #[command(flatten)]
     tariff: Wanted,
     /// The tariff by who pays, where its issuer has one for each
-    #[arg(long, value_name = "ACTOR", conflicts_with = "tariff")]
+    #[arg(long, value_name = "ACTOR", conflicts_with_all = ["tariff", "tariff_option"])]
     customer: Option<String>,
     /// Bill up to the end of this month, such as 2026-11
     #[arg(long, value_name = "YEAR-MONTH", value_parser = month)]
@@ -87,30 +87,7 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) 
         ));
     }
     let until = until.map_or(Until::Reported, Until::Moment);
-    let (shares, extras): (Vec<Extra>, Vec<Extra>) = args
-        .add
-        .iter()
-        .cloned()
-        .partition(|extra| extra.amount.ends_with('%'));
-    let mut draft = Draft {
-        until,
-        height: record.height,
-        extras,
-    };
-    let mut statement = biller.draft(&record, &draft).await?;
-    if !shares.is_empty() {
-        // The end must stay where it was.
-        draft.until = statement.time().map_or(until, |time| Until::Moment(time.to));
-        draft.extras.extend(shares.into_iter().map(|share| {
-            Extra {
-                amount: statement
-                    .share(share.amount.trim_end_matches('%'))
-                    .unwrap_or_default(),
-                text: format!("{}, {}", share.text, share.amount),
-            }
-        }));
-        statement = biller.draft(&record, &draft).await?;
-    }
+    let statement = with_extras(&biller, &record, (until, &args.add)).await?;
     let awaited: Vec<&str> = statement.awaited().collect();
     if !awaited.is_empty() && is_issued {
         return Err(CliError::refused(
@@ -124,6 +101,13 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) 
         ));
     }
     if is_issued {
+        // If the file cannot be written, nothing is issued.
+        put(
+            session,
+            &statement,
+            &verifier,
+            (args.out.as_ref(), "not issued yet"),
+        )?;
         issue(session, &name, &statement).await?;
         // The file proves that, too.
         verifier
@@ -151,6 +135,33 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) 
     }
 }
 
+/// The next statement, with amounts that are not computed from the ledger. A part is one of all that stands before it.
+async fn with_extras(
+    biller: &Biller<'_, Source>,
+    record: &Record,
+    (until, added): (Until, &[Extra]),
+) -> CliResult<Statement> {
+    let mut draft = Draft {
+        until,
+        height: record.height,
+        extras: Vec::new(),
+    };
+    for extra in added {
+        let Some(percent) = extra.amount.strip_suffix('%') else {
+            draft.extras.push(extra.clone());
+            continue;
+        };
+        let before = biller.draft(record, &draft).await?;
+        // The end must stay where it is.
+        draft.until = before.time().map_or(until, |time| Until::Moment(time.to));
+        draft.extras.push(Extra {
+            amount: before.share(percent).unwrap_or_default(),
+            text: format!("{}, {}", extra.text, extra.amount),
+        });
+    }
+    Ok(biller.draft(record, &draft).await?)
+}
+
 async fn issue(session: &Session, name: &TariffName, statement: &Statement) -> CliResult<()> {
     let issued = statement
         .issued()
@@ -158,29 +169,59 @@ async fn issue(session: &Session, name: &TariffName, statement: &Statement) -> C
     say(session, name, Deed::Issue(issued)).await.map(drop)
 }
 
+/// A statement with all that it was computed from.
+///
+/// # Errors
+/// The proofs are too large for a file.
+pub(super) fn file_of(statement: &Statement, verifier: &Verifier<Source>) -> CliResult<StatementFile> {
+    let file = StatementFile::new(statement.clone(), &verifier.source().answers());
+    file.map_err(|bytes| {
+        CliError::refused(
+            format!(
+                "the proofs of this tariff's containers have {} MB, more than a file may have",
+                bytes >> 20
+            ),
+            "issue it without --out: the customer checks it at its own peer with `e2l statement show`",
+        )
+    })
+}
+
+/// Writes the statement to the file that was asked for, and says what can be done with it.
 pub(super) fn write(
     session: &Session,
     statement: &Statement,
     verifier: &Verifier<Source>,
     (out, state): (Option<&PathBuf>, &str),
 ) -> CliResult<()> {
-    let Some(path) = out else { return Ok(()) };
+    let bytes = put(session, statement, verifier, (out, state))?;
+    if let Some((path, bytes)) = out.zip(bytes) {
+        session.note(&format!(
+            "{} has the statement with its proofs, {} KB: `e2l verify` checks it against the network's genesis.json",
+            path.display(),
+            bytes / 1000
+        ));
+    } else if let Some(path) = out {
+        session.note(&format!("the statement is in {}", path.display()));
+    }
+    Ok(())
+}
+
+/// Writes the file. Returns its size in bytes if it has the proofs.
+fn put(
+    session: &Session,
+    statement: &Statement,
+    verifier: &Verifier<Source>,
+    (out, state): (Option<&PathBuf>, &str),
+) -> CliResult<Option<usize>> {
+    let Some(path) = out else { return Ok(None) };
     match path.extension().and_then(|extension| extension.to_str()) {
-        Some("html") => return replace_file(path, page(statement, state).as_bytes()),
+        Some("html") => replace_file(path, page(statement, state).as_bytes()).map(|()| None),
         Some("csv") => {
             let rows = focus::rows(statement, statement.issuer == caller(session));
             let rows = rows.iter().map(|row| csv_row(&focus::COLUMNS, row));
             let text = csv_header(&focus::COLUMNS) + &rows.collect::<String>();
-            return replace_file(path, text.as_bytes());
+            replace_file(path, text.as_bytes()).map(|()| None)
         }
-        _ => {}
+        _ => write_file(&file_of(statement, verifier)?, path).map(Some),
     }
-    let file = StatementFile::new(statement.clone(), &verifier.source().answers());
-    let bytes = file.write(path)?;
-    session.note(&format!(
-        "{} has the statement with its proofs, {} KB: `e2l verify` checks it against the network's genesis.json",
-        path.display(),
-        bytes / 1000
-    ));
-    Ok(())
 }

@@ -2,14 +2,14 @@
 
 use super::show;
 use super::state::{day_and_time, state_of};
-use crate::commands::billing::{biller, tariff_names};
+use crate::commands::billing::{Whose, biller, tariff_names};
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table};
 use crate::session::Session;
 use e2l_billing::Record;
 use serde_json::{Value, json};
 
-pub(super) async fn list(session: &Session) -> CliResult<()> {
+pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
     let mut table = Table::new([
         Column::new("STATEMENT").shrink(14),
         Column::new("CUSTOMER").shrink(8),
@@ -19,13 +19,22 @@ pub(super) async fn list(session: &Session) -> CliResult<()> {
         Column::new("STATE SINCE (UTC)").optional(1),
     ]);
     let mut items: Vec<Value> = Vec::new();
-    for name in tariff_names(session).await? {
-        let record = biller(session)?.of(&name).record().await?;
+    for name in tariff_names(session, whose).await? {
+        let live = biller(session)?;
+        let biller = live.of(&name);
+        let record = biller.record().await?;
+        let corrected = biller.corrected(&record).await?;
         for (number, state) in (1_u32..).zip(&record.exchange.statements) {
             let Some((issued, _)) = record.issued(number) else {
                 continue;
             };
-            let (since, said) = (last_said(&record, number), state_of(state));
+            let (since, mut said) = (
+                last_said(&record, number),
+                state_of(&record, number).unwrap_or_default(),
+            );
+            if corrected.contains_key(&number) {
+                said += ", corrected";
+            }
             let style = match (state.is_accepted, state.disputed.is_empty()) {
                 (true, _) => Style::Good,
                 (false, true) => Style::Plain,

@@ -1,19 +1,28 @@
 //! `e2l reconcile`: a bill of another system, compared with what the ledger gives.
 
 use super::StatementName;
-use super::issue::reader;
+use super::file::write_file;
+use super::issue::{file_of, reader};
+use super::show::event_objects;
 use crate::commands::billing::Wanted;
-use crate::commands::usage::{EVENTS_CONTRACT, month};
+use crate::commands::usage::month;
 use crate::error::{CliError, CliResult};
-use crate::output::{Cell, Column, Listing, Style, Table, parse_moment, quoted, sanitise, short_id};
+use crate::output::{
+    Cell, Column, Format, Listing, Style, Table, parse_moment, quoted, sanitise, short_id, stamp,
+};
 use crate::session::Session;
 use crate::unix_now_nano;
+use bytes::Bytes;
 use e2l_billing::{
     BilledRow, Biller, Difference, Draft, Exact, Until, exact, parse_exact, reconcile, shortened,
 };
-use e2l_reader::Interval;
-use serde_json::json;
+use e2l_reader::{EVENTS_CONTRACT, Interval, rfc3339};
+use parquet::errors::ParquetError;
+use parquet::file::reader::{FileReader, SerializedFileReader};
+use parquet::record::Field;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 
 /// What a bill says, with the columns of FOCUS that say it.
@@ -26,19 +35,21 @@ const COLUMNS: [(&str, &str); 7] = [
     ("price", "ListUnitPrice"),
     ("amount", "BilledCost"),
 ];
+/// How a Parquet file begins.
+const PARQUET: &[u8] = b"PAR1";
 /// Decimals that people see.
 const DECIMALS: u8 = 6;
 
 /// What is compared.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ReconcileArgs {
-    /// The bill, as CSV with a row for each run; one without a container is a correction
-    #[arg(value_name = "BILL.csv")]
+    /// The bill, as CSV or Parquet with a row for each run; one without a container is a correction
+    #[arg(value_name = "BILL")]
     bill: PathBuf,
     #[command(flatten)]
     tariff: Wanted,
     /// Compare with this statement, as ISSUER/TARIFF/NUMBER [default: with the next one, which is not issued yet]
-    #[arg(long, value_name = "STATEMENT", conflicts_with_all = ["tariff", "month"])]
+    #[arg(long, value_name = "STATEMENT", conflicts_with_all = ["tariff", "tariff_option", "month"])]
     statement: Option<StatementName>,
     /// Of the next statement: up to the end of this month, such as 2026-11
     #[arg(long, value_name = "YEAR-MONTH", value_parser = month)]
@@ -47,6 +58,9 @@ pub struct ReconcileArgs {
     /// ended=ChargePeriodEnd, quantity=PricingQuantity, price=ListUnitPrice, amount=BilledCost]
     #[arg(long, value_name = "WHAT=COLUMN", value_delimiter = ',', value_parser = column)]
     columns: Vec<(String, String)>,
+    /// Write the bill, the statement and its proofs to this file: its receiver sees the same differences with `e2l verify`, without a peer
+    #[arg(long, value_name = "FILE.json")]
+    out: Option<PathBuf>,
 }
 
 fn column(text: &str) -> Result<(String, String), String> {
@@ -86,9 +100,36 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
             biller.draft(&record, &draft).await?
         }
     };
+    if let Some(awaited) = statement.awaited().next() {
+        return Err(CliError::refused(
+            format!(
+                "{awaited} has not reported up to {} so far: what is missing would look like a difference",
+                statement.until
+            ),
+            "wait for its next heartbeat, or leave --month out",
+        ));
+    }
     let runs = biller.runs_of(&record, &statement).await?;
     let found = reconcile(&statement, &runs, &bill);
-    show(session, &found, &statement.currency)?;
+    if let Some(path) = &args.out {
+        write_file(&file_of(&statement, &verifier)?.with_bill(bill.clone()), path)?;
+        session.note(&format!(
+            "{} has the differences with their proofs",
+            path.display()
+        ));
+    }
+    show(&found, &statement.currency, session.format())?;
+    if record.cancelled(statement.number).is_some() {
+        session.note("this statement was cancelled by its issuer");
+    }
+    if !found.is_empty() {
+        let sum: Exact = found.iter().map(|one| &one.amount).sum();
+        session.note(&format!(
+            "too much in all: {} {}",
+            shortened(&exact(&sum), DECIMALS),
+            statement.currency
+        ));
+    }
     match found.len() {
         0 => {
             session.note(&format!(
@@ -98,28 +139,52 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
             ));
             Ok(())
         }
-        1 => Err(differs("1 difference", &args.bill)),
-        count => Err(differs(&format!("{count} differences"), &args.bill)),
+        1 => Err(differs("1 difference", args)),
+        count => Err(differs(&format!("{count} differences"), args)),
     }
 }
 
-fn differs(count: &str, bill: &Path) -> CliError {
+fn differs(count: &str, args: &ReconcileArgs) -> CliError {
+    let next = match &args.out {
+        Some(path) => format!(
+            "send {} to whoever wrote the bill: `e2l verify` shows the same",
+            path.display()
+        ),
+        None => {
+            "`--out FILE.json` writes the differences with their proofs, to send to the issuer of the bill"
+                .to_owned()
+        }
+    };
     CliError::refused(
-        format!("{} has {count} from what the ledger gives", bill.display()),
-        "`e2l history ID` shows the events behind a run; hand its proof on with --out",
+        format!("{} has {count} from what the ledger gives", args.bill.display()),
+        next,
     )
 }
 
-fn show(session: &Session, found: &[Difference], currency: &str) -> CliResult<()> {
+/// Differences as objects, for programs.
+pub fn objects(found: &[Difference], currency: &str) -> Vec<Value> {
+    let object = |one: &Difference| {
+        json!({
+            "rows": one.rows, "what": one.what.as_str(), "container": one.container, "line": one.line,
+            "amount": exact(&one.amount), "currency": currency, "explained": one.explained,
+            "events": event_objects(&one.events),
+        })
+    };
+    found.iter().map(object).collect()
+}
+
+/// Prints differences.
+///
+/// # Errors
+/// Nobody reads the output.
+pub fn show(found: &[Difference], currency: &str, format: Format) -> CliResult<()> {
     let mut table = Table::new([
         Column::new("ROW").right(),
         Column::new("WHAT"),
         Column::new("CONTAINER").shrink(12),
         Column::new("LINE").shrink(8),
         Column::new("TOO MUCH").right(),
-        Column::new("WHY").shrink(20),
     ]);
-    let mut items = Vec::new();
     for one in found {
         let rows: Vec<String> = one.rows.iter().map(u64::to_string).collect();
         let amount = exact(&one.amount);
@@ -129,12 +194,7 @@ fn show(session: &Session, found: &[Difference], currency: &str) -> CliResult<()
             Cell::new(short_id(&one.container), Style::Accent),
             sanitise(&one.line).into(),
             format!("{} {currency}", shortened(&amount, DECIMALS)).into(),
-            sanitise(&one.explained).into(),
         ]);
-        items.push(json!({
-            "rows": one.rows, "what": one.what.as_str(), "container": one.container, "line": one.line, "amount": amount,
-            "currency": currency, "explained": one.explained,
-        }));
     }
     let listing = Listing {
         columns: &[
@@ -145,23 +205,58 @@ fn show(session: &Session, found: &[Difference], currency: &str) -> CliResult<()
             "amount",
             "currency",
             "explained",
+            "events",
         ],
-        items: &items,
+        items: &objects(found, currency),
         table,
     };
-    listing.print(session.format())
+    listing.print(format)?;
+    match format {
+        Format::Table => found.iter().try_for_each(explain),
+        _ => Ok(()),
+    }
+}
+
+/// Prints the reason for a difference, and the events that show it.
+fn explain(one: &Difference) -> CliResult<()> {
+    let mut out = std::io::stdout().lock();
+    let about = match (one.rows.first(), one.container.as_str()) {
+        (Some(row), _) => format!("Row {row}"),
+        (None, "") => one.line.clone(),
+        (None, container) => format!("{}, {}", short_id(container), one.line),
+    };
+    writeln!(out, "\n{}: {}", sanitise(&about), sanitise(&one.explained))?;
+    for event in &one.events {
+        let (time, id) = (stamp(event.time_nano), event.transaction.to_string());
+        writeln!(
+            out,
+            "  {time} UTC  {:<7}  transaction {}",
+            event.action,
+            short_id(&id)
+        )?;
+    }
+    Ok(())
 }
 
 /// Reads a bill.
 fn read(path: &Path, named: &[(String, String)]) -> CliResult<Vec<BilledRow>> {
-    let text = std::fs::read_to_string(path).map_err(|error| CliError::file("read", path, &error))?;
+    let content = std::fs::read(path).map_err(|error| CliError::file("read", path, &error))?;
     let wrong = |row: u64, why: String| {
+        let place = if row == 0 {
+            String::new()
+        } else {
+            format!(", row {row}")
+        };
         CliError::usage(
-            format!("{}, row {row}: {}", path.display(), quoted(why)),
-            "correct it, or say with --columns which column says what",
+            format!("{}{place}: {}", path.display(), quoted(why)),
+            "a bill needs one row for each run; --columns says which column has what",
         )
     };
-    let mut lines = records(&text).into_iter();
+    let lines = match content.starts_with(PARQUET) {
+        true => parquet_records(content).map_err(|error| wrong(0, error.to_string()))?,
+        false => csv_records(&content).map_err(|error| wrong(0, error.to_string()))?,
+    };
+    let mut lines = lines.into_iter();
     let header = lines.next().unwrap_or_default();
     let mut places: BTreeMap<&str, usize> = BTreeMap::new();
     for (what, usual) in COLUMNS {
@@ -171,7 +266,7 @@ fn read(path: &Path, named: &[(String, String)]) -> CliResult<Vec<BilledRow>> {
             .map_or(usual, |(_, column)| column);
         if let Some(place) = header.iter().position(|name| name == column) {
             places.insert(what, place);
-        } else if ["container", "amount"].contains(&what) {
+        } else if ["container", "amount"].contains(&what) || column != usual {
             return Err(wrong(0, format!("there is no column `{column}` for the {what}")));
         }
     }
@@ -208,33 +303,41 @@ fn read(path: &Path, named: &[(String, String)]) -> CliResult<Vec<BilledRow>> {
     Ok(rows)
 }
 
-/// Rows of CSV as RFC 4180 has it. Quotation marks may hold commas, line ends, and quotation marks that are doubled.
-fn records(text: &str) -> Vec<Vec<String>> {
-    let (mut rows, mut row, mut field) = (Vec::new(), Vec::new(), String::new());
-    let mut characters = text.trim_start_matches('\u{feff}').chars().peekable();
-    let mut is_quoted = false;
-    while let Some(character) = characters.next() {
-        match (character, is_quoted) {
-            ('"', true) if characters.peek() == Some(&'"') => {
-                characters.next();
-                field.push('"');
-            }
-            ('"', _) => is_quoted = !is_quoted,
-            (',', false) => row.push(std::mem::take(&mut field)),
-            ('\r', false) => {}
-            ('\n', false) => {
-                row.push(std::mem::take(&mut field));
-                rows.push(std::mem::take(&mut row));
-            }
-            (other, _) => field.push(other),
-        }
+/// Rows of a Parquet file, after the names of its columns.
+fn parquet_records(content: Vec<u8>) -> Result<Vec<Vec<String>>, ParquetError> {
+    let file = SerializedFileReader::new(Bytes::from(content))?;
+    // Not its leaves: a column may be a list or a map.
+    let columns = file.metadata().file_metadata().schema_descr().root_schema();
+    let columns = columns.get_fields().iter();
+    let mut rows = vec![columns.map(|column| column.name().to_owned()).collect()];
+    for row in file.get_row_iter(None)? {
+        rows.push(row?.get_column_iter().map(|(_, field)| text_of(field)).collect());
     }
-    if !field.is_empty() || !row.is_empty() {
-        row.push(field);
-        rows.push(row);
+    Ok(rows)
+}
+
+/// A value as a CSV would have it.
+fn text_of(field: &Field) -> String {
+    match field {
+        Field::Null => String::new(),
+        Field::Str(text) => text.clone(),
+        Field::TimestampMillis(milliseconds) => rfc3339(milliseconds.saturating_mul(1_000_000)),
+        Field::TimestampMicros(microseconds) => rfc3339(microseconds.saturating_mul(1000)),
+        Field::Double(number) => number.to_string(),
+        Field::Float(number) => number.to_string(),
+        other => other.to_string(),
     }
-    rows.retain(|row| row.iter().any(|field| !field.is_empty()));
-    rows
+}
+
+/// Rows of CSV. Each has as many fields as the first, or it is not read: nothing in a row may hide another.
+fn csv_records(content: &[u8]) -> Result<Vec<Vec<String>>, csv::Error> {
+    let content = content.strip_prefix(b"\xef\xbb\xbf").unwrap_or(content);
+    let mut reader = csv::ReaderBuilder::new().has_headers(false).from_reader(content);
+    let rows = reader.byte_records().map(|row| {
+        let text = |field: &[u8]| String::from_utf8_lossy(field).into_owned();
+        row.map(|row| row.iter().map(text).collect())
+    });
+    rows.collect()
 }
 
 #[cfg(test)]
@@ -242,16 +345,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn csv_of_others_is_read() {
-        let text = "\u{feff}a,\"b \"\"x\"\"\",c\r\n1,\"2,\n3\",\r\n\n4,5,6";
-        let rows = records(text);
+    fn csv_of_others_is_read_and_no_row_hides_another() {
+        let rows = |text: &str| csv_records(text.as_bytes());
+        let read = rows("\u{feff}a,\"b \"\"x\"\"\",c\r\n1,\"2,\n3\",\r\n\n4,5,6").unwrap();
         assert_eq!(
-            rows,
+            read,
             [
                 vec!["a", "b \"x\"", "c"],
                 vec!["1", "2,\n3", ""],
                 vec!["4", "5", "6"]
             ]
         );
+        // A mark within a field is no quotation, and an old Mac's line end is one.
+        let read = rows("a,b\n1,Disk 3.5\" included\r2,fee").unwrap();
+        assert_eq!(read[1..], [["1", "Disk 3.5\" included"], ["2", "fee"]]);
+        assert!(rows("a,b\n1,2,3").is_err(), "another number of fields");
     }
 }

@@ -8,7 +8,8 @@ use crate::output::{
 use crate::session::Session;
 use e2l_billing::contract::Deed;
 use e2l_billing::{Record, RunPart, Statement, shortened, unit_name};
-use serde_json::json;
+use e2l_reader::EventRef;
+use serde_json::{Value, json};
 use std::io::Write;
 use std::time::Duration;
 
@@ -103,7 +104,7 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
         ]);
         if is_range {
             notes.push(format!(
-                "line {} may be {} to {}, because {}",
+                "line {} may be {} to {}: {}",
                 line.number,
                 line.lowest,
                 line.highest,
@@ -143,19 +144,12 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
             true,
         );
     }
-    added(format!("Total, {}", shown.currency), &shown.total, false);
     if shown.rounding != "0" {
-        let by = shortened(&shown.rounding, DECIMALS);
-        notes.push(match by.strip_prefix('-') {
-            Some(by) => format!("rounded, the amounts are {by} lower than exactly"),
-            None => format!("rounded, the amounts are {by} higher than exactly"),
-        });
+        let by = format!("({})", shortened(&shown.rounding, DECIMALS));
+        added("Rounding, included above".to_owned(), &by, false);
     }
-    let containers = match shown.containers_read {
-        1 => "1 container".to_owned(),
-        count => format!("{count} containers"),
-    };
-    notes.push(format!("{} events of {containers} were read", shown.events_read));
+    added(format!("Total, {}", shown.currency), &shown.total, false);
+    notes.push(shown.events_in_words());
     for reporting in &shown.reporting {
         let until = reporting.until.as_deref().map_or("nothing yet", |until| until);
         let awaited = if reporting.is_awaited {
@@ -185,25 +179,30 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
     let mut table = Table::new([
         Column::new("CONTAINER").shrink(10),
         Column::new("ID"),
-        Column::new("STARTED (UTC)"),
-        Column::new("RAN").right(),
+        Column::new("BILLED FROM (UTC)"),
+        Column::new("FOR").right(),
+        Column::new("PAUSED").right(),
         Column::new("QUANTITY").right(),
         Column::new("COLLECTOR").shrink(10).optional(1),
     ]);
     let mut items = Vec::new();
     for part in parts {
-        let (started, ran) = part.run.as_ref().map_or_else(
-            || ("not known".to_owned(), String::new()),
-            |run| {
-                let length = Duration::from_nanos(run.time.length());
-                (stamp(run.time.from), span(length))
-            },
-        );
+        // What a line counts by runs has no time of its own.
+        let started = part.time.or(part.run.as_ref().map(|run| run.time));
+        let started = started.map_or_else(|| "not known".to_owned(), |time| stamp(time.from));
+        let length = |nano: u64| span(Duration::from_nanos(nano));
+        let billed = part.time.map_or_else(String::new, |time| length(time.length()));
+        let paused = if part.paused > 0 {
+            length(part.paused)
+        } else {
+            String::new()
+        };
         table.push(vec![
             Cell::new(&part.name, Style::Bold),
             Cell::new(short_id(&part.container), Style::Accent),
             started.into(),
-            ran.into(),
+            billed.into(),
+            paused.into(),
             shortened(&part.quantity(), DECIMALS).into(),
             Cell::new(&part.recorder, Style::Dim),
         ]);
@@ -212,6 +211,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
             "started": part.run.as_ref().map(|run| e2l_reader::rfc3339(run.time.from)),
             "ended": part.run.as_ref().map(|run| e2l_reader::rfc3339(run.time.to)),
             "billed_from": part.time.map(|time| e2l_reader::rfc3339(time.from)),
+            "events": event_objects(&part.events),
             "billed_to": part.time.map(|time| e2l_reader::rfc3339(time.to)),
         }));
     }
@@ -225,11 +225,20 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
             "ended",
             "billed_from",
             "billed_to",
+            "events",
         ],
         items: &items,
         table,
     };
     listing.print(session.format())?;
-    session.note("`e2l history ID` shows the events of a container");
+    session.note(
+        "`e2l tariff show` says what paused time and short runs count; `e2l history ID` shows the events of a container",
+    );
     Ok(())
+}
+
+/// The events behind a run, for programs.
+pub fn event_objects(events: &[EventRef]) -> Vec<Value> {
+    let object = |event: &EventRef| json!({ "action": event.action, "time": e2l_reader::rfc3339(event.time_nano), "tx_id": event.transaction });
+    events.iter().map(object).collect()
 }

@@ -1,34 +1,55 @@
 //! How far a statement has come, and whether it is what the ledger gives.
 
 use super::StatementName;
-use crate::commands::usage::EVENTS_CONTRACT;
 use crate::error::{CliError, CliResult};
 use crate::output::stamp;
 use crate::session::Session;
-use e2l_billing::contract::StatementState;
+use e2l_billing::contract::Deed;
 use e2l_billing::{Biller, Record, Statement};
+use e2l_reader::EVENTS_CONTRACT;
 
-/// How far a statement has come, in words.
-pub(super) fn state_of(state: &StatementState) -> String {
-    if state.is_cancelled {
-        return "cancelled".to_owned();
+/// How far a statement has come, in words; `None` if it was not issued.
+pub(super) fn state_of(record: &Record, number: u32) -> Option<String> {
+    let state = record.state(number)?;
+    let words = match (state.is_cancelled, state.is_accepted) {
+        (true, _) => "cancelled",
+        (_, true) => "accepted",
+        _ if state.disputed.is_empty() => "issued",
+        // It is the customer's turn.
+        _ if !answered_lines(record, number).is_empty() => "answered",
+        _ => "disputed",
+    };
+    if !["answered", "disputed"].contains(&words) {
+        return Some(words.to_owned());
     }
     let lines: Vec<String> = state.disputed.iter().map(u32::to_string).collect();
-    match (lines.as_slice(), state.is_accepted) {
-        (_, true) => "accepted".to_owned(),
-        ([], false) => "issued".to_owned(),
-        ([line], false) => format!("disputed: line {line}"),
-        (lines, false) => format!("disputed: lines {}", lines.join(", ")),
-    }
+    let noun = if lines.len() == 1 { "line" } else { "lines" };
+    Some(format!("{words}: {noun} {}", lines.join(", ")))
+}
+
+/// The disputed lines of a statement if the issuer has answered all of them; otherwise nothing.
+pub(super) fn answered_lines(record: &Record, number: u32) -> Vec<u32> {
+    let disputed = record.state(number).into_iter().flat_map(|state| &state.disputed);
+    let answered = disputed.map(|line| is_answered(record, number, *line).then_some(*line));
+    answered.collect::<Option<_>>().unwrap_or_default()
+}
+
+/// Whether the issuer had the last word about a line.
+fn is_answered(record: &Record, number: u32, wanted: u32) -> bool {
+    let last = record.said.iter().rev().find_map(|said| match said.deed {
+        Deed::Dispute { statement, line, .. } if (statement, line) == (number, wanted) => Some(false),
+        Deed::Answer { statement, line, .. } if (statement, line) == (number, wanted) => Some(true),
+        _ => None,
+    });
+    last == Some(true)
 }
 
 /// When a statement was issued, and how far it has come.
 pub(super) fn state(record: &Record, number: u32) -> String {
-    let place = (number as usize).checked_sub(1);
-    let known = place.and_then(|place| record.exchange.statements.get(place));
     let issued = record.issued(number).map_or(0, |(_, said)| said.time_nano);
-    match known.map(state_of).as_deref() {
+    match state_of(record, number).as_deref() {
         None => "draft, not issued".to_owned(),
+        Some("cancelled") => "CANCELLED by its issuer: do not pay".to_owned(),
         Some("issued") => format!("issued {} UTC", day_and_time(issued)),
         Some(state) => format!("issued {} UTC, {state}", day_and_time(issued)),
     }

@@ -1,29 +1,38 @@
-//! The period that is asked for. In UTC, as the ledger's times are.
+//! The period that is asked for: in UTC, as the ledger's times are, unless a time zone is named.
 
-use crate::commands::events::moment;
 use crate::error::{CliError, CliResult};
-use crate::output::stamp;
+use crate::output::{from_local, parse_moment_in, stamp, to_local};
 use e2l_ledger::event::Day;
 use e2l_reader::{DAY, Interval, time_of};
+use jiff::tz::TimeZone;
 
 /// How a period is given.
 #[derive(Debug, Clone, clap::Args)]
 pub struct PeriodArgs {
     /// From this moment on, as for `e2l events` [default: the beginning of today]
-    #[arg(long, value_name = "MOMENT", value_parser = moment, conflicts_with_all = ["month", "today"])]
-    since: Option<i64>,
+    #[arg(long, value_name = "MOMENT", conflicts_with_all = ["month", "today"])]
+    since: Option<String>,
     /// Up to this moment [default: now]
-    #[arg(long, value_name = "MOMENT", value_parser = moment, conflicts_with_all = ["month", "today"])]
-    until: Option<i64>,
+    #[arg(long, value_name = "MOMENT", conflicts_with_all = ["month", "today"])]
+    until: Option<String>,
     /// A month, such as 2026-11
     #[arg(long, value_name = "YEAR-MONTH", conflicts_with = "today")]
     month: Option<String>,
     /// Today, up to now: the default
     #[arg(long)]
     today: bool,
+    /// Whose clocks the period goes by, such as Europe/Zurich; what is shown stays in UTC [default: UTC]
+    #[arg(long, value_name = "ZONE", value_parser = time_zone)]
+    time_zone: Option<TimeZone>,
 }
 
-/// The day so far.
+fn time_zone(name: &str) -> Result<TimeZone, String> {
+    TimeZone::get(name).map_err(|_| {
+        format!("`{name}` is not a time zone: write it as in the tz database, such as Europe/Zurich or America/New_York")
+    })
+}
+
+/// The day so far, in UTC.
 pub fn today(now_nano: i64) -> Interval {
     Interval::new(now_nano.div_euclid(DAY) * DAY, now_nano)
 }
@@ -34,11 +43,30 @@ impl PeriodArgs {
     /// # Errors
     /// It is empty, has not begun, or is no month.
     pub fn read(&self, now_nano: i64) -> CliResult<Interval> {
+        let zone = self.time_zone.clone().unwrap_or(TimeZone::UTC);
+        let local = |shown: i64| {
+            from_local(shown, &zone).ok_or_else(|| {
+                CliError::usage("the period lies too far away", "name years from 1678 to 2261")
+            })
+        };
+        let typed = |text: &Option<String>| match text {
+            Some(text) => parse_moment_in(text, now_nano, &zone)
+                .map(Some)
+                .map_err(|why| CliError::usage(why, "`e2l usage --help` shows more")),
+            None => Ok(None),
+        };
         let (from, to) = match &self.month {
-            Some(month) => whole_month(month)?,
+            Some(month) => {
+                let (from, to) = whole_month(month)?;
+                (local(from)?, local(to)?)
+            }
             None => {
-                let today = today(now_nano);
-                (self.since.unwrap_or(today.from), self.until.unwrap_or(today.to))
+                let shown = to_local(now_nano, &zone).unwrap_or(now_nano);
+                let midnight = local(today(shown).from)?;
+                (
+                    typed(&self.since)?.unwrap_or(midnight),
+                    typed(&self.until)?.unwrap_or(now_nano),
+                )
             }
         };
         if from >= now_nano {
@@ -94,6 +122,7 @@ mod tests {
             until: None,
             month: None,
             today: false,
+            time_zone: None,
         }
     }
 
@@ -120,10 +149,44 @@ mod tests {
         let today = args().read(now).unwrap();
         assert_eq!((today.from % DAY, today.to), (0, now));
         let backwards = PeriodArgs {
-            since: Some(9),
-            until: Some(8),
+            since: Some("9".to_owned()),
+            until: Some("8".to_owned()),
             ..args()
         };
         assert!(backwards.read(now).unwrap_err().to_string().contains("is empty"));
+    }
+
+    #[test]
+    fn a_named_zones_clocks_say_when_a_day_or_a_month_begins() {
+        let zone = time_zone("Europe/Zurich").unwrap();
+        let read = |args: PeriodArgs, now: &str| {
+            let now = crate::output::parse_moment(now, 0).unwrap();
+            let time_zone = Some(zone.clone());
+            let period = PeriodArgs { time_zone, ..args }.read(now).unwrap();
+            (stamp(period.from), stamp(period.to))
+        };
+        let month = |month: &str| PeriodArgs {
+            month: Some(month.to_owned()),
+            ..args()
+        };
+        // Clocks were put back on the 25th, at three in the morning.
+        let october = read(month("2026-10"), "2026-12-01");
+        assert_eq!(
+            (october.0.as_str(), october.1.as_str()),
+            ("2026-09-30 22:00:00.000", "2026-10-31 23:00:00.000")
+        );
+        let late = read(args(), "2026-12-20T23:30:00Z");
+        assert_eq!(late.0, "2026-12-20 23:00:00.000", "it is the 21st there");
+        let since = PeriodArgs {
+            since: Some("2026-07-01 08:00".to_owned()),
+            until: Some("2026-07-01T08:00:00Z".to_owned()),
+            ..args()
+        };
+        let summer = read(since, "2026-12-01");
+        assert_eq!(
+            (summer.0.as_str(), summer.1.as_str()),
+            ("2026-07-01 06:00:00.000", "2026-07-01 08:00:00.000")
+        );
+        assert!(time_zone("Zurich").unwrap_err().contains("is not a time zone"));
     }
 }

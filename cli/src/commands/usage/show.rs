@@ -1,14 +1,16 @@
 //! Usage for people and programs.
 
-use super::rows::{COUNT_FIELDS, QUANTITY_FIELDS, measured_fields, paused, run_fields, run_object};
 use crate::error::CliResult;
 use crate::event_sink::EventSink;
 use crate::event_view::{EventView, Lines};
 use crate::history_read::Reader;
 use crate::output::{Cell, Column, Listing, Style, Table, Terminal, sanitise, short_id, stamp};
 use crate::session::Session;
-use e2l_reader::{End, Gathered, Interval, Key, Line, Range, Why};
-use serde_json::{Map, Value, json};
+use e2l_reader::{
+    COUNT_FIELDS, End, Gathered, Interval, Key, Line, QUANTITY_FIELDS, Range, Why, line_object, paused,
+    run_fields, run_object,
+};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::io::BufWriter;
 
@@ -34,6 +36,7 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
         Column::new("GIB-HOURS").right(),
         Column::new("STARTS").right(),
         Column::new("FAILED").right().optional(4),
+        Column::new("RESTARTS").right().optional(2),
         Column::new("AVERAGE").right().optional(2),
         Column::new("MOST").right().optional(2),
     ];
@@ -63,6 +66,7 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
             ),
             Cell::from(used.starts.to_string()),
             Cell::new(failed.to_string(), style(failed > 0, Style::Bad)),
+            Cell::from(used.restarts.to_string()),
             Cell::from(thousandths(used.run.most, period.length().into())),
             Cell::from(line.most_at_once.to_string()),
         ];
@@ -71,7 +75,7 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
         }
         table.push(row);
     }
-    let items: Vec<Value> = lines.iter().map(object).collect();
+    let items: Vec<Value> = lines.iter().map(line_object).collect();
     let (group, together, reasons) = (
         &["group"][..],
         &["containers", "recorded_by", "most_at_once"][..],
@@ -86,9 +90,31 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
     listing.print(session.format())?;
     if lines.is_empty() {
         session.note("no container is known to have run");
+    } else if lines.iter().all(|line| line.group == "-") {
+        session.note("no container has this key: try `--by container`, `--by project` or `--by label:com.docker.compose.service`");
     }
+    failures(&lines).inspect(|text| session.note(text));
     explain(session, &lines);
     Ok(())
+}
+
+/// All failed runs by exit code; `None` if no run has failed.
+fn failures(lines: &[Line]) -> Option<String> {
+    let mut all = e2l_reader::Measured::default();
+    lines.iter().for_each(|line| all += &line.measured);
+    all.exits.remove(&0);
+    let codes: Vec<String> = all
+        .exits
+        .iter()
+        .map(|(code, runs)| format!("{runs} with exit code {code}"))
+        .collect();
+    (!codes.is_empty()).then(|| {
+        format!(
+            "failed: {}; {} out of memory",
+            codes.join(", "),
+            all.out_of_memory
+        )
+    })
 }
 
 /// The column's title.
@@ -154,23 +180,13 @@ pub fn reasons(line: &Line) -> Vec<String> {
         .collect()
 }
 
-fn object(line: &Line) -> Value {
-    let mut object = Map::from_iter([("group".to_owned(), Value::from(line.group.as_str()))]);
-    object.extend(measured_fields(&line.measured));
-    object.insert("containers".to_owned(), line.containers.into());
-    object.insert("recorded_by".to_owned(), json!(line.recorded_by));
-    object.insert("most_at_once".to_owned(), line.most_at_once.into());
-    object.insert("reasons".to_owned(), reasons(line).into());
-    object.into()
-}
-
 /// Writes one line for each run.
 pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interval)) -> CliResult<()> {
     let mut table = Table::new([
         Column::new(title(by)).shrink(12),
         Column::new("ID"),
         Column::new("STARTED (UTC)"),
-        Column::new("ENDED (UTC)"),
+        Column::new("ENDED (UTC)").optional(3),
         Column::new("RUN TIME").right(),
         Column::new("PAUSED").right().optional(2),
         Column::new("END"),
@@ -179,7 +195,7 @@ pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interva
     let mut found = Vec::new();
     for container in &gathered.containers {
         let watch = gathered.watch(container);
-        let runs = container.life(watch).runs.into_iter();
+        let runs = gathered.life(container).runs.into_iter();
         let runs = runs.filter(|run| run.is_within(period));
         found.extend(runs.map(|run| (container, by.of(container, watch), run)));
     }

@@ -45,7 +45,7 @@ pub struct TaskWatch {
     pub unknown: Unknown,
 }
 
-/// A task as the interface has it, as far as it is needed: the rest, the specification, is most of it.
+/// A task as the interface has it, as far as it is needed.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
 struct Told {
@@ -57,6 +57,13 @@ struct Told {
     node: String,
     slot: u64,
     status: ToldStatus,
+    spec: ToldSpec,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+struct ToldSpec {
+    resources: serde_json::Value,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -137,11 +144,17 @@ fn by_service(told: Vec<Told>) -> Tasks {
     let mut tasks = Tasks::new();
     for one in told {
         let container = one.status.container_status.unwrap_or_default().id;
+        let reserved = |name: &str| {
+            one.spec.resources["Reservations"][name]
+                .as_u64()
+                .unwrap_or_default()
+        };
         let task = SwarmTask {
             id: one.id,
             node: one.node,
             slot: one.slot,
             container,
+            reserved: (reserved("NanoCPUs"), reserved("MemoryBytes")),
         };
         let of_service = tasks.entry(one.service).or_default();
         // One that has no container yet has no node, or no place on it.

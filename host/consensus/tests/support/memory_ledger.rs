@@ -1,10 +1,13 @@
 use bytes::Bytes;
+use e2l_consensus::conformance::{Marker, decode};
 use e2l_consensus::{
-    Application, ApplicationError, Committed, Electorate, Incoming, NodeInfo, Refusal, SnapshotPoint,
+    Application, ApplicationError, Committed, Electorate, Incoming, NodeInfo, OrderedAt, Refusal,
+    SnapshotPoint,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
@@ -19,8 +22,8 @@ pub struct MemoryLedger {
     pub installed: AtomicUsize,
     /// Payloads that were given for one place.
     pub contradictions: Mutex<Vec<[Bytes; 2]>>,
-    /// What the others' logs are said to reach.
-    pub log_end: Mutex<Option<u64>>,
+    /// Who is said to vote for whoever leads; all of them if nobody says otherwise.
+    pub supporters: Mutex<Option<BTreeSet<u64>>>,
     /// Who votes later on, if others do.
     pub later: Mutex<Option<Electorate>>,
     /// Largest term in which a proposal was judged.
@@ -31,6 +34,8 @@ pub struct MemoryLedger {
 struct State {
     marker: Option<Vec<u8>>,
     proposals: Vec<Bytes>,
+    /// Where each of them was ordered.
+    ordered: Vec<OrderedAt>,
 }
 
 impl MemoryLedger {
@@ -48,6 +53,14 @@ impl MemoryLedger {
     pub fn proposals(&self) -> Vec<Bytes> {
         self.state.lock().proposals.clone()
     }
+
+    /// The longest ledger of the group.
+    fn longest(&self) -> State {
+        let archive = self.archive.lock().clone();
+        let all = archive.iter().map(|ledger| ledger.state.lock().clone());
+        let longest = all.max_by_key(|state| state.proposals.len());
+        longest.unwrap_or_else(|| self.state.lock().clone())
+    }
 }
 
 impl Application for MemoryLedger {
@@ -59,8 +72,15 @@ impl Application for MemoryLedger {
         let mut state = self.state.lock();
         for entry in entries {
             state.marker = Some(match entry {
-                Committed::Proposal { bytes, marker, .. } => {
+                Committed::Proposal {
+                    bytes,
+                    marker,
+                    index,
+                    term,
+                } => {
                     state.proposals.push(bytes);
+                    let leader = decode::<Marker>(&marker).unwrap().last.unwrap().leader_id.node_id;
+                    state.ordered.push(OrderedAt { index, term, leader });
                     marker
                 }
                 Committed::Other { marker } => marker,
@@ -71,23 +91,37 @@ impl Application for MemoryLedger {
 
     fn snapshot_point(&self) -> Result<Option<SnapshotPoint>, ApplicationError> {
         let state = self.state.lock();
-        Ok(state.marker.clone().map(|marker| SnapshotPoint {
-            marker,
-            height: state.proposals.len() as u64,
-            header: [7; 32],
+        Ok(state.marker.clone().map(|marker| {
+            // The suite of openraft takes snapshots of logs without proposals.
+            let last = decode::<Marker>(&marker).unwrap().last.unwrap_or_default();
+            let newest = state.ordered.last().copied();
+            SnapshotPoint {
+                marker,
+                height: state.proposals.len() as u64,
+                header: [7; 32],
+                ordered: newest.unwrap_or(OrderedAt {
+                    index: last.index,
+                    term: last.leader_id.term,
+                    leader: last.leader_id.node_id,
+                }),
+            }
         }))
     }
 
-    fn install(&self, point: SnapshotPoint) -> BoxFuture<'_, Result<(), ApplicationError>> {
+    fn install(
+        &self,
+        height: u64,
+        header: [u8; 32],
+        marker: Vec<u8>,
+    ) -> BoxFuture<'_, Result<(), ApplicationError>> {
         async move {
-            assert_eq!(point.header, [7; 32]);
-            let wanted = usize::try_from(point.height).unwrap();
-            let archive = self.archive.lock().clone();
-            let longest = archive.iter().map(|ledger| ledger.proposals());
-            let longest = longest.max_by_key(Vec::len).unwrap_or_default();
+            assert_eq!(header, [7; 32]);
+            let wanted = usize::try_from(height).unwrap();
+            let longest = self.longest();
             *self.state.lock() = State {
-                marker: Some(point.marker),
-                proposals: longest[..wanted].to_vec(),
+                marker: Some(marker),
+                proposals: longest.proposals[..wanted].to_vec(),
+                ordered: longest.ordered[..wanted].to_vec(),
             };
             self.installed.fetch_add(1, Ordering::SeqCst);
             Ok(())
@@ -103,6 +137,7 @@ impl Application for MemoryLedger {
                     index: entry.index,
                     why: "it is bad".to_owned(),
                     for_now: false,
+                    is_early: entry.payload.starts_with(b"bad early"),
                 });
             }
         }
@@ -114,17 +149,24 @@ impl Application for MemoryLedger {
         self.contradictions.lock().push(pair);
     }
 
-    fn check_point(&self, _height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<(), String>> {
-        let proven = if header == [7; 32] {
-            Ok(())
-        } else {
-            Err("nobody proves it".to_owned())
-        };
-        futures::future::ready(proven).boxed()
+    fn is_void(&self, index: u64, payload: &[u8]) -> bool {
+        let ordered = self.state.lock().ordered.clone();
+        payload.starts_with(b"void") && ordered.iter().all(|ordered| ordered.index != index)
     }
 
-    fn log_end(&self, _except: u64) -> BoxFuture<'_, Option<u64>> {
-        futures::future::ready(*self.log_end.lock()).boxed()
+    fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
+        let ordered = self.longest().ordered;
+        let place = height
+            .checked_sub(1)
+            .and_then(|place| usize::try_from(place).ok());
+        let proven = place.and_then(|place| ordered.get(place));
+        let proven = proven.filter(|_| header == [7; 32]).copied();
+        futures::future::ready(proven.ok_or_else(|| "nobody proves it".to_owned())).boxed()
+    }
+
+    fn supporters(&self, _leader: u64, _term: u64) -> BTreeSet<u64> {
+        let known = self.supporters.lock().clone();
+        known.unwrap_or_else(|| self.voters.iter().copied().collect())
     }
 
     fn electorates(&self) -> Arc<[Electorate]> {

@@ -7,8 +7,8 @@ use e2l_execution::{
     check_proposal, is_preparing,
 };
 use e2l_ledger::{
-    BatchHeader, Block, Call, Canonical, Digest, Envelope, InspectedProposal, ProposalHeader, SignedBatch,
-    SignedProposal, SignedRequest, Signer, TransactionResult, ValidationCode,
+    BatchHeader, Block, Call, Canonical, Digest, Envelope, InspectedProposal, ProposalHeader, QuotaUse,
+    SignedBatch, SignedProposal, SignedRequest, Signer, TransactionResult, ValidationCode,
 };
 use e2l_runtime::Runtime;
 use e2l_store::{BlockWrite, LedgerStore, StoreOptions, View};
@@ -214,12 +214,13 @@ impl Peer {
             proposal: tip.proposal_digest,
             time_nano: tip.header.time_nano,
             preparing: is_preparing(&self.store.view()).unwrap(),
+            leader: QuotaUse::default(),
         };
-        check_chain(proposal, &chain).unwrap();
+        check_chain(proposal, &chain, &members.config).unwrap();
         let view = Arc::new(self.store.view());
         let done = self
             .executor
-            .execute(inspected, &tip.header, &members.config, view)
+            .execute(inspected, tip.height + 1, &tip.header, &members.config, view)
             .unwrap();
         // Refused unless header, proposal and results describe each other.
         let write = BlockWrite {

@@ -6,7 +6,8 @@ use crate::common::stage::{Stage, component, deploy, limits};
 use crate::common::{call, count, deep, hostile};
 use e2l_ledger::governance::Change;
 use e2l_ledger::{
-    BatchHeader, Digest, Domain, Envelope, Limits, SignedBatch, Signer, StateKey, ValidationCode,
+    BatchHeader, Canonical, Digest, Domain, Envelope, Limits, QuotaUse, SignedBatch, Signer, StateKey,
+    ValidationCode,
 };
 
 #[test]
@@ -122,5 +123,41 @@ fn who_has_written_too_much_is_refused_and_the_others_are_not() {
         // Its admins can still act, for instance revoke the certificate of the collector that does it.
         let revoked = members.collector.certificate().key_digest();
         decide(&mut stage, vec![Change::Revoke([revoked].into())], Vec::new());
+    });
+}
+
+#[test]
+fn a_leader_answers_for_what_it_has_ordered_in_vain() {
+    deep(|| {
+        let quota = 64 << 20;
+        let members = Members::new(Limits {
+            actor_daily_bytes: quota,
+            batch_max_transactions: 100_000,
+            batch_max_bytes: 16 << 20,
+            ..Limits::default()
+        });
+        let mut stage = Stage::new(&members);
+        let batch = stage.orderer.batch(vec![call("none", "", &[0; 145]); 100_000]);
+        assert_eq!(
+            stage.block(vec![batch.clone()])[0].0,
+            ValidationCode::ExpiredChaincode
+        );
+        let leader = members.peer.certificate().member();
+        let may_propose = |stage: &Stage<'_>| {
+            let used = stage.peers[0].state(&StateKey::quota(leader));
+            let used = used.map(|bytes| QuotaUse::decode(&bytes).unwrap());
+            used.unwrap_or_default().may_propose(quota, 0)
+        };
+        assert!(may_propose(&stage));
+        // The sender has nothing to do with it that its batch is ordered again and again.
+        let sender = stage.peers[0].state(&StateKey::quota(batch.sender()));
+        let mut again = 0;
+        while may_propose(&stage) {
+            let codes = stage.block(vec![batch.clone()]);
+            assert_eq!(codes[0].0, ValidationCode::DuplicateTxid, "{}", codes[0].1);
+            again += 1;
+        }
+        assert_eq!(again, 9, "of 15 MB each: twice the quota");
+        assert_eq!(stage.peers[0].state(&StateKey::quota(batch.sender())), sender);
     });
 }

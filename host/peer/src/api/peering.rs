@@ -10,6 +10,7 @@ use crate::node::Node;
 use crate::pool::{Pooled, Taken};
 use crate::standing;
 use crate::standpoint::standpoint;
+use bytes::Bytes;
 use e2l_client::wire::peering_server::Peering;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::wire::{
@@ -20,7 +21,7 @@ use e2l_client::wire::{
 use e2l_client::{blocking, caller, refusal, refusal_status};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, RaftNode};
 use e2l_identity::LogLimit;
-use e2l_ledger::{Canonical, Certificate, Envelope, StateKey};
+use e2l_ledger::{Canonical, Certificate, Envelope, Signer, StateKey};
 use e2l_store::StoreError;
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
@@ -140,6 +141,7 @@ impl Peering for PeeringApi {
             body,
             format,
             standing,
+            election,
         } = request.into_inner();
         if format != MESSAGE_FORMAT {
             let message = format!(
@@ -156,6 +158,7 @@ impl Peering for PeeringApi {
         }
         let kind = MessageKind::try_from(kind)
             .map_err(|error| Status::invalid_argument(format!("unknown Raft message: {error}")))?;
+        self.node.standing.show(authenticated, election);
         let body = self
             .raft
             .handle(authenticated, sender, kind, body)
@@ -167,9 +170,14 @@ impl Peering for PeeringApi {
                 Status::failed_precondition(error.to_string())
             })?;
         self.node.standing.hear(authenticated, &standing);
+        let certificate = match kind {
+            MessageKind::Vote => self.node.me.signer().certificate().der().to_vec().into(),
+            _ => Bytes::new(),
+        };
         Ok(Response::new(RaftReply {
             body,
             standing: self.node.raft_standing(),
+            certificate,
         }))
     }
 

@@ -52,6 +52,12 @@ impl Node {
         rivals
     }
 
+    /// This peer has endorsed a block that it had executed earlier.
+    pub fn on_endorsed(&self, height: u64) {
+        self.finality.lock().endorsed(height);
+        self.advance();
+    }
+
     /// Another actor's peer voted; its signature was checked.
     pub fn on_vote(&self, actor: &str, vote: &SignedVote) {
         let height = vote.vote.height();
@@ -96,6 +102,19 @@ impl Node {
             self.finality.lock().accept(&actor, height);
         }
         self.advance();
+        Ok(())
+    }
+
+    /// One actor stands alone with what it says about proposals: for so many heights that stops nothing more.
+    ///
+    /// # Errors
+    /// The store cannot be written.
+    pub fn go_on_without(&self, actor: &str, heights: u64) -> Result<(), StoreError> {
+        let heard_from = self.newest().header.height.saturating_add(heights);
+        if self.disputes.go_on_without(self, actor, heard_from)? {
+            self.finality.lock().accept(actor, heard_from);
+            self.advance();
+        }
         Ok(())
     }
 

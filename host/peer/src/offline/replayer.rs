@@ -74,7 +74,10 @@ impl Replayer {
             )));
         }
         let proposal = InspectedProposal::of(block.proposal);
-        let execution = self.executor.execute(proposal, &self.tip, &self.config, base)?;
+        let raft_index = block.header.raft_index;
+        let execution = self
+            .executor
+            .execute(proposal, raft_index, &self.tip, &self.config, base)?;
         let height = block.header.height;
         let results = execution.block.results.iter().zip(&block.results);
         if let Some((index, (own, recorded))) =

@@ -257,6 +257,7 @@ fn block(batches: &[&Pooled]) -> Block {
             config_root: Digest::ZERO,
             next_config_root: Digest::ZERO,
             time_nano: 1,
+            raft_index: 1,
         },
         results: results.collect(),
         proposal: SignedProposal {

@@ -222,6 +222,7 @@ impl Chain {
                 config_root: Digest::ZERO,
                 next_config_root: Digest::ZERO,
                 time_nano,
+                raft_index: tip.height + 1,
             },
             proposal,
             results,

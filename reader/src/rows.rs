@@ -1,6 +1,8 @@
-//! Runs and usage of single containers as objects, for programs.
+//! Runs and usage as objects, for programs.
 
-use e2l_reader::{Container, End, Key, Measured, Run, Watch, rfc3339};
+use crate::gather::{Container, Key};
+use crate::record::rfc3339;
+use crate::usage::{End, Line, Measured, Run, Watch};
 use serde_json::{Map, Value, json};
 
 /// Fields that say which container it is: see [`container_fields`].
@@ -125,6 +127,18 @@ pub fn measured_fields(used: &Measured) -> Map<String, Value> {
         ("open", used.open.into()),
     ];
     Map::from_iter(fields.map(|(name, value)| (name.to_owned(), value)))
+}
+
+/// Usage of a group.
+pub fn line_object(line: &Line) -> Value {
+    let reasons: Vec<String> = line.reasons.iter().map(ToString::to_string).collect();
+    let mut object = Map::from_iter([("group".to_owned(), Value::from(line.group.as_str()))]);
+    object.extend(measured_fields(&line.measured));
+    object.insert("containers".to_owned(), line.containers.into());
+    object.insert("recorded_by".to_owned(), json!(line.recorded_by));
+    object.insert("most_at_once".to_owned(), line.most_at_once.into());
+    object.insert("reasons".to_owned(), reasons.into());
+    object.into()
 }
 
 /// Nanoseconds that a run was paused.

@@ -1,0 +1,186 @@
+//! A statement in a file, with all proofs that it rests on.
+
+use crate::{BilledRow, Biller, BillingError, Difference, Record, Said, Statement, TariffName, reconcile};
+use e2l_ledger::proof::Anchor;
+use e2l_reader::{Answers, EVENTS_CONTRACT, Unproven, Verifier};
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// Version of the form.
+const VERSION: u32 = 1;
+/// Largest size of the proofs, uncompressed, bytes: enough for about three million events.
+const MAX_PROOFS: usize = 1 << 30;
+/// Largest size of the compressed proofs, bytes. They take twice as much in the file, and `e2l verify` reads 256 MiB.
+const MAX_PACKED: usize = 120 << 20;
+/// How many times larger than their compressed form the proofs may be. Otherwise a small file could fill the reader's memory.
+const MOST_PACKED: usize = 100;
+
+/// Says that a file is a statement.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum StatementKind {
+    /// It is.
+    Statement,
+}
+
+/// See the module.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct StatementFile {
+    kind: StatementKind,
+    version: u32,
+    /// The statement.
+    pub statement: Statement,
+    /// Another system's bill that was compared with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    bill: Option<Vec<BilledRow>>,
+    /// Pages of the ledger's lists, compressed, in hexadecimal digits.
+    proofs: String,
+}
+
+/// What a file proves.
+#[derive(Debug, Clone)]
+pub struct Verified {
+    /// Who has issued the statement, and when; `None` for a draft.
+    pub issued: Option<Said>,
+    /// The height up to which the file tells what was said of it.
+    pub height: u64,
+    /// In what the bill that the file brings differs from the ledger; `None` if it brings none.
+    pub differences: Option<Vec<Difference>>,
+}
+
+/// Why a statement in a file is not to be believed.
+#[derive(Debug, thiserror::Error)]
+pub enum NotValid {
+    /// The file is of another release.
+    #[error("the file has version {0}, and this release reads version {VERSION}")]
+    Version(u32),
+    /// It says something else than the ledger gives: the statement that it should be.
+    #[error("the ledger gives another statement")]
+    Other(Box<Statement>),
+    /// Anything else.
+    #[error("{0}")]
+    Unproven(String),
+}
+
+impl StatementFile {
+    /// A statement that was computed from these answers.
+    ///
+    /// # Errors
+    /// The proofs are too large for a file. The error is their size, bytes.
+    pub fn new(statement: Statement, answers: &Answers) -> Result<Self, usize> {
+        let proofs = answers.write();
+        let packed = lz4_flex::compress_prepend_size(&proofs);
+        if !is_readable(proofs.len(), packed.len()) {
+            return Err(proofs.len());
+        }
+        Ok(Self {
+            kind: StatementKind::Statement,
+            version: VERSION,
+            statement,
+            bill: None,
+            proofs: hex::encode(packed),
+        })
+    }
+
+    /// The same with another system's bill that it is compared with.
+    pub fn with_bill(self, bill: Vec<BilledRow>) -> Self {
+        let bill = Some(bill);
+        Self { bill, ..self }
+    }
+
+    /// Whether a text is such a file, whatever is in it.
+    pub fn is_one(text: &str) -> bool {
+        #[derive(Deserialize)]
+        struct Kind {
+            #[serde(rename = "kind")]
+            _kind: StatementKind,
+        }
+        serde_json::from_str::<Kind>(text).is_ok()
+    }
+
+    /// The pages of lists that it rests on, each with its proof; `None` if they cannot be read.
+    pub fn answers(&self) -> Option<Answers> {
+        let packed = hex::decode(&self.proofs).ok()?;
+        let size = u32::from_le_bytes(*packed.first_chunk()?) as usize;
+        is_readable(size, packed.len()).then_some(())?;
+        Answers::read(&lz4_flex::decompress_size_prepended(&packed).ok()?)
+    }
+
+    /// Computes the statement anew from the proofs, with no peer, and compares the bill with it again if there is one.
+    ///
+    /// # Errors
+    /// The ledger gives another statement, or the file does not prove what it gives.
+    pub async fn verify(&self, anchor: Anchor) -> Result<Verified, NotValid> {
+        let shown = &self.statement;
+        let wrong = |why: &str| NotValid::Unproven(why.to_owned());
+        if self.version != VERSION {
+            return Err(NotValid::Version(self.version));
+        }
+        if shown.network != *anchor.network() {
+            return Err(wrong("it is of another network than the genesis"));
+        }
+        let answers = self.answers();
+        let answers = answers.ok_or_else(|| wrong("its proofs cannot be read"))?;
+        let verifier = Verifier::new(answers, Arc::new(anchor));
+        let name = TariffName {
+            issuer: shown.issuer.clone(),
+            name: shown.tariff.clone(),
+        };
+        let biller = Biller::new(&verifier, EVENTS_CONTRACT, name);
+        let failed = |error: BillingError<Unproven>| NotValid::Unproven(error.to_string());
+        let record = biller.record().await.map_err(failed)?;
+        let issued = confirm(&biller, &record, shown).await?.cloned();
+        let differences = match &self.bill {
+            Some(bill) => {
+                let runs = biller.runs_of(&record, shown).await.map_err(failed)?;
+                Some(reconcile(shown, &runs, bill))
+            }
+            None => None,
+        };
+        Ok(Verified {
+            issued,
+            height: record.height,
+            differences,
+        })
+    }
+}
+
+fn is_readable(proofs: usize, packed: usize) -> bool {
+    proofs <= MAX_PROOFS && packed <= MAX_PACKED && proofs / MOST_PACKED <= packed
+}
+
+/// Computes a statement anew and compares. Returns who has issued it, and when; `None` for a draft.
+///
+/// # Errors
+/// The ledger gives another statement, does not prove what it gives, or its issuer has put something else on the ledger.
+pub async fn confirm<'r>(
+    biller: &Biller<'_, Answers>,
+    record: &'r Record,
+    shown: &Statement,
+) -> Result<Option<&'r Said>, NotValid> {
+    let computed = biller.check(record, shown).await;
+    let computed = computed.map_err(|error| NotValid::Unproven(error.to_string()))?;
+    if computed != *shown {
+        return Err(NotValid::Other(Box::new(computed)));
+    }
+    let Some((issued, said)) = record.issued(shown.number) else {
+        return Ok(None);
+    };
+    if let Some(cancelled) = record.cancelled(shown.number) {
+        let why = format!(
+            "{} has taken it back, at height {}",
+            cancelled.by, cancelled.height
+        );
+        return Err(NotValid::Unproven(why));
+    }
+    if let Some(awaited) = computed.awaited().next() {
+        let why = format!("it was issued before {awaited} had reported up to its end");
+        return Err(NotValid::Unproven(why));
+    }
+    if Some(issued) != computed.issued().as_ref() {
+        let why = "its issuer has put something else on the ledger";
+        return Err(NotValid::Unproven(why.to_owned()));
+    }
+    Ok(Some(said))
+}

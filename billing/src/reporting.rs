@@ -1,0 +1,78 @@
+//! How far the collectors have reported.
+
+use crate::statement::Reporting;
+use crate::terms::Terms;
+use e2l_reader::{DAY, Gathered, Recorder, rfc3339};
+use std::collections::BTreeMap;
+
+/// When each collector whose recordings count has reported last. A collector that is a day or more behind the newest report is not waited for: it may
+/// be gone for good. What it reports later becomes a correction.
+pub struct Words<'a> {
+    /// Time of each collector's last report, in nanoseconds since the Unix epoch. `None` if the collector has never reported.
+    last: BTreeMap<&'a Recorder, Option<i64>>,
+    /// The newest of them.
+    newest: i64,
+}
+
+impl<'a> Words<'a> {
+    pub fn of(read: &'a [Gathered], versions: &[Terms]) -> Self {
+        let all = read.iter().flat_map(Gathered::watches);
+        let counts = |recorder: &Recorder| {
+            let mut counting = versions.iter().map(|terms| &terms.tariff.recorded_by);
+            counting.any(|recorded_by| recorder.is(recorded_by))
+        };
+        let counting = all.filter(|(recorder, _)| counts(recorder));
+        let last: BTreeMap<_, _> = counting
+            .map(|(recorder, watch)| (recorder, watch.last_word()))
+            .collect();
+        let newest = last.values().flatten().max().copied().unwrap_or_default();
+        Self { last, newest }
+    }
+
+    fn is_waited_for(&self, last: i64) -> bool {
+        self.newest.saturating_sub(last) < DAY
+    }
+
+    /// The time up to which every awaited collector has reported. `None` if no collector has reported.
+    pub fn all(&self) -> Option<i64> {
+        let words = self.last.values().flatten().copied();
+        words.filter(|last| self.is_waited_for(*last)).min()
+    }
+
+    /// The state of each collector, for a statement that ends at `until`.
+    pub fn reporting(&self, until: i64) -> Vec<Reporting> {
+        let each = self.last.iter().map(|(recorder, last)| Reporting {
+            collector: recorder.to_string(),
+            until: last.map(rfc3339),
+            is_awaited: last.is_some_and(|last| last < until && self.is_waited_for(last)),
+        });
+        each.collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_collector_that_is_gone_for_good_is_not_waited_for() {
+        let recorders = ["gone", "slow", "alive"].map(|name| Recorder {
+            actor: "provider".to_owned(),
+            name: name.to_owned(),
+        });
+        let now = 40 * DAY;
+        let last = [Some(now - 2 * DAY), Some(now - DAY / 2), Some(now)];
+        let words = Words {
+            last: recorders.iter().zip(last).collect(),
+            newest: now,
+        };
+        assert_eq!(words.all(), Some(now - DAY / 2));
+        let awaited = |until: i64| {
+            let reporting = words.reporting(until).into_iter();
+            let awaited = reporting.filter(|one| one.is_awaited).map(|one| one.collector);
+            awaited.collect::<Vec<_>>()
+        };
+        assert_eq!(awaited(now), ["provider/slow"]);
+        assert_eq!(awaited(now - DAY / 2), [""; 0]);
+    }
+}

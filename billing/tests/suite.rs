@@ -1,0 +1,11 @@
+//! Tests of the crate, in one program.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic
+)]
+
+mod changed_statements;
+mod foreign_bills;
+mod kept;

@@ -1,0 +1,340 @@
+//! The interface for scripts, and for what the page shows without a green mark. `openapi.json` describes it. Names follow the JSON of the command line.
+
+use super::Console;
+use crate::commands::events::read;
+use crate::commands::{collectors, incidents, peer, usage};
+use crate::error::{CliError, Exit};
+use crate::output::parse_moment;
+use crate::unix_now_nano;
+use axum::extract::rejection::QueryRejection;
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
+use axum::response::sse::{Event, KeepAlive, Sse};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use axum::{Json, Router};
+use e2l_client::wire::EventsRequest;
+use e2l_reader::{DAY, EventRecord, Filter, Interval, Key, rfc3339};
+use futures::{Stream, StreamExt};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::convert::Infallible;
+use utoipa::{IntoParams, OpenApi, ToSchema};
+
+/// Events of a page, unless the caller wants fewer.
+const PAGE: u32 = 500;
+/// Incidents that are shown.
+const INCIDENTS: u32 = 100;
+
+#[derive(OpenApi)]
+#[openapi(
+    info(
+        title = "event2ledger console",
+        description = "Read-only. Everything but `status`, `collectors` and `incidents` is verified from the genesis before it is answered."
+    ),
+    paths(status, collectors_, incidents_, usage_, runs, events, live),
+    components(schemas(Problem, CloudEvent, Page))
+)]
+struct Description;
+
+/// All routes but those of proofs.
+pub fn routes() -> Router<Console> {
+    Router::new()
+        .route("/openapi.json", get(async || Json(Description::openapi())))
+        .route("/status", get(status))
+        .route("/collectors", get(collectors_))
+        .route("/incidents", get(incidents_))
+        .route("/usage", get(usage_))
+        .route("/runs", get(runs))
+        .route("/events", get(events))
+        .route("/live", get(live))
+}
+
+/// Why there is no answer.
+#[derive(Debug, Serialize, ToSchema)]
+struct Problem {
+    /// What went wrong.
+    error: String,
+    /// What to do next.
+    next: String,
+}
+
+impl IntoResponse for Problem {
+    fn into_response(self) -> Response {
+        (StatusCode::BAD_REQUEST, Json(self)).into_response()
+    }
+}
+
+/// An answer, or why there is none.
+type Answer<T> = Result<Json<T>, Response>;
+
+fn failed(error: CliError) -> Response {
+    let status = match error.exit() {
+        Exit::Refused | Exit::Ok => StatusCode::NOT_FOUND,
+        Exit::Usage => StatusCode::BAD_GATEWAY,
+        Exit::NotProven => StatusCode::SERVICE_UNAVAILABLE,
+    };
+    let problem = Problem {
+        error: error.to_string(),
+        next: error.next_step().to_owned(),
+    };
+    (status, Json(problem)).into_response()
+}
+
+fn wrong(error: String) -> Response {
+    Problem {
+        error,
+        next: "see openapi.json".to_owned(),
+    }
+    .into_response()
+}
+
+/// What a caller asks for in an address.
+type Asked<T> = Result<Query<T>, QueryRejection>;
+
+fn question<T>(asked: Asked<T>) -> Result<T, String> {
+    match asked {
+        Ok(Query(question)) => Ok(question),
+        Err(refused) => Err(refused.body_text()),
+    }
+}
+
+/// What each peer says of itself.
+#[utoipa::path(get, path = "/api/v1/status", responses((status = 200, body = [Value])))]
+async fn status(State(console): State<Console>) -> Json<Vec<Value>> {
+    Json(peer::objects(console.session()).await)
+}
+
+/// The collectors, as the caller's peer knows them.
+#[utoipa::path(get, path = "/api/v1/collectors", operation_id = "collectors",
+    responses((status = 200, body = [Value]), (status = 502, body = Problem)))]
+async fn collectors_(State(console): State<Console>) -> Answer<Vec<Value>> {
+    let found = collectors::objects(console.session()).await;
+    found.map(Json).map_err(failed)
+}
+
+/// Damage that the caller's peer has found in its own database.
+#[utoipa::path(get, path = "/api/v1/incidents", operation_id = "incidents",
+    responses((status = 200, body = [Value]), (status = 502, body = Problem)))]
+async fn incidents_(State(console): State<Console>) -> Answer<Vec<Value>> {
+    let found = incidents::objects(console.session(), INCIDENTS).await;
+    found.map(Json).map_err(failed)
+}
+
+/// What is asked of usage and runs. Moments are those that `e2l usage` takes.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct Period {
+    /// From this moment on; the beginning of today without. `2026-05-09T22:00:00Z`, `2026-05-09`, seconds since 1970, or an age such as `10m` or `3d`.
+    #[param(
+        pattern = r"^([0-9]{1,9}(\.[0-9]{1,9})?|[1-9][0-9]{0,2}[mhd]|20[0-9]{2}-((0[13578]|1[02])-(0[1-9]|[12][0-9]|3[01])|(0[469]|11)-(0[1-9]|[12][0-9]|30)|02-(0[1-9]|1[0-9]|2[0-8]))(T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]Z)?)$"
+    )]
+    since: Option<String>,
+    /// Up to this moment; now without.
+    #[param(
+        pattern = r"^([0-9]{1,9}(\.[0-9]{1,9})?|[1-9][0-9]{0,2}[mhd]|20[0-9]{2}-((0[13578]|1[02])-(0[1-9]|[12][0-9]|3[01])|(0[469]|11)-(0[1-9]|[12][0-9]|30)|02-(0[1-9]|1[0-9]|2[0-8]))(T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]Z)?)$"
+    )]
+    until: Option<String>,
+    /// `service`, `image`, `container`, `host`, `project` or `label:KEY`; by service without.
+    #[param(pattern = r"^(service|image|container|host|project|label:[a-z][a-z0-9.-]{0,60})$")]
+    by: Option<String>,
+    /// Only containers of this `KEY=VALUE`.
+    #[param(
+        pattern = r"^(service|image|container|host|project|label:[a-z][a-z0-9.-]{0,60})=[0-9A-Za-z._/:-]{1,200}$"
+    )]
+    of: Option<String>,
+}
+
+impl Period {
+    async fn read(&self, console: &Console, runs: bool) -> Answer<Vec<Value>> {
+        let now = unix_now_nano();
+        let moment = |text: &Option<String>, usual: i64| match text {
+            Some(text) => parse_moment(text, now),
+            None => Ok(usual),
+        };
+        let (since, until) = (
+            moment(&self.since, now.div_euclid(DAY) * DAY).map_err(wrong)?,
+            moment(&self.until, now).map_err(wrong)?,
+        );
+        let by = Key::parse(self.by.as_deref().unwrap_or("service")).map_err(wrong)?;
+        let of = self.of.as_deref().map(Filter::parse).transpose().map_err(wrong)?;
+        if since >= until {
+            return Ok(Json(Vec::new()));
+        }
+        let period = Interval::new(since, until);
+        let found = usage::objects(console.session(), period, (&by, of.as_ref(), runs)).await;
+        found.map(Json).map_err(failed)
+    }
+}
+
+/// How long containers ran within a period, and what they might use.
+#[utoipa::path(get, path = "/api/v1/usage", operation_id = "usage", params(Period),
+    responses((status = 200, body = [Value]), (status = 400, body = Problem), (status = 502, body = Problem)))]
+async fn usage_(State(console): State<Console>, asked: Asked<Period>) -> Answer<Vec<Value>> {
+    question(asked).map_err(wrong)?.read(&console, false).await
+}
+
+/// The runs of containers within a period.
+#[utoipa::path(get, path = "/api/v1/runs", params(Period),
+    responses((status = 200, body = [Value]), (status = 400, body = Problem), (status = 502, body = Problem)))]
+async fn runs(State(console): State<Console>, asked: Asked<Period>) -> Answer<Vec<Value>> {
+    question(asked).map_err(wrong)?.read(&console, true).await
+}
+
+/// An event in the form of CloudEvents 1.0.
+#[derive(Debug, Serialize, ToSchema)]
+struct CloudEvent {
+    specversion: &'static str,
+    /// Id of the transaction.
+    id: String,
+    /// The collector.
+    source: String,
+    /// Such as `event2ledger.container.start`.
+    r#type: String,
+    /// The container, service or collector.
+    subject: String,
+    /// The engine's time.
+    time: String,
+    datacontenttype: &'static str,
+    /// As `e2l events -o json` has it.
+    #[schema(value_type = Object)]
+    data: EventRecord,
+}
+
+impl From<EventRecord> for CloudEvent {
+    fn from(event: EventRecord) -> Self {
+        Self {
+            specversion: "1.0",
+            id: event.tx_id.to_string(),
+            source: format!("/actors/{}/collectors/{}", event.actor, event.sender),
+            r#type: format!("event2ledger.{}.{}", event.r#type, event.action),
+            subject: event.actor_id.clone(),
+            time: rfc3339(event.time_nano),
+            datacontenttype: "application/json",
+            data: event,
+        }
+    }
+}
+
+/// Events in the order of the ledger.
+#[derive(Debug, Serialize, ToSchema)]
+struct Page {
+    events: Vec<CloudEvent>,
+    /// Ask for what comes after these with `after`. It stays valid for ever.
+    next: String,
+    /// The newest final height that was looked at.
+    height: u64,
+}
+
+/// Where a page begins.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct After {
+    /// `next` of the page before, as `HEIGHT` or `HEIGHT-INDEX`; the beginning of the ledger without.
+    #[param(pattern = "^[0-9]{1,18}(-[0-9]{1,9})?$")]
+    after: Option<String>,
+    /// At most so many, up to 500.
+    #[param(minimum = 1, maximum = 500)]
+    limit: Option<u32>,
+}
+
+/// The place after which a page begins: height, and index in its block.
+fn place(text: &str) -> Option<(u64, Option<u32>)> {
+    match text.split_once('-') {
+        Some((height, index)) => Some((height.parse().ok()?, Some(index.parse().ok()?))),
+        None => Some((text.parse().ok()?, None)),
+    }
+}
+
+/// All events, page by page.
+#[utoipa::path(get, path = "/api/v1/events", params(After),
+    responses((status = 200, body = Page), (status = 400, body = Problem), (status = 502, body = Problem)))]
+async fn events(State(console): State<Console>, asked: Asked<After>) -> Answer<Page> {
+    let query = question(asked).map_err(wrong)?;
+    let after = query.after.as_deref().unwrap_or("0");
+    let (height, index) = place(after).ok_or_else(|| wrong(format!("`{after}` is not a place")))?;
+    let limit = query.limit.unwrap_or(PAGE);
+    if !(1..=PAGE).contains(&limit) {
+        return Err(wrong(format!("a page has 1 to {PAGE} events")));
+    }
+    let request = EventsRequest {
+        // Of a block that was shown in part the rest follows.
+        from_height: if index.is_some() {
+            height
+        } else {
+            height.saturating_add(1)
+        },
+        ..EventsRequest::default()
+    };
+    let replies = console.session().events(request, true).await;
+    let mut replies = replies.map_err(failed)?;
+    let mut page = Page {
+        events: Vec::new(),
+        next: after.to_owned(),
+        height,
+    };
+    while let Some(reply) = replies.next().await {
+        let reply = reply.map_err(failed)?;
+        page.height = page.height.max(reply.as_of_height);
+        for event in reply.events {
+            if event.height == height && index.is_some_and(|index| event.index <= index) {
+                continue;
+            }
+            page.next = format!("{}-{}", event.height, event.index);
+            page.events.push(read(event).map_err(failed)?.into());
+            if page.events.len() == limit as usize {
+                return Ok(Json(page));
+            }
+        }
+        if reply.as_of_height > height || index.is_none() {
+            page.next = reply.as_of_height.max(height).to_string();
+        }
+    }
+    Ok(Json(page))
+}
+
+/// What happens from now on, as server-sent events: `event` with a CloudEvent, and `height` with each new final height.
+#[utoipa::path(get, path = "/api/v1/live",
+    responses((status = 200, body = String, content_type = "text/event-stream"), (status = 502, body = Problem)))]
+async fn live(
+    State(console): State<Console>,
+) -> Result<Sse<impl Stream<Item = Result<Event, Infallible>>>, Response> {
+    let tip = console.session().status().await.map_err(failed)?.final_height;
+    let request = EventsRequest {
+        from_height: tip.saturating_add(1),
+        follow: true,
+        ..EventsRequest::default()
+    };
+    let replies = console.session().events(request, true).await.map_err(failed)?;
+    let first = futures::stream::once(async move { vec![named("height", &json!(tip))] });
+    let later = replies.map(|reply| match reply {
+        Ok(reply) => {
+            let events = reply.events.into_iter().filter_map(|event| read(event).ok());
+            let events = events.map(|event| named("event", &json!(CloudEvent::from(event))));
+            events
+                .chain([named("height", &json!(reply.as_of_height))])
+                .collect()
+        }
+        Err(error) => vec![named("problem", &json!(error.to_string()))],
+    });
+    let all = first.chain(later).flat_map(futures::stream::iter).map(Ok);
+    Ok(Sse::new(all).keep_alive(KeepAlive::default()))
+}
+
+fn named(name: &str, data: &Value) -> Event {
+    Event::default().event(name).data(data.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_place_is_a_height_or_within_a_block() {
+        assert_eq!(place("7"), Some((7, None)));
+        assert_eq!(place("7-3"), Some((7, Some(3))));
+        for wrong in ["", "7-", "-3", "a", "7-3-1"] {
+            assert_eq!(place(wrong), None, "{wrong}");
+        }
+    }
+}

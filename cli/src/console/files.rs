@@ -1,0 +1,77 @@
+//! The page's own files, which are part of the program.
+
+use super::Console;
+use axum::Router;
+use axum::extract::{Path, State};
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{StatusCode, Uri};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+
+/// Files by name, each with its type.
+macro_rules! files {
+    ($($name:literal: $kind:literal,)*) => {
+        const FILES: &[(&str, &str, &[u8])] = &[
+            $(($name, $kind, include_bytes!(concat!("../../../console/page/", $name))),)*
+            ("verifier.wasm", "application/wasm", include_bytes!("../../../console/verifier.wasm")),
+        ];
+    };
+}
+
+files! {
+    "style.css": "text/css",
+    "app.js": "text/javascript",
+    "bills.js": "text/javascript",
+    "container.js": "text/javascript",
+    "draw.js": "text/javascript",
+    "ledger.js": "text/javascript",
+    "overview.js": "text/javascript",
+    "panel.js": "text/javascript",
+    "period.js": "text/javascript",
+    "find.js": "text/javascript",
+    "timeline.js": "text/javascript",
+    "reader.js": "text/javascript",
+    "reader-worker.js": "text/javascript",
+    "services.js": "text/javascript",
+    "time.js": "text/javascript",
+    "usage.js": "text/javascript",
+}
+
+const PAGE: &str = include_str!("../../../console/page/index.html");
+/// First parts of the addresses of views.
+const VIEWS: [&str; 6] = ["services", "container", "usage", "bills", "ledger", "find"];
+
+/// The page, its files, and the genesis that it verifies from.
+pub fn routes() -> Router<Console> {
+    Router::new()
+        .route("/", get(async || page()))
+        .route("/files/{name}", get(file))
+        .route("/genesis.json", get(genesis))
+        // The page has its icon in itself. Browsers may ask before they have read that.
+        .route("/favicon.ico", get(async || StatusCode::NO_CONTENT))
+        .fallback(view)
+}
+
+fn page() -> Response {
+    ([(CONTENT_TYPE, "text/html; charset=utf-8")], PAGE).into_response()
+}
+
+/// Every view has an address; the page reads it and shows the view.
+async fn view(uri: Uri) -> Response {
+    let first = uri.path().split('/').nth(1).unwrap_or_default();
+    match VIEWS.contains(&first) {
+        true => page(),
+        false => (StatusCode::NOT_FOUND, "there is no such page").into_response(),
+    }
+}
+
+async fn file(Path(name): Path<String>) -> Response {
+    match FILES.iter().find(|(known, ..)| *known == name) {
+        Some((_, kind, content)) => ([(CONTENT_TYPE, *kind)], *content).into_response(),
+        None => (StatusCode::NOT_FOUND, "there is no such file").into_response(),
+    }
+}
+
+async fn genesis(State(console): State<Console>) -> Response {
+    axum::Json(console.session().genesis_file()).into_response()
+}

@@ -1,0 +1,81 @@
+// Shows the view of the page's address, and tells its cards when the ledger has grown.
+import * as bills from "./bills.js";
+import * as container from "./container.js";
+import { h, heading, nodes } from "./draw.js";
+import * as find from "./find.js";
+import * as ledgerView from "./ledger.js";
+import * as overview from "./overview.js";
+import { ledger } from "./panel.js";
+import * as services from "./services.js";
+import { isLocal, setLocal, zone } from "./time.js";
+import * as usage from "./usage.js";
+
+const VIEWS = { services, container, usage, bills, ledger: ledgerView, find };
+const [view, news, search, zoneButton] = ["view", "news", "search", "zone"].map((id) => document.getElementById(id));
+// Ends the readings of the view that is shown.
+let shown = new AbortController();
+let stream = null;
+
+function go(address, replace = false) {
+  history[replace ? "replaceState" : "pushState"](null, "", address);
+  show();
+  view.focus({ preventScroll: true });
+  scrollTo(0, 0);
+}
+
+function content() {
+  try {
+    const path = location.pathname.split("/").filter(Boolean).map(decodeURIComponent);
+    const { render } = VIEWS[path[0]] ?? overview;
+    return render({ path, query: new URLSearchParams(location.search), go, signal: shown.signal });
+  } catch (error) {
+    return [heading("This address cannot be shown"), h("p", { role: "alert" }, error.message)];
+  }
+}
+
+function show() {
+  shown.abort();
+  shown = new AbortController();
+  for (const link of document.querySelectorAll("header nav a")) {
+    link.ariaCurrent = link.pathname === `/${location.pathname.split("/")[1]}` ? "page" : null;
+  }
+  zoneButton.textContent = zone();
+  view.replaceChildren(...nodes(content()));
+  document.title = `${view.querySelector("h1").textContent} - event2ledger`;
+}
+
+// A browser keeps only six connections to a host, so a hidden tab gives up its stream.
+function follow() {
+  stream?.close();
+  if (document.hidden) return;
+  stream = new EventSource("/api/v1/live");
+  stream.addEventListener("height", () => ledger.dispatchEvent(new Event("block")));
+  stream.onopen = () => (news.hidden = true);
+  stream.onerror = () => {
+    // A browser connects again by itself, unless it was refused.
+    if (stream.readyState === EventSource.CLOSED) setTimeout(follow, 5000);
+    news.textContent = "Live updates are interrupted. Are `e2l console` and the peers running?";
+    news.hidden = false;
+  };
+}
+
+document.addEventListener("click", (event) => {
+  const link = event.target.closest("a");
+  const opensElsewhere = event.ctrlKey || event.metaKey || event.shiftKey;
+  if (!link || link.hasAttribute("download") || opensElsewhere) return;
+  event.preventDefault();
+  if (link.hash) view.focus();
+  else go(link.href);
+});
+search.addEventListener("submit", (event) => {
+  event.preventDefault();
+  go(`/find?${new URLSearchParams(new FormData(search))}`);
+});
+zoneButton.addEventListener("click", () => {
+  setLocal(!isLocal());
+  show();
+});
+addEventListener("popstate", show);
+document.addEventListener("visibilitychange", follow);
+show();
+follow();

@@ -1,0 +1,101 @@
+// The life of one container, service or collector, with its events.
+import { blockLink, command, count, facts, folded, h, heading, name, note, quote, shortId, table, transactionLink } from "./draw.js";
+import { panel } from "./panel.js";
+import { ask } from "./reader.js";
+import { DAY, MINUTE, SECOND, span, stamp, zone } from "./time.js";
+import { axis, hasFailed, legend, timeline } from "./timeline.js";
+
+const RUNS_SHOWN = 10;
+
+// What inspection said. The event's attribute `exitCode` is not used: a label can forge it.
+const exitCode = (event) => event.facts?.exit_code;
+
+export function action(event) {
+  const isBad = event.action === "oom" || Boolean(exitCode(event));
+  return h("span", { class: isBad ? "bad" : event.observed === "gap" && "warn" }, name(event.action));
+}
+
+const remarks = (event) => quote([
+  exitCode(event) != null && `exit code ${exitCode(event)}`,
+  event.facts?.oom_killed && "out of memory",
+  event.observed === "inferred" && "inferred",
+  event.late && "recorded late",
+  event.swarm && `Swarm task ${event.swarm}`,
+  event.observed === "gap" && event.attributes.reason,
+  event.conflict && `its labels claim what inspection denies: ${event.conflict}`,
+].filter(Boolean).join(", "));
+
+const recording = ({ by, events, older }) => [
+  h("h3", {}, `${count(older + events.length, "event")} recorded by `, name(by), older > 0 && `, the newest ${events.length} shown`),
+  table([
+    [`Time (${zone()})`, (event) => stamp(event.time_nano / 1e6, 23)],
+    ["Event", action],
+    ["Remarks", remarks, "wraps"],
+    ["Block", (event) => blockLink(event.height), "right minor"],
+    ["Transaction", (event) => transactionLink(event.tx_id), "minor"],
+  ], events.toReversed()),
+];
+
+function ending(run) {
+  if (run.end !== "ended") return run.end === "open" ? "still running at the last heartbeat" : "not known";
+  const code = run.code == null ? "ended" : `exit code ${run.code}`;
+  return h("span", { class: hasFailed(run) && "bad" }, code, run.oom && ", out of memory");
+}
+
+function life(containers, events) {
+  const runs = containers.flatMap((one) => one.runs).sort((a, b) => a.from - b.from);
+  if (!runs.length) return note("It is not known to have run.");
+  const margin = Math.max(SECOND, (runs.at(-1).to - runs[0].from) / 30);
+  const period = { since: runs[0].from - margin, until: runs.at(-1).to + margin };
+  const inferred = events.filter((event) => event.observed === "inferred").map((event) => event.time_nano / 1e6);
+  return [
+    runs.at(-1).to > Date.now() + MINUTE && h("p", { class: "warn" }, "Its collector has recorded times in the future: a clock is wrong."),
+    timeline(containers, period, 32, inferred),
+    axis(period),
+    legend("◇ inferred"),
+    h("h3", {}, count(runs.length, "run"), runs.length > RUNS_SHOWN && `, the newest ${RUNS_SHOWN} shown`),
+    table([
+      [`Started (${zone()})`, (run) => stamp(run.from, 23)],
+      ["Ran for", (run) => span(run.to - run.from), "right"],
+      ["Paused", (run) => run.pauses.length > 0 && span(run.pauses.reduce((sum, [from, to]) => sum + to - from, 0)), "right"],
+      ["End", ending],
+    ], runs.slice(-RUNS_SHOWN).reverse()),
+  ];
+}
+
+function report({ id, recordings, containers }, title) {
+  // The first recording describes it: any other actor's collector may say what it likes about the same id.
+  const events = recordings[0]?.events ?? [];
+  if (!events.length) return note("Nobody has recorded anything about ", name(id), ".");
+  const { name: called, image, ...labels } = events.findLast((event) => event.attributes.name)?.attributes ?? {};
+  title.replaceChildren(name(called || shortId(id)));
+  return [
+    facts([["Id", h("code", {}, id)], ["Image", image && name(image)]]),
+    Object.keys(labels).length > 0 && folded("Labels and attributes", () => table([
+      ["Key", ([key]) => name(key)],
+      ["Value", ([, value]) => quote(value), "wraps"],
+    ], Object.entries(labels))),
+    containers && life(containers, events),
+    recordings.map(recording),
+    h("h3", {}, "The whole history with its proof, to hand on"),
+    command(`e2l history --out history.json -- ${id}`),
+  ];
+}
+
+async function load(id, options) {
+  const history = await ask({ ask: "history", id }, options);
+  if (history.answer.kind !== "container") return history;
+  const runs = await ask({ ask: "runs", since: 0, until: Date.now() + DAY, of: `container=${id}` }, options);
+  // The filter also finds containers that are named like this id.
+  const containers = runs.answer.containers.filter((one) => one.container === id);
+  const verified = runs.verified.height < history.verified.height ? runs.verified : history.verified;
+  return { answer: { ...history.answer, containers }, verified };
+}
+
+export function render({ path: [, id = ""], signal }) {
+  const title = h("span", {}, name(shortId(id)));
+  return [
+    heading(title),
+    panel("Life and events", { signal, live: true, load: (options) => load(id, options), draw: (answer) => report(answer, title) }),
+  ];
+}

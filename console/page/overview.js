@@ -1,0 +1,93 @@
+// What runs now, what ran today, and how the network is.
+import { action } from "./container.js";
+import { containerLink, h, heading, link, name, note, numbers, quote, share, table } from "./draw.js";
+import { panel } from "./panel.js";
+import { ask, told } from "./reader.js";
+import { clock, dayOf, span, stamp, zone } from "./time.js";
+import { groupLink, time, totals } from "./usage.js";
+
+const ROWS = 6;
+// A peer may be this many blocks behind the others just because it was asked a moment earlier.
+const NEAR = 20;
+
+const moment = (at) => (dayOf(at) === dayOf(Date.now()) ? clock(at) : stamp(at));
+const alarm = (who, text) => h("p", { class: "bad" }, name(who), ": ", quote(text));
+
+const running = ({ count, youngest, overdue }) => [
+  numbers([[count.toLocaleString("en"), count === 1 ? "container" : "containers"]]),
+  table([
+    ["Container", (one) => containerLink(one.container, one.name)],
+    ["Collector", (one) => name(one.collector), "minor"],
+    ["Running for", (one) => (one.started ? span(Date.now() - one.started) : "not known"), "right"],
+  ], youngest, "No container is known to run."),
+  count > youngest.length && note(link("/services?last=1h", `and ${count - youngest.length} more`)),
+  overdue.length > 0 && h("p", { class: "warn" }, "No recent inventory from ", quote(overdue.join(", ")), ". More may run there."),
+];
+
+const today = ({ lines, total, by }) => [
+  totals(total),
+  table([
+    [by === "service" ? "Service" : "Image", (line) => groupLink(by, line)],
+    ["Run time", (line) => time(line), "right"],
+    ["Share", (line) => share(line.run_seconds_most, total.run_seconds_most), "wide"],
+  ], lines.slice(0, ROWS), "Nothing has run today."),
+];
+
+// Without a Swarm there are no services. Images take their place.
+async function loadToday(options, by = "service") {
+  const { answer, verified } = await ask({ ask: "usage", by, since: dayOf(Date.now()), until: Date.now() }, options);
+  if (by === "service" && answer.groups === 1 && answer.lines[0].group === "-") return loadToday(options, "image");
+  return { answer: { ...answer, by }, verified };
+}
+
+const latest = (events) => table([
+  [`Time (${zone()})`, (event) => moment(event.time_nano / 1e6)],
+  ["Event", action],
+  ["Of", (event) => containerLink(event.actor_id, event.attributes.name)],
+], events, "No container or service has changed lately.");
+
+// Compares a peer with the others, as `e2l peer status --all` does.
+function standing(peer, all) {
+  if (peer.error) return h("span", { class: "bad" }, "does not answer");
+  const isSettled = (one) => one.applied_height === peer.final_height && one.final_height === peer.final_height;
+  const comparable = isSettled(peer) ? all.filter((other) => other !== peer && isSettled(other)) : [];
+  const differing = comparable.filter((other) => other.header !== peer.header).map((other) => other.actor);
+  if (differing.length) return h("span", { class: "bad" }, "DIFFERS from ", name(differing.join(", ")));
+  if (all.some((other) => other.final_height > peer.final_height + NEAR)) return h("span", { class: "warn" }, "is behind");
+  return comparable.length ? "agrees" : name(peer.ledger);
+}
+
+const peers = (all) => [
+  table([
+    ["Actor", (peer) => name(peer.actor)],
+    ["Role", (peer) => name(peer.raft_role), "minor"],
+    ["Final block", (peer) => peer.final_height, "right"],
+    ["Ledger", (peer) => standing(peer, all)],
+  ], all, "No peer is known."),
+  all.map((peer) => peer.alarms?.map((text) => alarm(peer.actor, text))),
+];
+
+const collectors = (all) => [
+  table([
+    ["Collector", (one) => containerLink(one.collector, one.collector.replace("/collector/", "/"))],
+    ["State", (one) => h("span", { class: ["silent", "in trouble"].includes(one.state) && "bad" }, one.state)],
+    ["Heard", (one) => `${span(Date.now() - one.last_time_nano / 1e6)} ago`, "right minor"],
+  ], all, "No collector has recorded anything yet."),
+  all.filter((one) => one.troubles).map((one) => alarm(one.collector, one.troubles)),
+];
+
+export function render({ signal }) {
+  const live = (title, load, draw, after) => panel(title, { signal, load, draw, after, live: true });
+  const now = live("Running now", (options) => ask({ ask: "running", count: ROWS }, options), running);
+  return [
+    heading("Overview"),
+    h("div", { class: "grid" },
+      now,
+      // Today's usage reads every event of two days, so the quick cards go first.
+      live(`Today (${zone()})`, loadToday, today, now.loaded),
+      live("Latest events", (options) => ask({ ask: "latest", count: 9 }, options), latest),
+      h("div", {},
+        live("Peers and their alarms", () => told("status"), peers),
+        live("Collectors", () => told("collectors"), collectors))),
+  ];
+}

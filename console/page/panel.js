@@ -1,0 +1,97 @@
+// A card that loads its own content. It has a green mark only while all that it shows was verified by this page.
+import { facts, h, nodes, note } from "./draw.js";
+import { SECOND, span, stamp, zone } from "./time.js";
+
+// A live panel rests this long between two readings, and at least four times as long as its last reading took.
+const REST = SECOND;
+// It also reads again after this time without a new block: peers fail and clocks go on without one.
+const IDLE = 10 * SECOND;
+
+// Gets the event "block" when the ledger has grown.
+export const ledger = new EventTarget();
+
+const sleep = (time) => new Promise((resolve) => setTimeout(resolve, time));
+
+function nextBlock() {
+  const signal = AbortSignal.timeout(IDLE);
+  return Promise.race([sleep(IDLE), new Promise((resolve) => ledger.addEventListener("block", resolve, { signal }))]);
+}
+
+function showProof({ height, newest, time, block, endorsed_by, voters, busy }) {
+  const dialog = document.getElementById("proof");
+  const file = `block-${height}.json`;
+  dialog.replaceChildren(...nodes([
+    h("h2", {}, "Verified by this page"),
+    h("p", {}, "This browser has checked the signatures and proofs behind this card, from the network's genesis up to this block."),
+    height < newest && h("p", { class: "warn" }, `The ledger has reached block ${newest}. The peer has left out what came since.`),
+    facts([
+      ["Block", `${height}, ${stamp(time)} ${zone()}`],
+      ["Digest", h("code", {}, block)],
+      ["Signed by", `${endorsed_by.join(", ")} (${endorsed_by.length} of ${voters})`],
+      ["Checking took", span(busy)],
+    ]),
+    note("Check the block's proof anywhere: ", h("code", {}, `e2l verify ${file} --genesis genesis.json`)),
+    h("div", { class: "bar" },
+      h("a", { href: `/api/v1/proofs/checkpoint?height=${height}`, download: file }, "Download the proof"),
+      h("button", { class: "push", onclick: () => dialog.close(), autofocus: true }, "Close")),
+  ]));
+  dialog.showModal();
+}
+
+// Updates a card's mark in place, so that it keeps the keyboard's focus.
+function setMark(mark, verified) {
+  const isCurrent = verified && verified.height >= verified.newest;
+  mark.disabled = !verified;
+  mark.className = `verdict ${isCurrent ? "mark" : verified ? "outdated warn" : "soft"}`;
+  mark.textContent = verified ? `${isCurrent ? "verified" : "outdated"} · block ${verified.height}` : "not verified";
+  mark.onclick = () => showProof(verified);
+}
+
+const failure = (error) => h("div", { class: "failed", role: "alert" },
+  h("strong", { class: "bad" }, error.unproven ? "NOT VERIFIED" : "This cannot be shown"),
+  h("p", {}, error.message.slice(0, 1000)),
+  error.unproven && note("Compare with another actor's peer: ", h("code", {}, "e2l console --actor NAME")));
+
+// Replaces a card's content, and keeps what the reader has opened, scrolled to or focused.
+function replace(body, content) {
+  const all = (selector) => [...body.querySelectorAll(selector)];
+  const focused = all("a, button, summary").indexOf(document.activeElement);
+  const open = all("details").map((details) => details.open);
+  const scrolled = all(".scroll").map((box) => box.scrollLeft);
+  body.replaceChildren(...nodes(content));
+  all("details").forEach((details, index) => (details.open = open[index]));
+  all(".scroll").forEach((box, index) => (box.scrollLeft = scrolled[index]));
+  all("a, button, summary")[focused]?.focus({ preventScroll: true });
+}
+
+// `load` gets the options for `ask`, and returns its result or that of `told`. `draw` makes elements of the answer.
+// The card's `loaded` is a promise for its first reading. With `after` that reading waits for another promise.
+export function panel(title, { signal, load, draw, live = false, after }) {
+  const mark = h("button", { type: "button", class: "verdict soft", disabled: true }, "reading…");
+  const body = h("div", {}, h("div", { class: "waits", role: "progressbar", "aria-label": "Reading and verifying" }));
+  const card = h("section", { class: "card" }, h("div", { class: "title" }, h("h2", {}, title), mark), body);
+  const isSelected = () => !getSelection().isCollapsed && body.contains(getSelection().anchorNode);
+
+  async function read(progress) {
+    const [began, grown] = [performance.now(), live && nextBlock()];
+    try {
+      const { answer, verified } = await load({ signal, progress });
+      if (signal.aborted) return;
+      replace(body, draw(answer));
+      setMark(mark, verified);
+    } catch (error) {
+      replace(body, failure(error));
+      setMark(mark, null);
+    }
+    if (live) Promise.all([grown, sleep(Math.max(REST, 4 * (performance.now() - began)))]).then(readAgain);
+  }
+
+  async function readAgain() {
+    while (!signal.aborted && (document.hidden || isSelected())) await sleep(REST);
+    if (!signal.aborted) read();
+  }
+
+  const progress = (bytes) => (mark.textContent = `verifying… ${Math.round(bytes / 1e6)} MB`);
+  card.loaded = Promise.resolve(after).then(() => read(progress));
+  return card;
+}

@@ -1,0 +1,62 @@
+// The period and the filter of a view. Both stand in the view's address.
+import { folded, count, h, link, name, quote, table } from "./draw.js";
+import { DAY, HOUR, parse, stamp, typed, zone } from "./time.js";
+
+const PRESETS = new Map([["1h", HOUR], ["24h", DAY], ["7d", 7 * DAY], ["30d", 30 * DAY]]);
+// The ledger's nanoseconds end in the year 2262.
+const LATEST = 9e12;
+
+// The address of a view with the current parameters, some of them changed. `null` removes one.
+export function addressWith(changes, path = location.pathname) {
+  const query = new URLSearchParams(location.search);
+  for (const [key, value] of Object.entries(changes)) {
+    if (value == null) query.delete(key);
+    else query.set(key, value);
+  }
+  return `${path}?${query}`;
+}
+
+export const addressOf = (since, until) => addressWith({ since: Math.floor(since), until: Math.ceil(until), last: null });
+
+// The period that an address names, or else the preset `usual`.
+export function periodOf(query, usual) {
+  if (!query.has("since")) {
+    const last = PRESETS.has(query.get("last")) ? query.get("last") : usual;
+    return { since: Date.now() - PRESETS.get(last), until: Date.now(), last };
+  }
+  const [since, until] = [Number(query.get("since")), Number(query.get("until") ?? Date.now())];
+  if (!(0 <= since && since < until && until < LATEST)) throw new Error("The period in this address does not end after it begins.");
+  return { since, until };
+}
+
+export function periodPicker({ since, until, last }, go) {
+  const field = (label, moment) =>
+    h("input", { type: "datetime-local", step: 1, required: true, "aria-label": `${label} (${zone()})`, value: typed(moment) });
+  const [from, to] = [field("From", since), field("Until", until)];
+  const oninput = () => to.setCustomValidity(parse(from.value) < parse(to.value) ? "" : "The end must be after the beginning.");
+  const onsubmit = (event) => {
+    event.preventDefault();
+    go(addressOf(parse(from.value), parse(to.value)));
+  };
+  const presets = [...PRESETS.keys()].map((preset) => h("a", {
+    href: addressWith({ last: preset, since: null, until: null }), "aria-current": preset === last && "true",
+  }, preset));
+  return h("form", { class: "period push", onsubmit, oninput },
+    h("nav", { "aria-label": "Period" }, presets), from, to, h("button", {}, "Show"));
+}
+
+// Says which containers a view is limited to, and leads to the same in another view.
+export const filterNote = (of, otherPath, otherName) => of && h("p", { class: "bar" },
+  h("strong", {}, "Only ", name(of.replace("=", " "))),
+  link(addressWith({ by: null }, otherPath), otherName),
+  link(addressWith({ of: null }), "Show all"));
+
+export const gapsNote = (gaps) => gaps.length > 0 && folded(
+  h("span", { class: "warn" }, `${count(gaps.length, "gap")}: containers that came and went then may be missing`),
+  () => table([
+    ["Collector", (gap) => name(gap.collector)],
+    [`From (${zone()})`, (gap) => stamp(gap.time[0])],
+    ["Until", (gap) => stamp(gap.time[1])],
+    ["Reason", (gap) => quote(gap.why), "wraps"],
+  ], gaps.slice(-200)),
+);

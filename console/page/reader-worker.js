@@ -1,0 +1,119 @@
+// Runs the verifier beside the page, so that nothing there stutters. It fetches what peers send, and the verifier proves it from the genesis.
+// The functions are called as the component model's canonical ABI has it: texts are UTF-8, as a place in memory and a length.
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+let wasm;
+
+function put(bytes) {
+  const place = wasm.cabi_realloc(0, 0, 1, bytes.length) >>> 0;
+  new Uint8Array(wasm.memory.buffer, place, bytes.length).set(bytes);
+  return [place, bytes.length];
+}
+
+const putText = (text) => put(encoder.encode(text));
+
+// A function that returns a text.
+function textOf(name, ...values) {
+  const result = wasm[name](...values);
+  const [place, length] = new Uint32Array(wasm.memory.buffer, result, 2);
+  const text = decoder.decode(new Uint8Array(wasm.memory.buffer, place, length));
+  wasm[`cabi_post_${name}`](result);
+  return text;
+}
+
+// A browser drops its requests when the machine's network changes, even those to loopback. So they are tried again.
+const retried = (load, tries = 3) => load().catch(async (error) => {
+  if (tries === 1) throw error;
+  await new Promise((resolve) => setTimeout(resolve, 300));
+  return retried(load, tries - 1);
+});
+
+const ready = (async () => {
+  const [module, genesis] = await retried(() => Promise.all([
+    WebAssembly.instantiateStreaming(fetch("/files/verifier.wasm")),
+    fetch("/genesis.json").then((answer) => answer.text()),
+  ]));
+  wasm = module.instance.exports;
+  const why = textOf("trust", ...putText(genesis));
+  if (why) throw new Error(`The genesis cannot be trusted: ${why}`);
+})();
+
+const PAGES = "logs?pages=";
+// Small pages of logs are fetched together, up to these bounds.
+const MOST_PAGES = 48;
+const MOST_ENTRIES = 2000;
+// The numbers of the questions whose answers the page still wants.
+const wanted = new Set();
+
+function fetchProof(path) {
+  const fetched = retried(async () => {
+    const response = await fetch(`/api/v1/proofs/${path}`, { cache: "no-store" });
+    return response.ok ? { content: await response.arrayBuffer() } : { why: await response.text() };
+  });
+  return fetched.catch(() => ({ why: "The console's program does not answer. Is `e2l console` still running?" }));
+}
+
+// Puts the verifier's needs into as few requests as is useful.
+function requestsFor(needs) {
+  const requests = [];
+  let open = null;
+  for (const { id, path } of needs) {
+    const entries = path.startsWith(PAGES) ? Number(path.split(".").at(-1)) : Infinity;
+    if (open && open.ids.length < MOST_PAGES && open.entries + entries <= MOST_ENTRIES) {
+      open.path += `,${path.slice(PAGES.length)}`;
+      open.entries += entries;
+      open.ids.push(id);
+    } else {
+      requests.push((open = { path, entries, ids: [id] }));
+    }
+  }
+  return requests;
+}
+
+// An answer has parts, each after its length (u32, little-endian). Pages that were fetched together get one part each.
+function deliver(reading, ids, { content, why }) {
+  if (!content) return ids.forEach((id) => wasm.fail(reading, id, ...putText(why)));
+  let offset = 0;
+  for (const id of ids) {
+    const length = ids.length === 1 ? content.byteLength : 4 + new DataView(content).getUint32(offset, true);
+    wasm.answer(reading, id, ...put(new Uint8Array(content, offset, length)));
+    offset += length;
+  }
+}
+
+async function read(number, question) {
+  await ready;
+  const reading = wasm.begin(...putText(JSON.stringify(question)));
+  const underWay = new Map();
+  // `busy` is the time that the verifier has computed, without its waiting for the peer.
+  let [bytes, busy] = [0, 0];
+  for (;;) {
+    const began = performance.now();
+    const step = JSON.parse(textOf("go-on", reading));
+    busy += performance.now() - began;
+    if (step.done) step.done.verified.busy = busy;
+    if (!step.needs) return step;
+    for (const { path, ids } of requestsFor(step.needs)) {
+      const fetched = wanted.has(number) ? fetchProof(path) : Promise.resolve({ why: "cancelled" });
+      underWay.set(ids, fetched.then((result) => [ids, result]));
+    }
+    if (!underWay.size) return { failed: "The verifier waits for nothing. Reload the page, and report this as a defect." };
+    const [ids, result] = await Promise.race(underWay.values());
+    underWay.delete(ids);
+    deliver(reading, ids, result);
+    bytes += result.content?.byteLength ?? 0;
+    if (bytes > 1e6) postMessage({ number, bytes });
+  }
+}
+
+onmessage = async ({ data: { number, question, cancel } }) => {
+  if (!cancel) {
+    wanted.add(number);
+    const result = await read(number, question).catch((error) => ({
+      failed: `The verifier has stopped (${error.message}). Reload the page; if it lacked memory, choose a shorter period.`,
+    }));
+    postMessage({ number, ...result });
+  }
+  wanted.delete(number);
+};

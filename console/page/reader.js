@@ -1,0 +1,39 @@
+// Asks the verifier. Its answers are proven from the genesis, or they fail.
+
+const worker = new Worker("/files/reader-worker.js", { type: "module" });
+const waiting = new Map();
+let lastNumber = 0;
+// The highest block that this page has verified. An answer as of an older block may hide what came since.
+let highest = 0;
+
+worker.onmessage = ({ data }) => waiting.get(data.number)?.(data);
+
+// Returns `answer`, and in `verified` the block that it was verified against.
+// `signal` ends the reading early. `progress` is told how many bytes were verified so far.
+export function ask(question, { signal, progress }) {
+  const number = (lastNumber += 1);
+  const known = highest;
+  const cancel = () => worker.postMessage({ number, cancel: true });
+  signal.throwIfAborted();
+  signal.addEventListener("abort", cancel);
+  worker.postMessage({ number, question });
+  return new Promise((resolve, reject) => {
+    waiting.set(number, ({ bytes, done, failed, unproven }) => {
+      if (bytes) return progress?.(bytes);
+      waiting.delete(number);
+      signal.removeEventListener("abort", cancel);
+      if (!done) return reject(Object.assign(new Error(failed), { unproven }));
+      done.verified.newest = Math.max(known, done.verified.newest);
+      highest = Math.max(highest, done.verified.newest);
+      resolve(done);
+    });
+  });
+}
+
+// What peers say about themselves. Nothing of it is verified.
+export async function told(path) {
+  const response = await fetch(`/api/v1/${path}`);
+  const answer = await response.json();
+  if (!response.ok) throw new Error(answer.error);
+  return { answer };
+}

@@ -1,0 +1,174 @@
+//! Single containers, services and collectors, and what texts stand for.
+
+use crate::page_source::Failure;
+use crate::question::milliseconds;
+use crate::reading::Desk;
+use e2l_ledger::LogEntry;
+use e2l_ledger::event::logs::{Index, Recording, of_day, recorded};
+use e2l_ledger::event::{Subject, is_probe};
+use e2l_reader::{EVENTS_CONTRACT, EventRecord, Histories, SwarmCheck, Unproven, actors_of, is_image};
+use futures::future::try_join_all;
+use serde_json::{Value, json};
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// Newest entries of each list that are looked at.
+const NEWEST: u64 = 200;
+/// Newest events of a day that are searched where no list has a text.
+const SEARCHED: u64 = 5000;
+/// Most ids that are shown.
+const MOST: usize = 50;
+
+/// Every recording of an id, with its newest events. The list is empty if no collector has recorded the id.
+pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
+    let Some(subject) = Subject::of(id) else {
+        return Err(Failure::NoAnswer(format!("`{id}` is not a whole id")));
+    };
+    let logs = match subject {
+        Subject::Collector { actor, name } => vec![Recording::by(actor, name, subject).log()],
+        _ => {
+            let list = desk.verifier.log(EVENTS_CONTRACT, &recorded(id)).await?;
+            let log = |entry: &LogEntry| {
+                let sender = &entry.provenance.sender;
+                Recording::by(&sender.actor, &sender.name, subject).log()
+            };
+            list.entries.iter().map(log).collect()
+        }
+    };
+    let mut recordings = Vec::new();
+    let mut check = SwarmCheck::new(Read(desk));
+    for log in logs {
+        let read = desk.verifier.newest_of_log(EVENTS_CONTRACT, &log, NEWEST).await?;
+        let events = read.events(desk.verifier.anchor());
+        let mut events = events.map_err(|why| Failure::NoAnswer(why.to_string()))?;
+        check.mark_history(&mut events).await?;
+        recordings.push(json!({
+            "by": Recording::of_log(&log).map(Recording::recorder), "events": events,
+            "older": read.entries.first().map_or(0, |first| first.position),
+        }));
+    }
+    Ok(json!({ "id": id, "kind": subject.kind(), "recordings": recordings }))
+}
+
+/// Histories that tell whether containers are the Swarm tasks that they claim to be.
+struct Read<'a>(&'a Desk);
+
+impl Histories for Read<'_> {
+    type Error = Failure;
+
+    async fn events(&mut self, log: &[u8]) -> Result<Vec<EventRecord>, Failure> {
+        let read = self.0.verifier.log(EVENTS_CONTRACT, log).await?;
+        let events = read.events(self.0.verifier.anchor());
+        events.map_err(|why| Failure::NoAnswer(why.to_string()))
+    }
+
+    fn now(&self) -> Duration {
+        // One question is answered from what was read for it.
+        Duration::ZERO
+    }
+}
+
+/// The newest `count` events of the newest days, the newest first.
+async fn newest_events(desk: &Desk, count: u64) -> Result<Vec<EventRecord>, Failure> {
+    let days = desk.gatherer().days_with_events().await?;
+    let logs: Vec<_> = days.into_iter().rev().take(2).map(of_day).collect();
+    let read = logs
+        .iter()
+        .map(|log| desk.verifier.newest_of_log(EVENTS_CONTRACT, log, count));
+    let mut events = Vec::new();
+    for read in try_join_all(read).await? {
+        events.extend(read.events(desk.verifier.anchor()).map_err(Unproven::from)?);
+    }
+    events.sort_by_key(|event| Reverse((event.height, event.index)));
+    Ok(events)
+}
+
+/// The newest events of containers and services, without health checks.
+pub async fn latest(desk: &Desk, count: usize) -> Result<Value, Failure> {
+    let mut events = newest_events(desk, NEWEST).await?;
+    events.retain(|event| event.r#type != "collector" && !is_probe(&event.action));
+    events.truncate(count);
+    Ok(json!(events))
+}
+
+/// The containers and services to which a text leads, the newest first, and the transaction whose id begins with it.
+pub async fn find(desk: &Desk, text: &str) -> Result<Value, Failure> {
+    let mut found = listed(desk, text).await?;
+    // No list has the beginning of a name, or fewer than 12 characters of an id.
+    let is_partial = found.is_empty();
+    if is_partial {
+        for event in newest_events(desk, SEARCHED).await? {
+            let attribute = |name: &str| event.attributes.get(name).map_or("", String::as_str);
+            let matches = [
+                ("id", event.actor_id.starts_with(text)),
+                ("name", attribute("name").starts_with(text)),
+                ("image", is_image(attribute("image"), text)),
+            ];
+            if let Some((why, _)) = matches.into_iter().find(|(_, matches)| *matches) {
+                found.push(Hit {
+                    time: milliseconds(event.block_time_nano),
+                    id: event.actor_id,
+                    why,
+                    actor: event.actor,
+                });
+            }
+        }
+    }
+    found.sort_by(|one, other| other.time.total_cmp(&one.time));
+    let mut seen = BTreeSet::new();
+    found.retain(|hit| seen.insert(hit.id.clone()));
+    let has_more = found.len() > MOST;
+    found.truncate(MOST);
+    let is_hex = text.bytes().all(|digit| digit.is_ascii_hexdigit());
+    let transaction = match is_hex {
+        true => desk.verifier.source().transaction(text).await?,
+        false => None,
+    };
+    if let Some(id) = &transaction {
+        desk.verifier.receipt(id).await?;
+    }
+    Ok(json!({ "ids": found, "has_more": has_more, "is_partial": is_partial, "transaction": transaction }))
+}
+
+/// Something that a search has found.
+#[derive(serde::Serialize)]
+struct Hit {
+    id: String,
+    /// The field that matched, such as `name`.
+    why: &'static str,
+    /// Whose collector says so, and when, in milliseconds.
+    actor: String,
+    time: f64,
+}
+
+/// The newest entries of all lists that the contract keeps under a text.
+async fn listed(desk: &Desk, text: &str) -> Result<Vec<Hit>, Failure> {
+    let indexes = [
+        ("name", Index::Name(text)),
+        ("id", Index::Short(text)),
+        ("service", Index::Service(text)),
+        ("image", Index::Image(text)),
+        ("project", Index::Project(text)),
+    ];
+    let mut logs = Vec::from_iter(Subject::of(text).map(|_| ("id", recorded(text))));
+    for actor in actors_of(desk.verifier.anchor()) {
+        logs.extend(indexes.map(|(why, index)| (why, index.log(&actor))));
+    }
+    let read = logs
+        .iter()
+        .map(|(_, log)| desk.verifier.newest_of_log(EVENTS_CONTRACT, log, NEWEST));
+    let read = try_join_all(read).await?;
+    let hits = logs.iter().zip(&read).flat_map(|((why, _), read)| {
+        read.entries.iter().map(|entry| Hit {
+            id: String::from_utf8_lossy(&entry.value).into_owned(),
+            why,
+            actor: entry.provenance.sender.actor.clone(),
+            time: milliseconds(entry.provenance.block_time_nano),
+        })
+    });
+    // The list of ids is named by their first 12 characters only.
+    Ok(hits
+        .filter(|hit| hit.why != "id" || hit.id.contains(text))
+        .collect())
+}

@@ -1,0 +1,99 @@
+//! Tariffs and statements.
+
+use crate::page_source::Failure;
+use crate::question::milliseconds;
+use crate::reading::Desk;
+use e2l_billing::contract::{StatementState, logs};
+use e2l_billing::{Biller, BillingError, CHAINCODE, Record, TariffName};
+use e2l_reader::{EVENTS_CONTRACT, actors_of};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+fn failed(error: BillingError<Failure>) -> Failure {
+    match error {
+        BillingError::Source(error) => error,
+        BillingError::Tariff(why) | BillingError::Question(why) => Failure::NoAnswer(why),
+    }
+}
+
+fn biller<'a>(desk: &'a Desk, name: &TariffName) -> Biller<'a, crate::page_source::PageSource> {
+    Biller::new(&desk.verifier, EVENTS_CONTRACT, name.clone())
+}
+
+/// Every tariff with its statements; none if the network has no contract for them.
+pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
+    if desk.verifier.anchor().newest().chaincode(CHAINCODE).is_none() {
+        return Ok(json!({ "tariffs": [], "is_deployed": false }));
+    }
+    let mut names = BTreeSet::new();
+    for actor in actors_of(desk.verifier.anchor()) {
+        let read = desk.verifier.log(CHAINCODE, &logs::tariffs(&actor)).await?;
+        let read = read.entries.iter();
+        names.extend(
+            read.filter_map(|entry| std::str::from_utf8(&entry.value).ok()?.parse::<TariffName>().ok()),
+        );
+    }
+    let mut tariffs = Vec::new();
+    for name in names {
+        let biller = biller(desk, &name);
+        let record = biller.record().await.map_err(failed)?;
+        tariffs.push(tariff(&record, &biller.corrected(&record).await?));
+    }
+    Ok(json!({ "tariffs": tariffs, "is_deployed": true }))
+}
+
+fn tariff(record: &Record, corrected: &BTreeMap<u32, u32>) -> Value {
+    let exchange = &record.exchange;
+    let statements = (1_u32..).zip(&exchange.statements).filter_map(|(number, state)| {
+        let (issued, said) = record.issued(number)?;
+        Some(json!({
+            "number": number, "total": issued.total, "until": milliseconds(issued.until_nano), "issued": milliseconds(said.time_nano),
+            "state": standing(state), "corrected_by": corrected.get(&number),
+        }))
+    });
+    json!({
+        "tariff": record.name.to_string(), "issuer": record.name.issuer, "customer": exchange.customer, "currency": exchange.currency,
+        "agreed": exchange.agreed_version(), "versions": exchange.versions.len(), "statements": statements.collect::<Vec<_>>(),
+        "said": said(record),
+    })
+}
+
+/// How far a statement has come.
+fn standing(state: &StatementState) -> Value {
+    json!({ "accepted": state.is_accepted, "disputed": state.disputed, "cancelled": state.is_cancelled })
+}
+
+/// A statement, computed anew, and whether that is what its issuer has put on the ledger. Each line has the runs behind it.
+pub async fn statement(desk: &Desk, tariff: &str, number: u32) -> Result<Value, Failure> {
+    let name: TariffName = tariff.parse().map_err(Failure::NoAnswer)?;
+    let biller = biller(desk, &name);
+    let record = biller.record().await.map_err(failed)?;
+    let statement = biller.again(&record, number).await.map_err(failed)?;
+    let issued = record.issued(number).map(|(issued, _)| issued.clone());
+    if issued != statement.issued() || statement.awaited().next().is_some() {
+        return Err(Failure::FalseStatement(format!(
+            "Do not pay it. Its issuer has signed another statement than the ledger gives, or has not waited for the collectors. The ledger gives {} {}.",
+            statement.total, statement.currency
+        )));
+    }
+    let runs = biller.runs_of(&record, &statement).await.map_err(failed)?;
+    let runs = runs.iter().map(|parts| {
+        let parts = parts.iter().map(|part| {
+            json!({
+                "container": part.container, "name": part.name, "quantity": e2l_billing::shortened(&part.quantity(), 6),
+                "since": part.time.or(part.run.as_ref().map(|run| run.time)).map(|time| milliseconds(time.from)), "until": part.time.map(|time| milliseconds(time.to)),
+            })
+        });
+        parts.collect::<Vec<_>>()
+    });
+    Ok(json!({
+        "state": record.state(number).map(standing), "statement": statement, "events": statement.events_in_words(),
+        "said": said(&record), "runs": runs.collect::<Vec<_>>(),
+    }))
+}
+
+/// Every message about a tariff and its statements.
+fn said(record: &Record) -> Vec<Value> {
+    let said = record.said.iter();
+    said.map(|said| json!({ "deed": said.deed, "by": said.by.actor, "time": milliseconds(said.time_nano), "tx_id": said.transaction })).collect()
+}

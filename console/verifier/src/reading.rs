@@ -1,0 +1,145 @@
+//! Readings that are under way. Nothing runs by itself here: the page calls again when it has what a reading needs.
+
+use crate::page_source::{Failure, PageSource};
+use crate::question::Question;
+use e2l_ledger::GenesisFile;
+use e2l_ledger::proof::Anchor;
+use e2l_reader::{EVENTS_CONTRACT, Gatherer, Shelf, Verifier};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Context, Poll, Wake, Waker};
+
+/// Most that is kept of what was verified, bytes.
+const MOST_KEPT: usize = 256 << 20;
+
+type Answer = Pin<Box<dyn Future<Output = Result<Value, Failure>>>>;
+
+/// One question.
+struct Reading {
+    source: PageSource,
+    answer: Answer,
+}
+
+/// All of them.
+#[derive(Default)]
+pub struct Readings {
+    trusted: Option<Verifier<PageSource>>,
+    shelf: Arc<Memory>,
+    readings: BTreeMap<u32, Reading>,
+    last: u32,
+}
+
+/// What every question is answered with.
+pub struct Desk {
+    /// Reads what the page fetches, and believes nothing.
+    pub verifier: Verifier<PageSource>,
+    /// What was verified before.
+    pub shelf: Arc<Memory>,
+}
+
+impl Desk {
+    /// Reads containers.
+    pub fn gatherer(&self) -> Gatherer<'_, PageSource> {
+        Gatherer::new(&self.verifier, EVENTS_CONTRACT, Some(&*self.shelf), &|_, _, _| {})
+    }
+}
+
+/// Notes that a future wants to be polled again.
+#[derive(Default)]
+struct Woken(AtomicBool);
+
+impl Wake for Woken {
+    fn wake(self: Arc<Self>) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+impl Readings {
+    /// Trusts a genesis file.
+    pub fn trust(&mut self, genesis: &str) -> Result<(), String> {
+        let genesis: GenesisFile = serde_json::from_str(genesis).map_err(|error| error.to_string())?;
+        let anchor = Anchor::new(&genesis).map_err(|error| error.to_string())?;
+        self.trusted = Some(Verifier::new(PageSource::default(), Arc::new(anchor)));
+        Ok(())
+    }
+
+    /// Begins to answer a question.
+    pub fn begin(&mut self, question: &str) -> u32 {
+        let source = PageSource::default();
+        let question = serde_json::from_str::<Question>(question)
+            .map_err(|error| Failure::NoAnswer(format!("this is not a question: {error}")));
+        let desk = self.trusted.as_ref().map(|trusted| Desk {
+            verifier: trusted.of(source.clone()),
+            shelf: Arc::clone(&self.shelf),
+        });
+        let answer: Answer = Box::pin(async move {
+            let desk = desk.ok_or_else(|| Failure::NoAnswer("no genesis is trusted yet".to_owned()))?;
+            question?.answer(&desk).await
+        });
+        self.last += 1;
+        self.readings.insert(self.last, Reading { source, answer });
+        self.last
+    }
+
+    /// Goes on with one: see the world's `go-on`.
+    pub fn go_on(&mut self, number: u32) -> Value {
+        let Some(reading) = self.readings.get_mut(&number) else {
+            return json!({ "failed": "there is no such reading" });
+        };
+        // A future that reads many things at once yields now and then, and wakes itself.
+        let woken = Arc::new(Woken::default());
+        let waker = Waker::from(Arc::clone(&woken));
+        let polled = loop {
+            let polled = reading.answer.as_mut().poll(&mut Context::from_waker(&waker));
+            if polled.is_ready() || !woken.0.swap(false, Ordering::Relaxed) {
+                break polled;
+            }
+        };
+        let done = match polled {
+            Poll::Pending => {
+                let needs = reading.source.needs().into_iter();
+                let needs: Vec<Value> = needs
+                    .map(|(id, path)| json!({ "id": id, "path": path }))
+                    .collect();
+                return json!({ "needs": needs });
+            }
+            Poll::Ready(Ok(answer)) => json!({ "done": answer }),
+            Poll::Ready(Err(why @ (Failure::Unproven(_) | Failure::FalseStatement(_)))) => {
+                json!({ "failed": why.to_string(), "unproven": true })
+            }
+            Poll::Ready(Err(why)) => json!({ "failed": why.to_string() }),
+        };
+        self.readings.remove(&number);
+        done
+    }
+
+    /// Hands an answer to a reading.
+    pub fn answer(&mut self, number: u32, id: u32, answer: Result<Vec<u8>, String>) {
+        if let Some(reading) = self.readings.get(&number) {
+            reading.source.answer(id, answer);
+        }
+    }
+}
+
+/// What was verified, as long as the page is open.
+#[derive(Default)]
+pub struct Memory(Mutex<BTreeMap<String, Vec<u8>>>);
+
+impl Shelf for Memory {
+    fn get(&self, name: &str) -> Option<Vec<u8>> {
+        let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        kept.get(name).cloned()
+    }
+
+    fn put(&self, name: &str, content: &[u8]) {
+        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        kept.remove(name);
+        if kept.values().map(Vec::len).sum::<usize>() + content.len() > MOST_KEPT {
+            kept.clear();
+        }
+        kept.insert(name.to_owned(), content.to_vec());
+    }
+}

@@ -1,0 +1,135 @@
+//! When containers ran, and what that comes to.
+
+use crate::page_source::Failure;
+use crate::question::{milliseconds, nanoseconds};
+use crate::reading::Desk;
+use e2l_reader::{Container, End, Filter, Gathered, Interval, Key, Question, Run, line_object};
+use serde_json::{Value, json};
+
+/// Most lines of usage that the page gets.
+const MOST_LINES: usize = 500;
+
+async fn gather(
+    desk: &Desk,
+    period: Interval,
+    of: Option<&str>,
+    sum_by: Option<&Key>,
+) -> Result<Gathered, Failure> {
+    let of = of.map(Filter::parse).transpose().map_err(Failure::NoAnswer)?;
+    let question = Question {
+        period,
+        of: of.as_ref(),
+        recorded_by: None,
+        sum_by,
+    };
+    desk.gatherer().gather(question).await
+}
+
+/// The containers that ran within a period, each with its runs.
+pub async fn runs(desk: &Desk, period: Interval, of: Option<&str>) -> Result<Value, Failure> {
+    let gathered = gather(desk, period, of, None).await?;
+    let containers = gathered
+        .containers
+        .iter()
+        .filter_map(|one| life(one, &gathered, period));
+    Ok(json!({ "containers": containers.collect::<Vec<_>>(), "gaps": gaps(&gathered, period) }))
+}
+
+/// Times in which a collector may have missed whole containers.
+fn gaps(gathered: &Gathered, period: Interval) -> Vec<Value> {
+    let gaps = gathered.watches().flat_map(|(recorder, watch)| {
+        let within = watch.gaps().iter().filter(move |(time, _)| time.common(period).is_some());
+        within.map(move |(time, why)| json!({ "collector": recorder.to_string(), "time": between(time), "why": why }))
+    });
+    gaps.collect()
+}
+
+fn between(time: &Interval) -> [f64; 2] {
+    [milliseconds(time.from), milliseconds(time.to)]
+}
+
+/// `None` if the container did not run within the period.
+fn life(container: &Container, gathered: &Gathered, period: Interval) -> Option<Value> {
+    let life = gathered.life(container);
+    let runs = life
+        .runs
+        .iter()
+        .enumerate()
+        .filter(|(_, run)| run.is_within(period));
+    let runs: Vec<Value> = runs.map(|(number, run)| run_object(run, number > 0)).collect();
+    let unknown = life
+        .unknown
+        .iter()
+        .filter(|unknown| unknown.time.common(period).is_some());
+    let unknown: Vec<_> = unknown.map(|unknown| between(&unknown.time)).collect();
+    if runs.is_empty() && unknown.is_empty() {
+        return None;
+    }
+    // Without a Swarm, a Compose project or an image stands for the service.
+    let watch = gathered.watch(container);
+    let group = [Key::Service, Key::Project, Key::Image, Key::Container]
+        .into_iter()
+        .find_map(|key| Some(format!("{key}={}", key.value(container, watch)?)));
+    Some(
+        json!({ "container": container.id, "name": container.name(), "group": group, "runs": runs, "unknown": unknown }),
+    )
+}
+
+fn run_object(run: &Run, is_restart: bool) -> Value {
+    let (end, code, oom) = match run.end {
+        End::Ended {
+            exit_code,
+            oom_killed,
+        } => ("ended", exit_code, oom_killed),
+        End::Open => ("open", None, false),
+        End::Unknown => ("unknown", None, false),
+    };
+    let [from, to] = between(&run.time);
+    let pauses: Vec<_> = run.pauses.iter().map(between).collect();
+    json!({ "from": from, "to": to, "end": end, "code": code, "oom": oom, "restart": is_restart, "pauses": pauses })
+}
+
+/// One line for each of the largest groups, with its run time between the `bounds` in milliseconds, and the totals of all groups.
+pub async fn lines(
+    desk: &Desk,
+    period: Interval,
+    (by, of): (&str, Option<&str>),
+    bounds: &[f64],
+) -> Result<Value, Failure> {
+    let by = Key::parse(by).map_err(Failure::NoAnswer)?;
+    let gathered = gather(desk, period, of, Some(&by)).await?;
+    let gaps = gaps(&gathered, period);
+    let usage = gathered.usage(&by);
+    let bounds: Vec<i64> = bounds.iter().copied().map(nanoseconds).collect();
+    let times = usage.run_times(&bounds);
+    let lines = usage.lines();
+    let mut total = e2l_reader::Measured::default();
+    lines.iter().for_each(|line| total += &line.measured);
+    let mut total_times = vec![0.0; bounds.len().saturating_sub(1)];
+    for of_group in times.values() {
+        total_times
+            .iter_mut()
+            .zip(of_group)
+            .for_each(|(sum, nano)| *sum += *nano as f64 / 1e6);
+    }
+    let shown = lines.iter().take(MOST_LINES).map(|line| {
+        let mut object = line_object(line);
+        let times = times.get(&line.group).into_iter().flatten();
+        object["times"] = times.map(|nano| *nano as f64 / 1e6).collect();
+        object
+    });
+    Ok(json!({
+        "lines": shown.collect::<Vec<_>>(), "groups": lines.len(), "total": e2l_reader::measured_fields(&total),
+        "times": total_times, "gaps": gaps,
+    }))
+}
+
+/// How many containers run now, and the `count` youngest of them.
+pub async fn running(desk: &Desk, count: usize) -> Result<Value, Failure> {
+    let now = desk.gatherer().running(count).await?;
+    let youngest = now.containers.iter().take(count).map(|one| {
+        json!({ "container": one.id, "name": one.name, "collector": one.recorder.to_string(), "started": one.started.map(milliseconds) })
+    });
+    let overdue: Vec<String> = now.overdue.iter().map(ToString::to_string).collect();
+    Ok(json!({ "count": now.count(), "youngest": youngest.collect::<Vec<_>>(), "overdue": overdue }))
+}

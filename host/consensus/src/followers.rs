@@ -1,0 +1,113 @@
+//! Whom a leader believes that its lead has ended. One node that names a later vote must not depose a leader whom a majority follows: a liar
+//! would do that again and again.
+
+use openraft::Vote;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// How long a node is not believed that a majority contradicts. An honest one can have voted for a candidate that did not win, and takes part
+/// again only after another election. The time doubles with each election that a node has brought about.
+const DOUBT: Duration = Duration::from_secs(10);
+/// How often the time doubles: to almost three hours.
+const MOST_DOUBLINGS: u32 = 10;
+
+/// What a node has answered.
+#[derive(Default)]
+struct Follower {
+    /// When it last followed, and by which vote.
+    followed: Option<(Vote<u64>, Instant)>,
+    /// Since when it names a later vote.
+    dissents: Option<Instant>,
+    /// How often it was believed although a majority followed.
+    believed: u32,
+}
+
+/// What all others have answered to this node as their leader.
+pub(crate) struct Followers {
+    node_id: u64,
+    /// How long an answer counts.
+    lease: Duration,
+    nodes: Mutex<BTreeMap<u64, Follower>>,
+}
+
+impl Followers {
+    /// Nobody has answered yet.
+    pub fn new(node_id: u64, lease: Duration) -> Self {
+        Self {
+            node_id,
+            lease,
+            nodes: Mutex::default(),
+        }
+    }
+
+    /// A node follows this one by this vote.
+    pub fn follows(&self, node: u64, vote: &Vote<u64>, now: Instant) {
+        let mut nodes = self.nodes.lock();
+        let follower = nodes.entry(node).or_default();
+        follower.followed = Some((*vote, now));
+        follower.dissents = None;
+    }
+
+    /// Whether a node is believed that it has voted later than this vote, by which this node leads. `voters` are all that vote now.
+    pub fn believes(&self, node: u64, vote: &Vote<u64>, voters: &BTreeSet<u64>, now: Instant) -> bool {
+        let mut nodes = self.nodes.lock();
+        let lately = |follower: &Follower| {
+            let followed = follower.followed.filter(|(by, _)| by == vote);
+            followed.is_some_and(|(_, when)| now.saturating_duration_since(when) <= self.lease)
+        };
+        let others = nodes
+            .iter()
+            .filter(|(id, follower)| **id != node && lately(follower));
+        let follow: BTreeSet<u64> = others.map(|(id, _)| *id).chain([self.node_id]).collect();
+        if 2 * voters.intersection(&follow).count() <= voters.len() {
+            return true;
+        }
+        let dissenter = nodes.entry(node).or_default();
+        let since = *dissenter.dissents.get_or_insert(now);
+        if now.saturating_duration_since(since) < DOUBT * 2_u32.pow(dissenter.believed) {
+            return false;
+        }
+        dissenter.believed = (dissenter.believed + 1).min(MOST_DOUBLINGS);
+        dissenter.dissents = None;
+        true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LEASE: Duration = Duration::from_millis(500);
+
+    #[test]
+    fn one_node_deposes_no_leader_whom_a_majority_follows() {
+        let (vote, voters) = (Vote::new_committed(3, 1), BTreeSet::from([1, 2, 3]));
+        let followers = Followers::new(1, LEASE);
+        let start = Instant::now();
+        assert!(
+            followers.believes(3, &vote, &voters, start),
+            "nobody else follows"
+        );
+        // Node 2 follows all the time, and node 3 dissents all the time.
+        let believed = (0..3600).filter(|second| {
+            let now = start + Duration::from_secs(*second);
+            followers.follows(2, &vote, now);
+            followers.believes(3, &vote, &voters, now)
+        });
+        let believed: Vec<u64> = believed.collect();
+        assert_eq!(
+            believed,
+            [10, 31, 72, 153, 314, 635, 1276, 2557],
+            "ever more seldom"
+        );
+        let later = start + Duration::from_secs(3600);
+        assert!(followers.believes(3, &vote, &voters, later), "node 2 is silent");
+        followers.follows(2, &Vote::new_committed(2, 1), later);
+        assert!(
+            followers.believes(3, &vote, &voters, later),
+            "it followed an earlier lead"
+        );
+    }
+}

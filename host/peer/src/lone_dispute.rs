@@ -1,0 +1,127 @@
+//! Ends a dispute about what was ordered when one actor stands alone with its story: otherwise one false acknowledgement would stop finality on all
+//! peers until their operators have looked (docs/decisions/0016-disputes.md).
+//!
+//! A story that two honest peers were told has signatures of others on both sides. So this peer asks the other one which votes it has heard. Those
+//! who have signed something else there, too, are not counted on this peer's side.
+
+use crate::finality::{Disputed, Divergence};
+use crate::inquiry::decode;
+use crate::links::Links;
+use crate::node::Node;
+use e2l_client::wire::FetchProposalRequest;
+use e2l_ledger::proof::Signed;
+use e2l_ledger::{Certificate, Vote};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// How long a dispute lasts before it can end so. Peers pass on in less what they have heard.
+const PATIENCE: Duration = Duration::from_secs(20);
+/// How often it looks.
+const TICK: Duration = Duration::from_secs(1);
+/// How long this peer waits until it has executed what the other has heard votes about.
+const EXECUTES_WITHIN: Duration = Duration::from_secs(5);
+/// For how many heights what the other says about proposals stops nothing more. Twice as many each time.
+const HEIGHTS: u64 = 1000;
+/// How often that doubles.
+const MOST_DOUBLINGS: u32 = 20;
+
+/// Runs until the process ends.
+pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
+    let mut since: BTreeMap<String, Instant> = BTreeMap::new();
+    let mut ended: BTreeMap<String, u32> = BTreeMap::new();
+    let mut ticks = tokio::time::interval(TICK);
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    loop {
+        ticks.tick().await;
+        let disputes = open_disputes(&node);
+        since.retain(|actor, _| disputes.contains_key(actor));
+        for (actor, dispute) in disputes {
+            let began = *since.entry(actor.clone()).or_insert_with(Instant::now);
+            if began.elapsed() < PATIENCE || !is_alone(&node, &links, &dispute).await {
+                continue;
+            }
+            let times = ended.entry(actor.clone()).or_default();
+            let heights = HEIGHTS << *times;
+            *times = (*times + 1).min(MOST_DOUBLINGS);
+            if let Err(error) = node.go_on_without(&actor, heights) {
+                tracing::error!(%error, actor, "that a dispute has ended cannot be noted");
+            }
+        }
+    }
+}
+
+/// The disputes about proposals, one for each actor.
+fn open_disputes(node: &Node) -> BTreeMap<String, Divergence> {
+    node.with_finality(|finality| {
+        let disputes = finality
+            .disputes()
+            .filter(|found| found.what == Disputed::Proposal);
+        disputes
+            .map(|found| (found.actor.clone(), found.clone()))
+            .collect()
+    })
+}
+
+/// Whether so many are on this peer's side, and there alone, that the height can be final without the other actor.
+async fn is_alone(node: &Arc<Node>, links: &Links, dispute: &Divergence) -> bool {
+    let heard = heard_by(links, dispute).await;
+    let newest = heard.iter().map(|vote| vote.statement.height()).max();
+    let began = Instant::now();
+    while newest.is_some_and(|newest| node.newest().header.height < newest)
+        && began.elapsed() < EXECUTES_WITHIN
+    {
+        tokio::time::sleep(EXECUTES_WITHIN / 50).await;
+    }
+    let (shared, height) = (node.clone(), dispute.height);
+    let judged = tokio::task::spawn_blocking(move || {
+        let two_faced: Vec<String> = heard
+            .iter()
+            .filter_map(|vote| contradictor(&shared, vote))
+            .collect();
+        let agree = shared.with_finality(|finality| finality.endorsed_by(height));
+        let only_here = agree
+            .iter()
+            .filter(|actor| !two_faced.contains(actor) && !shared.evidence.convicts_peer_of(actor));
+        only_here.count() >= shared.with_finality(|finality| finality.required(height))
+    });
+    // The process ends.
+    judged.await.unwrap_or(false)
+}
+
+/// Votes that the other actor's peer has heard; none if it does not answer.
+async fn heard_by(links: &Links, dispute: &Divergence) -> Vec<Signed<Vote>> {
+    let link = links.all().into_iter().find(|link| link.actor == dispute.actor);
+    let Some(link) = link else { return Vec::new() };
+    let request = FetchProposalRequest {
+        height: dispute.height,
+        votes: Vec::new(),
+    };
+    let reply = link.fetch_proposal(request).await;
+    reply
+        .ok()
+        .and_then(|reply| decode(&reply.votes).ok())
+        .unwrap_or_default()
+}
+
+/// The actor whose peer has signed a vote that does not fit this peer's chain. What lies above it does not fit either: it might be of the other one.
+fn contradictor(node: &Node, vote: &Signed<Vote>) -> Option<String> {
+    let certificate = Certificate::parse(&vote.certificate).ok()?;
+    let (signer, said) = (certificate.member(), &vote.statement);
+    let own = node.own_at(said.height()).map(|own| match said {
+        Vote::Acknowledgement(_) => own.proposal,
+        Vote::Endorsement(_) => own.header,
+    });
+    let named = match said {
+        Vote::Acknowledgement(vote) => vote.proposal,
+        Vote::Endorsement(vote) => vote.header,
+    };
+    let is_other = own != Some(named)
+        && *said.network() == node.network
+        && node.anchor.config_at(said.height()).is_voting_peer(signer)
+        && node
+            .signatures
+            .verify(&said.digest(), &vote.signature, &certificate)
+            .is_ok();
+    is_other.then(|| signer.actor.clone())
+}

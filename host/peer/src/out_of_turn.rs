@@ -1,0 +1,89 @@
+//! Proposals that a peer takes into its Raft log before it can say whether a block comes of them, because it has still to execute those below.
+//!
+//! A leader that lies could fill the log with proposals of which no block ever comes. So each must be signed by a peer of the network, and only so
+//! many bytes of one signer are taken before the next block is there.
+
+use crate::chain::leader_certificate;
+use crate::election::is_of_peer;
+use crate::node::Node;
+use e2l_ledger::{Member, SignedProposal};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+
+/// Most bytes that a leader may send of its own proposals before another block is executed here.
+const FIRST_HAND: usize = 64 << 20;
+/// Most bytes that later leaders may send of them. It is more than an honest one can have taken first hand, or its log would not get through.
+const SECOND_HAND: usize = 8 * FIRST_HAND;
+
+/// How much was taken of whom since the newest block.
+#[derive(Default)]
+pub struct OutOfTurn(Mutex<Counted>);
+
+#[derive(Default)]
+struct Counted {
+    /// The newest height.
+    newest: u64,
+    /// By signer, and whether the signer itself has sent it.
+    bytes: BTreeMap<(Member, bool), usize>,
+}
+
+impl OutOfTurn {
+    /// Whether there is room for so many bytes more of a signer, whose own message it is or not. If so they are counted.
+    pub fn has_room(&self, newest: u64, signer: &Member, is_own: bool, bytes: usize) -> bool {
+        let mut counted = self.0.lock();
+        if counted.newest != newest {
+            *counted = Counted {
+                newest,
+                bytes: BTreeMap::new(),
+            };
+        }
+        let taken = counted.bytes.entry((signer.clone(), is_own)).or_default();
+        let limit = if is_own { FIRST_HAND } else { SECOND_HAND };
+        // One proposal always goes.
+        if *taken > 0 && taken.saturating_add(bytes) > limit {
+            return false;
+        }
+        *taken += bytes;
+        true
+    }
+}
+
+/// Whether a peer of some configuration that is known here has signed a proposal.
+///
+/// # Errors
+/// Why that cannot be said.
+pub fn check_signed(node: &Node, proposal: &SignedProposal) -> Result<(), String> {
+    let certificate = leader_certificate(node, proposal).map_err(|error| error.to_string())?;
+    let certificate = certificate.ok_or("its signer's certificate is not known here")?;
+    let signer = &proposal.header.leader;
+    if certificate.member() != signer || !is_of_peer(node, &certificate, |_| true) {
+        return Err(format!(
+            "{signer} is no peer of a configuration that is known here"
+        ));
+    }
+    node.signatures
+        .verify(&proposal.header.digest(), &proposal.signature, &certificate)
+        .map_err(|error| error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_signer_fills_no_log_and_a_new_block_gives_room_again() {
+        let (taken, liar) = (OutOfTurn::default(), Member::peer("a", "peer"));
+        let other = Member::peer("b", "peer");
+        assert!(taken.has_room(5, &liar, true, FIRST_HAND * 2), "one always goes");
+        assert!(!taken.has_room(5, &liar, true, 1));
+        assert!(
+            taken.has_room(5, &other, true, FIRST_HAND),
+            "others are not held to it"
+        );
+        assert!(
+            taken.has_room(5, &liar, false, FIRST_HAND * 2),
+            "the next leader gets its log through"
+        );
+        assert!(taken.has_room(6, &liar, true, 1));
+    }
+}

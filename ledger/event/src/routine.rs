@@ -1,0 +1,63 @@
+//! Routine events: health checks and `exec` of a container, heartbeats and inventories of a collector.
+//!
+//! They make up most of a long history, and only say that something is still alive. The contract lists where they stand, so that a reader
+//! can skip them and still prove that it has missed nothing else (docs/decisions/0040-routine-events.md).
+
+use crate::event::{EventKind, Observation};
+use crate::glance::Glance;
+use crate::subject::Subject;
+use borsh::{BorshDeserialize, BorshSerialize};
+
+/// Whether an action is a health check's result or a step of an `exec`.
+pub fn is_probe(action: &str) -> bool {
+    ["exec_create", "exec_start", "exec_die", "health_status"]
+        .iter()
+        .filter_map(|probe| action.strip_prefix(probe))
+        .any(|rest| rest.is_empty() || rest.starts_with(':'))
+}
+
+impl Glance<'_> {
+    /// Whether the event is routine. An inventory that names a paused container is not: it may be the only record of the pause.
+    pub fn is_routine(&self) -> bool {
+        let is_pause = |(name, value): (&str, &str)| name == "paused" && !value.is_empty();
+        self.observation != Observation::Gap
+            && match (self.kind, self.subject, self.action) {
+                (EventKind::Container, _, action) => is_probe(action),
+                (EventKind::Collector, Subject::Collector { .. }, "heartbeat") => true,
+                (EventKind::Collector, Subject::Collector { .. }, "inventory") => {
+                    !self.attributes().any(is_pause)
+                }
+                _ => false,
+            }
+    }
+}
+
+/// Consecutive routine events of one history, whose times do not decrease.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Stretch {
+    /// Position of the first event in the history.
+    pub first: u64,
+    /// Position of the last event.
+    pub last: u64,
+    /// Time of the first event, nanoseconds since the Unix epoch.
+    pub first_nano: i64,
+    /// Time of the last event.
+    pub last_nano: i64,
+}
+
+/// First byte of an encoded [`Stretch`].
+const VERSION: u8 = 1;
+
+impl Stretch {
+    /// The version, then the four fields, little-endian.
+    pub fn encode(self) -> Vec<u8> {
+        // Writing to memory cannot fail.
+        borsh::to_vec(&(VERSION, self)).unwrap_or_default()
+    }
+
+    /// `None` for other bytes. A reader then skips nothing, which is always correct.
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
+        let (version, stretch): (u8, Self) = borsh::from_slice(bytes).ok()?;
+        (version == VERSION && stretch.first <= stretch.last).then_some(stretch)
+    }
+}

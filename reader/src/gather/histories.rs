@@ -1,0 +1,185 @@
+//! Reads the histories of single containers, and those of their collectors.
+
+use super::day::credible;
+use super::{Container, EventRef, Gatherer, Recorder};
+use crate::usage::{Interval, Watch, merged};
+use crate::verify::{Source, Unproven};
+use e2l_ledger::LogEntry;
+use e2l_ledger::event::logs::Index;
+use e2l_ledger::event::{Day, Event};
+use futures::{StreamExt, TryStreamExt};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// Most container ids of one collector that are looked up without a check. Above this limit, the ids are first checked against the
+/// collector's list of containers. Otherwise each made-up id in an inventory would cost a request.
+const MOST_NAMED: usize = 500;
+/// Collectors' histories that are asked for at the same time.
+const AT_ONCE: usize = 8;
+/// Actions that decide how much a container has used.
+const DECIDING: [&str; 7] = ["start", "die", "inspect", "pause", "unpause", "update", "gap"];
+
+impl<S: Source> Gatherer<'_, S> {
+    /// Drops ids that their collector has never recorded. Only collectors that name more than [`MOST_NAMED`] are checked.
+    pub(super) async fn recorded(
+        &self,
+        mut others: BTreeSet<(Recorder, String)>,
+    ) -> Result<BTreeSet<(Recorder, String)>, S::Error> {
+        let mut counts: BTreeMap<Recorder, usize> = BTreeMap::new();
+        for (recorder, _) in &others {
+            *counts.entry(recorder.clone()).or_default() += 1;
+        }
+        for (recorder, _) in counts.into_iter().filter(|(_, count)| *count > MOST_NAMED) {
+            let list = Index::Host(&recorder.name).log(&recorder.actor);
+            let entries = self.log(&list).await?;
+            let ids: BTreeSet<&[u8]> = entries.iter().map(|entry| entry.value.as_slice()).collect();
+            others.retain(|(by, id)| *by != recorder || ids.contains(id.as_bytes()));
+        }
+        Ok(others)
+    }
+
+    pub(super) async fn histories(
+        &self,
+        wanted: BTreeSet<(Recorder, String)>,
+    ) -> Result<Vec<Container>, S::Error> {
+        let all = wanted.len() as u64;
+        let histories = futures::stream::iter(wanted).map(|(recorder, id)| self.container(recorder, id));
+        let mut histories = std::pin::pin!(histories.buffer_unordered(S::SMALL_PAGES_AT_ONCE));
+        let (mut containers, mut done) = (Vec::new(), 0);
+        while let Some(container) = histories.try_next().await? {
+            containers.extend(container);
+            done += 1;
+            (self.progress)("container", done, all);
+        }
+        Ok(containers)
+    }
+
+    /// A container as one collector has recorded it; `None` if there is no such history.
+    async fn container(&self, recorder: Recorder, id: String) -> Result<Option<Container>, S::Error> {
+        let found = self.container_with(&recorder, &id, &[]).await?;
+        let skipping = found.iter().filter(|one| one.skipped > 0);
+        match merged(skipping.flat_map(Container::doubtful_times).collect()).as_slice() {
+            [] => Ok(found),
+            needed => self.container_with(&recorder, &id, needed).await,
+        }
+    }
+
+    /// Reads a container's history, with the routine events of the `needed` times.
+    async fn container_with(
+        &self,
+        recorder: &Recorder,
+        id: &str,
+        needed: &[Interval],
+    ) -> Result<Option<Container>, S::Error> {
+        let mut entries = Vec::new();
+        let keep = |entry| {
+            entries.push(entry);
+            Ok(())
+        };
+        self.sparse_history(&recorder.recording(id).log(), needed, keep)
+            .await?;
+        Ok(whole(recorder.clone(), id.to_owned(), &entries)?)
+    }
+
+    /// What collectors say of themselves, without the containers in their inventories.
+    pub(super) async fn own_words(&self, recorders: &[Recorder]) -> Result<Vec<Arc<Watch>>, S::Error> {
+        // Hold the lock while reading, so that concurrent days do not fetch the same history twice.
+        let mut known = self.watches.lock().await;
+        let missing: Vec<Recorder> = recorders
+            .iter()
+            .filter(|one| !known.contains_key(one))
+            .cloned()
+            .collect();
+        let read = futures::stream::iter(missing).map(|recorder| self.watch(recorder, &[]));
+        let mut read = std::pin::pin!(read.buffer_unordered(AT_ONCE));
+        while let Some((recorder, watch)) = read.try_next().await? {
+            known.insert(recorder, watch);
+        }
+        Ok(recorders
+            .iter()
+            .filter_map(|one| known.get(one).cloned())
+            .collect())
+    }
+
+    /// A collector's own history. Of its inventories only these containers are kept.
+    async fn watch(
+        &self,
+        recorder: Recorder,
+        containers: &[&Container],
+    ) -> Result<(Recorder, Arc<Watch>), S::Error> {
+        let ids: BTreeSet<&str> = containers.iter().map(|one| one.id.as_str()).collect();
+        let needed = merged(containers.iter().flat_map(|one| one.doubtful_times()).collect());
+        let mut watch = Watch::default();
+        let note = |entry: LogEntry| {
+            let mut event = Event::decode(&entry.value)?;
+            // A collector whose clock is ahead has not watched the time to come.
+            event.time_nano = event.time_nano.min(entry.provenance.block_time_nano);
+            watch.note(&event, |id| ids.contains(id));
+            Ok(())
+        };
+        self.sparse_history(&recorder.own_log(), &needed, note).await?;
+        Ok((recorder, Arc::new(watch)))
+    }
+
+    /// What collectors say of themselves and of containers.
+    pub(super) async fn watches(
+        &self,
+        recorders: &BTreeSet<Recorder>,
+        containers: &[Container],
+    ) -> Result<BTreeMap<Recorder, Arc<Watch>>, S::Error> {
+        let mut wanted: BTreeMap<Recorder, Vec<&Container>> = BTreeMap::new();
+        for container in containers {
+            wanted
+                .entry(container.recorder.clone())
+                .or_default()
+                .push(container);
+        }
+        let read: Vec<_> = wanted
+            .iter()
+            .map(|(recorder, own)| self.watch(recorder.clone(), own))
+            .collect();
+        let read = futures::stream::iter(read).buffer_unordered(AT_ONCE);
+        let mut watches: BTreeMap<_, _> = read.try_collect().await?;
+        let others: Vec<Recorder> = recorders
+            .iter()
+            .filter(|one| !wanted.contains_key(one))
+            .cloned()
+            .collect();
+        let own = self.own_words(&others).await?;
+        watches.extend(others.into_iter().zip(own));
+        Ok(watches)
+    }
+}
+
+/// A container as its whole history tells it, in the order in which the days have it; `None` if there is no history.
+fn whole(recorder: Recorder, id: String, entries: &[LogEntry]) -> Result<Option<Container>, Unproven> {
+    let events = entries.iter().map(|entry| {
+        let event = Event::decode(&entry.value)?;
+        Ok((
+            Day::filed(event.time_nano, entry.provenance.block_time_nano),
+            credible(event, entry.provenance.block_time_nano),
+        ))
+    });
+    let mut events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
+    let deciding = events
+        .iter()
+        .zip(entries)
+        .filter(|((_, event), _)| DECIDING.contains(&event.action.as_str()));
+    let deciding = deciding.map(|((_, event), entry)| EventRef {
+        action: event.action.clone(),
+        time_nano: event.time_nano,
+        transaction: entry.provenance.transaction,
+    });
+    let mut deciding: Vec<EventRef> = deciding.collect();
+    deciding.sort_by_key(|event| event.time_nano);
+    events.sort_by_key(|(day, _)| *day);
+    let Some((entry, (_, first))) = entries.first().zip(events.first()) else {
+        return Ok(None);
+    };
+    let begun = (entry.provenance.height, entry.provenance.index);
+    let mut container = Container::new(recorder, id, first, begun);
+    events.iter().for_each(|(_, event)| container.note(event));
+    container.deciding = deciding;
+    container.skipped = entries.last().map_or(0, |last| last.position + 1) - entries.len() as u64;
+    Ok(Some(container))
+}

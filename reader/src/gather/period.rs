@@ -1,0 +1,212 @@
+//! Reads all containers of a period from the logs of its days, and keeps each day on the shelf.
+
+use super::day::{DAY, DayRecord, is_container, time_of};
+use super::fold::{FoldedDay, Sum};
+use super::seen::Seen;
+use super::{Gatherer, Question, Recorder};
+use crate::verify::{Source, Unproven, actors_of};
+use e2l_ledger::event::logs::{DAYS, collectors, of_day};
+use e2l_ledger::event::{Day, Event};
+use e2l_ledger::{Domain, LogHead};
+use futures::future::try_join_all;
+use futures::{StreamExt, TryStreamExt};
+use std::collections::BTreeSet;
+
+/// Part of the names on the shelf. Raise it when what is kept has another form, or when the same events come to something else.
+const VERSION: u32 = 3;
+/// Days that are read at the same time: while one is computed, a peer prepares others.
+const DAYS_AT_ONCE: usize = 3;
+
+impl<S: Source> Gatherer<'_, S> {
+    /// Containers that the logs of the period's days mention.
+    pub(super) async fn of_period(&self, question: Question<'_>) -> Result<Seen, S::Error> {
+        let period = question.period;
+        // What ran when the period began is named in an inventory, which may have come the day before.
+        let first = Day::of(period.from.saturating_sub(DAY));
+        let last = Day::of(period.to.saturating_sub(1));
+        let mut days = self.days_with_events().await?;
+        let next = Some(Day::of(time_of(last).to)).filter(|next| days.contains(next));
+        let reported_later = match next {
+            Some(next) => self.started_before(next, period.to).await?,
+            None => Vec::new(),
+        };
+        days.retain(|day| *day <= last);
+        // If that day has no events, start at the last earlier day that has some.
+        let first = days.range(..=first).next_back().copied().unwrap_or(first);
+        let mut wanted: BTreeSet<Day> = days.range(first..).copied().collect();
+        // For a silent collector, also read the last days on which it reported.
+        let mut collectors = self.collectors().await?;
+        // Skip the histories of collectors that were not asked for: they may be very long.
+        collectors.retain(|one| question.recorded_by.is_none_or(|wanted| one.is(wanted)));
+        for watch in self.own_words(&collectors).await? {
+            if let Some(spoke) = watch.last_day(Day::of(period.from)).filter(|day| *day < first) {
+                wanted.extend(days.range(..=spoke).rev().take(2));
+            }
+        }
+        let days = wanted;
+        let mut apart = BTreeSet::new();
+        loop {
+            let mut seen = self.days(&days, question, &apart).await?;
+            for (recorder, id) in &reported_later {
+                seen.lacks_events(recorder.clone(), id.clone());
+            }
+            let again = seen.several_days();
+            if again.is_empty() {
+                return Ok(seen);
+            }
+            // These containers appear on several days. Read again and combine their events.
+            apart.extend(again);
+        }
+    }
+
+    /// Containers that started before `moment`, by the first page of a later day. An engine reports a start a little after it happened,
+    /// which may be after midnight.
+    async fn started_before(&self, day: Day, moment: i64) -> Result<Vec<(Recorder, String)>, S::Error> {
+        let page = self
+            .verifier
+            .first_of_log(self.chaincode, &of_day(day), u64::MAX)
+            .await?;
+        let started = page.proof.entries.iter().filter_map(|entry| {
+            let event = Event::decode(&entry.value).ok()?;
+            let is_before = event.action == "start" && event.facts?.started_nano? < moment;
+            (is_before && is_container(&event.actor_id))
+                .then(|| (Recorder::from(&*entry.provenance.sender), event.actor_id))
+        });
+        Ok(started.collect())
+    }
+
+    /// The days that have a log.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn days_with_events(&self) -> Result<BTreeSet<Day>, S::Error> {
+        let entries = self.log(DAYS).await?.into_iter();
+        Ok(entries
+            .filter_map(|entry| Day::parse(std::str::from_utf8(&entry.value).ok()?))
+            .collect())
+    }
+
+    /// All collectors that have said anything about themselves.
+    pub(super) async fn collectors(&self) -> Result<Vec<Recorder>, S::Error> {
+        let actors = actors_of(self.verifier.anchor());
+        let logs: Vec<Vec<u8>> = actors.iter().map(|actor| collectors(actor)).collect();
+        let lists = try_join_all(logs.iter().map(|log| self.log(log))).await?;
+        Ok(lists
+            .iter()
+            .flatten()
+            .map(|entry| Recorder::from(&*entry.provenance.sender))
+            .collect())
+    }
+
+    async fn days(
+        &self,
+        days: &BTreeSet<Day>,
+        question: Question<'_>,
+        apart: &BTreeSet<u64>,
+    ) -> Result<Seen, S::Error> {
+        let mut seen = Seen::within(question.period);
+        let each: Vec<Day> = days.iter().copied().collect();
+        let parts = futures::stream::iter(each).map(|day| self.day(day, question, apart));
+        let mut parts = std::pin::pin!(parts.buffered(DAYS_AT_ONCE));
+        let mut done = 0;
+        while let Some(part) = parts.try_next().await? {
+            seen.note(part);
+            done += 1;
+            (self.progress)("day", done, days.len() as u64);
+        }
+        Ok(seen)
+    }
+
+    /// A day, added up as far as it can be if that is wanted.
+    async fn day(
+        &self,
+        day: Day,
+        question: Question<'_>,
+        apart: &BTreeSet<u64>,
+    ) -> Result<FoldedDay, S::Error> {
+        let (period, time) = (question.period, time_of(day));
+        let Some(by) = question.sum_by else {
+            return Ok(FoldedDay::apart(self.record(day).await?, period));
+        };
+        let sum = Sum {
+            by,
+            of: question.of,
+            recorded_by: question.recorded_by,
+        };
+        // Totals of a part of a day are not kept: they are rarely asked for again.
+        let is_part = period.common(time) != Some(time);
+        let name = format!(
+            "{VERSION}-{day}-{}",
+            Domain::Value.hash(sum.to_string().as_bytes())
+        );
+        let kept = if is_part { None } else { self.kept(&name) };
+        let kept = kept.and_then(|bytes| FoldedDay::read(&bytes));
+        if let Some(kept) = kept.filter(|kept| !kept.has_any_of(apart))
+            && self.is_head(day, &kept.rest.head).await
+        {
+            let watches = self.own_words(&kept.rest.recorders).await?;
+            if kept.rests_on(&watches, time) {
+                return Ok(kept);
+            }
+        }
+        let record = self.record(day).await?;
+        let watches = self.own_words(&record.recorders).await?;
+        let folded = FoldedDay::of(record, (time, period), &watches, sum, apart);
+        if !is_part {
+            self.keep(&name, || folded.write());
+        }
+        Ok(folded)
+    }
+
+    /// Whether a day's log still ends with this head. If the peer is behind or has another log the answer is no, and the day is read again.
+    async fn is_head(&self, day: Day, head: &LogHead) -> bool {
+        let log = of_day(day);
+        let pages = self.verifier.log_pages(self.chaincode, &log);
+        let Ok(Some(page)) = pages.after(head.clone()).next().await else {
+            return false;
+        };
+        let is_same = page.proof.entries.is_empty();
+        if is_same {
+            self.saw(&page.block);
+        }
+        is_same
+    }
+
+    /// All that a day tells. What the shelf has is not asked for again.
+    async fn record(&self, day: Day) -> Result<DayRecord, S::Error> {
+        let name = format!("{VERSION}-{day}");
+        match self.kept(&name).and_then(|bytes| DayRecord::read(&bytes)) {
+            None => self.after(day, DayRecord::default(), &name).await,
+            Some(kept) => match self.after(day, kept, &name).await {
+                // Whatever is wrong may be wrong with what was kept.
+                Err(_) => self.after(day, DayRecord::default(), &name).await,
+                read => read,
+            },
+        }
+    }
+
+    async fn after(&self, day: Day, mut record: DayRecord, name: &str) -> Result<DayRecord, S::Error> {
+        let (log, before) = (of_day(day), record.head.length);
+        let pages = self.verifier.log_pages(self.chaincode, &log);
+        let mut pages = pages.after(record.head.clone());
+        while let Some(page) = pages.next().await? {
+            self.saw(&page.block);
+            record.push(&page.proof.entries).map_err(Unproven::from)?;
+        }
+        if pages.head().length > before {
+            record.head = pages.head().clone();
+            self.keep(name, || record.write());
+        }
+        Ok(record)
+    }
+
+    fn kept(&self, name: &str) -> Option<Vec<u8>> {
+        self.shelf?.get(name)
+    }
+
+    fn keep(&self, name: &str, content: impl FnOnce() -> Vec<u8>) {
+        if let Some(shelf) = self.shelf {
+            shelf.put(name, &content());
+        }
+    }
+}

@@ -1,0 +1,267 @@
+//! Whether containers are the Swarm tasks that their labels claim, as far as the ledger tells.
+
+use crate::record::EventRecord;
+use e2l_ledger::event::Subject;
+use e2l_ledger::event::logs::Recording;
+use e2l_ledger::swarm::{Judgement, Life, SwarmClaim, SwarmVerdict, TASKS_ACTION, TaskStatement, judge};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// Reads histories for a [`SwarmCheck`].
+pub trait Histories: Send {
+    /// Why one cannot be read.
+    type Error: Send;
+
+    /// The events of a log.
+    fn events(&mut self, log: &[u8]) -> impl Future<Output = Result<Vec<EventRecord>, Self::Error>> + Send;
+
+    /// The time since any moment that stays the same.
+    fn now(&self) -> Duration;
+}
+
+/// What was read of a service this long ago is read again before a claim counts as not confirmed.
+const FRESH: Duration = Duration::from_secs(2);
+/// Most services whose statements are kept.
+const MOST_SERVICES: usize = 4096;
+/// How many containers' lifetimes are kept in memory at most.
+const MOST_LIVES: usize = 4096;
+/// A container's log is read again after so many times as long as reading it took: a long one takes a tenth of the time at most.
+const PAUSE: u32 = 10;
+
+/// Reads managers' statements as they are needed, and compares.
+pub struct SwarmCheck<H> {
+    histories: H,
+    /// By their managers' actor and their id.
+    services: BTreeMap<(String, String), Service>,
+    /// When containers were there, by the log that says so, and until when that is taken as it is: a long one is not read again for each of its events.
+    lives: BTreeMap<Vec<u8>, (Duration, Option<Life>)>,
+}
+
+/// When a container was there.
+enum LifeOf {
+    Known(Option<Life>),
+    /// As the events of this log say, if that matters.
+    Log(Vec<u8>),
+}
+
+struct Service {
+    read: Duration,
+    statements: Vec<TaskStatement>,
+}
+
+impl<H: Histories> SwarmCheck<H> {
+    /// Nothing is read yet.
+    pub fn new(histories: H) -> Self {
+        Self {
+            histories,
+            services: BTreeMap::new(),
+            lives: BTreeMap::new(),
+        }
+    }
+
+    /// Adds to an event what is known of its claim, if it makes one.
+    ///
+    /// # Errors
+    /// What managers said cannot be read, or is not proven.
+    pub async fn mark(&mut self, event: &mut EventRecord) -> Result<(), H::Error> {
+        let Some(claim) = claim_of(event) else {
+            return Ok(());
+        };
+        let Some(container) = Subject::of(&event.actor_id) else {
+            return Ok(());
+        };
+        let life = LifeOf::Log(Recording::by(&event.actor, &event.sender, container).log());
+        let found = self.judge(&claim, &life).await?;
+        event.swarm = Some(found.verdict.as_str());
+        event.swarm_why = Some(found.why);
+        Ok(())
+    }
+
+    /// The same for each event of one history.
+    ///
+    /// # Errors
+    /// See [`SwarmCheck::mark`].
+    pub async fn mark_history(&mut self, events: &mut [EventRecord]) -> Result<(), H::Error> {
+        let life = LifeOf::Known(life_of(events));
+        // One container claims the same again and again.
+        let mut last: Option<(SwarmClaim, Judgement)> = None;
+        for event in events {
+            let Some(claim) = claim_of(event) else {
+                continue;
+            };
+            let known = last.take().filter(|(same, _)| *same == claim);
+            let judgement = match known {
+                Some((_, judgement)) => judgement,
+                None => self.judge(&claim, &life).await?,
+            };
+            event.swarm = Some(judgement.verdict.as_str());
+            event.swarm_why = Some(judgement.why.clone());
+            last = Some((claim, judgement));
+        }
+        Ok(())
+    }
+
+    async fn judge(&mut self, claim: &SwarmClaim, life: &LifeOf) -> Result<Judgement, H::Error> {
+        let known = match life {
+            LifeOf::Known(life) => *life,
+            LifeOf::Log(_) => None,
+        };
+        let found = judge(claim, known, self.statements(claim, Duration::MAX).await?);
+        if found.verdict != SwarmVerdict::Unconfirmed {
+            return Ok(found);
+        }
+        let statements = self.statements(claim, FRESH).await?.to_vec();
+        let life = match life {
+            LifeOf::Known(life) => *life,
+            // Only where a manager has spoken can it have left this task out.
+            LifeOf::Log(_) if statements.is_empty() => None,
+            LifeOf::Log(log) => self.life(log).await?,
+        };
+        Ok(judge(claim, life, &statements))
+    }
+
+    /// When a container was there, as was read a moment ago.
+    async fn life(&mut self, log: &[u8]) -> Result<Option<Life>, H::Error> {
+        if let Some((until, life)) = self.lives.get(log)
+            && self.histories.now() < *until
+        {
+            return Ok(*life);
+        }
+        let began = self.histories.now();
+        let life = life_of(&self.histories.events(log).await?);
+        if self.lives.len() >= MOST_LIVES {
+            self.lives.clear();
+        }
+        let now = self.histories.now();
+        let until = now + FRESH.max(now.saturating_sub(began) * PAUSE);
+        self.lives.insert(log.to_vec(), (until, life));
+        Ok(life)
+    }
+
+    /// What managers of the claim's actor said of the service that it names, read no longer ago than `age`.
+    async fn statements(&mut self, claim: &SwarmClaim, age: Duration) -> Result<&[TaskStatement], H::Error> {
+        let key = (claim.actor.clone(), claim.service.clone());
+        let (known, read) = (self.services.get(&key), self.histories.now());
+        if known.is_none_or(|known| read.saturating_sub(known.read) > age) {
+            let statements = match Subject::of(&claim.service) {
+                Some(service @ Subject::Service(_)) => {
+                    let log = Recording::by(&claim.actor, "", service).log();
+                    let events = self.histories.events(&log).await?;
+                    events.iter().filter_map(statement_of).collect()
+                }
+                // Whoever starts a container writes what he likes.
+                _ => Vec::new(),
+            };
+            if self.services.len() >= MOST_SERVICES {
+                self.services.clear();
+            }
+            self.services.insert(key.clone(), Service { read, statements });
+        }
+        Ok(self
+            .services
+            .get(&key)
+            .map_or(&[], |service| service.statements.as_slice()))
+    }
+}
+
+fn attribute<'e>(event: &'e EventRecord, name: &str) -> Option<&'e str> {
+    event.attributes.get(name).map(String::as_str)
+}
+
+fn claim_of(event: &EventRecord) -> Option<SwarmClaim> {
+    (event.r#type == "container").then_some(())?;
+    SwarmClaim::of(&event.actor_id, &event.actor, |name| attribute(event, name))
+}
+
+fn statement_of(event: &EventRecord) -> Option<TaskStatement> {
+    let is_one = event.r#type == "collector" && event.action == TASKS_ACTION && event.collector.is_some();
+    is_one.then(|| {
+        TaskStatement::read(
+            (&event.actor, &event.sender),
+            (event.time_nano, event.block_time_nano),
+            |name| attribute(event, name),
+        )
+    })
+}
+
+fn life_of(events: &[EventRecord]) -> Option<Life> {
+    let of_container = events.iter().filter(|event| event.r#type == "container");
+    Life::of(of_container.map(|event| (event.action.as_str(), event.time_nano, event.block_time_nano)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::{Endorsers, Place};
+    use e2l_ledger::event::{Event, EventKind, Observation};
+    use e2l_ledger::{Digest, Member, ValidationCode};
+
+    fn sample() -> EventRecord {
+        let event = Event {
+            kind: EventKind::Container,
+            action: "start".to_owned(),
+            actor_id: "c1".to_owned(),
+            attributes: BTreeMap::new(),
+            scope: "local".to_owned(),
+            time: 0,
+            time_nano: 1,
+            received_nano: 1,
+            sequence: 1,
+            observation: Observation::Observed,
+            facts: None,
+        };
+        let sender: Member = "provider/collector/collector-1".parse().unwrap();
+        let place = Place {
+            transaction: Digest::ZERO,
+            code: ValidationCode::Valid,
+            height: 1,
+            index: 0,
+            block_time_nano: 1,
+            lateness: (false, 0),
+            sender: &sender,
+        };
+        EventRecord::new(event, &place, Endorsers::default())
+    }
+
+    fn event(kind: &'static str, attributes: &[(&str, &str)]) -> EventRecord {
+        let attributes = attributes.iter();
+        EventRecord {
+            r#type: kind,
+            actor_id: "c1".to_owned(),
+            attributes: attributes
+                .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
+                .collect(),
+            ..sample()
+        }
+    }
+
+    #[test]
+    fn a_statement_counts_from_a_collector_only() {
+        let mut said = EventRecord {
+            action: TASKS_ACTION.to_owned(),
+            ..event(
+                "collector",
+                &[("tasks", "t1@n1@1@c1"), ("whole", "true"), ("parts", "1")],
+            )
+        };
+        let read = statement_of(&said).unwrap();
+        assert_eq!(
+            (read.collector.as_str(), read.tasks.len(), read.is_whole),
+            ("collector-1", 1, true)
+        );
+        said.collector = None;
+        assert_eq!(statement_of(&said), None);
+    }
+
+    #[test]
+    fn a_container_claims_by_its_labels_and_nothing_else_does() {
+        let labels = [
+            ("com.docker.swarm.task.id", "t1"),
+            ("com.docker.swarm.service.id", "s1"),
+        ];
+        let claim = claim_of(&event("container", &labels)).unwrap();
+        assert_eq!((claim.task.as_str(), claim.service.as_str()), ("t1", "s1"));
+        assert_eq!(claim_of(&event("service", &labels)), None);
+        assert_eq!(claim_of(&event("container", &[("name", "web")])), None);
+    }
+}

@@ -1,0 +1,462 @@
+//! Puts a container's life together from the events that tell it.
+
+use super::interval::{Interval, merged};
+use super::life::{End, Life, Run, Unknown, Why};
+use super::limits::LimitsTold;
+use super::watch::Watch;
+use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe};
+
+/// How much later than something happened an engine tells it at most, nanoseconds. 0.66 s were seen. It matters where inspection has not said
+/// the exact time.
+pub(super) const TOLD_WITHIN: i64 = 1_000_000_000;
+
+/// An inventory within this time of a pause event is ignored, nanoseconds. The event says the same more exactly, and the two have the times of
+/// different clocks.
+const SAME_PAUSE: i64 = 10_000_000_000;
+
+/// A moment that an event tells.
+#[derive(Debug, Clone, Copy)]
+struct Moment {
+    nano: i64,
+    /// Inspection says so.
+    is_exact: bool,
+}
+
+impl Moment {
+    fn of(inspected: Option<i64>, event: &Event) -> Self {
+        Self {
+            nano: inspected.unwrap_or(event.time_nano),
+            is_exact: inspected.is_some(),
+        }
+    }
+
+    /// Whether both may be the same moment. Engines rewrite times by some tenths of a second, either way.
+    fn is_close_to(self, other: Self) -> bool {
+        let both_exact = self.is_exact && other.is_exact;
+        self.nano == other.nano || !both_exact && self.nano.abs_diff(other.nano) <= TOLD_WITHIN.unsigned_abs()
+    }
+
+    /// Takes another's word for the same moment, if that is better.
+    fn correct(&mut self, other: Self) {
+        if !self.is_exact {
+            *self = other;
+        }
+    }
+}
+
+/// A run as events tell it.
+#[derive(Debug, Clone)]
+struct Begun {
+    started: Moment,
+    ended: Option<(Moment, End)>,
+}
+
+/// What is not known within a gap of one container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Doubt {
+    /// Whether it ran.
+    Run,
+    /// Whether it was paused.
+    Pause,
+    /// What it might use.
+    Limits,
+}
+
+/// A gap of one container.
+#[derive(Debug, Clone)]
+struct Gap {
+    time: Interval,
+    reason: String,
+    doubt: Doubt,
+}
+
+/// What the events of one container tell, taken one by one: where there are many, none of them is kept.
+#[derive(Debug, Clone, Default)]
+pub struct LifeEvents {
+    /// Sorted by the moment at which each started.
+    runs: Vec<Begun>,
+    /// Moments at which it had a process.
+    alive: Vec<i64>,
+    /// Moments at which it was paused (true), or went on.
+    pauses: Vec<(i64, bool)>,
+    gaps: Vec<Gap>,
+    /// Whether the last event was a gap.
+    after_gap: bool,
+    limits: LimitsTold,
+    removed: Option<i64>,
+    /// Whether the first event is that of its creation.
+    is_from_creation: bool,
+    first: Option<i64>,
+    /// Place of the gap before a run whose end is the first that was told of the container, which was created before that.
+    before_first: Option<usize>,
+    /// How many runs have not ended.
+    open: usize,
+}
+
+impl LifeEvents {
+    /// Takes the next one, in the order of the ledger.
+    pub fn note(&mut self, event: &Event) {
+        if event.kind != EventKind::Container {
+            if event.observation == Observation::Gap {
+                self.note_gap(event);
+            }
+            return;
+        }
+        let none = Facts::default();
+        let facts = event.facts.as_ref().unwrap_or(&none);
+        if self.first.is_none() {
+            self.first = Some(event.time_nano);
+            self.is_from_creation = event.action == "create";
+        }
+        match event.action.as_str() {
+            "start" => self.begin(Moment::of(facts.started_nano, event)),
+            "die" | "inspect" => self.end(event, facts),
+            "pause" | "unpause" => self.pause(event),
+            "update" => self.explain_gap(Doubt::Limits),
+            "destroy" => self.removed = Some(event.time_nano),
+            _ => {}
+        }
+        if is_sign_of_life(&event.action) {
+            // A process may have ended before the engine tells that it started.
+            let started = facts.started_nano.filter(|_| event.action == "start");
+            self.alive.push(started.unwrap_or(event.time_nano));
+        }
+        if let Some(resources) = facts.resources.as_ref().filter(|_| !is_probe(&event.action)) {
+            // What a run begins with holds from its first moment on.
+            let since = facts.started_nano.unwrap_or(event.time_nano);
+            self.limits.note(event, resources, since);
+        }
+        self.after_gap = false;
+    }
+
+    fn note_gap(&mut self, event: &Event) {
+        let attribute = |name: &str| event.attributes.get(name);
+        let number = |name: &str| attribute(name).and_then(|text| text.parse::<i64>().ok());
+        // Of a single event that the ledger has not taken only the time is known.
+        let (from, to) = (number("from"), number("to"));
+        self.gaps.push(Gap {
+            time: Interval::new(from.unwrap_or(event.time_nano), to.unwrap_or(event.time_nano)),
+            reason: attribute("reason").cloned().unwrap_or_default(),
+            doubt: Doubt::Run,
+        });
+        self.after_gap = true;
+    }
+
+    /// Whether every run that was told has ended, so that later events can change nothing of them.
+    pub fn is_closed(&self) -> bool {
+        !self.after_gap && self.open == 0
+    }
+
+    /// Times in which every single sign of life matters: a run's end is unknown there, so it counts up to the last such sign.
+    pub fn doubtful_times(&self) -> Vec<Interval> {
+        let mut runs: Vec<&Begun> = self.runs.iter().collect();
+        runs.sort_by_key(|run| run.started.nano);
+        let nexts = runs
+            .iter()
+            .skip(1)
+            .map(|next| next.started.nano)
+            .chain(self.removed);
+        let unended = runs.iter().zip(nexts).filter(|(run, _)| run.ended.is_none());
+        let mut times: Vec<Interval> = unended
+            .map(|(run, next)| Interval::new(run.started.nano, next))
+            .collect();
+        // A sign of life within a gap shortens the gap.
+        let gaps = self.gaps.iter().filter(|gap| gap.doubt == Doubt::Run);
+        times.extend(gaps.map(|gap| gap.time));
+        times
+    }
+
+    /// Whether the container is gone.
+    pub fn is_removed(&self) -> bool {
+        self.removed.is_some()
+    }
+
+    fn begin(&mut self, started: Moment) {
+        let earliest = started.nano.saturating_sub(TOLD_WITHIN);
+        let first = self.runs.partition_point(|run| run.started.nano < earliest);
+        let latest = started.nano.saturating_add(TOLD_WITHIN);
+        let near = self.runs.iter_mut().skip(first);
+        let mut near = near.take_while(|run| run.started.nano <= latest);
+        // What had ended before is another run, however soon the next one came.
+        let had_ended = |run: &Begun| run.ended.is_some_and(|(ended, _)| ended.nano <= started.nano);
+        match near.find(|run| run.started.is_close_to(started) && !had_ended(run)) {
+            // What is corrected stays within its neighbours, or nearly so: they are sorted in the end.
+            Some(known) => known.started.correct(started),
+            None => {
+                let at = self.runs.partition_point(|run| run.started.nano <= started.nano);
+                self.runs.insert(at, Begun { started, ended: None });
+                self.open += 1;
+            }
+        }
+    }
+
+    fn end(&mut self, event: &Event, facts: &Facts) {
+        let ended = Moment::of(facts.finished_nano, event);
+        let end = End::Ended {
+            // Where inspection came too late there is what the event says, which a label can forge.
+            exit_code: facts
+                .exit_code
+                .or_else(|| event.attributes.get("exitCode")?.parse().ok()),
+            oom_killed: facts.oom_killed == Some(true),
+        };
+        if let Some(started) = facts.started_nano {
+            // Inspection names both ends of the run.
+            self.begin(Moment {
+                nano: started,
+                is_exact: true,
+            });
+        }
+        let named = facts.started_nano.and_then(|started| self.started_at(started));
+        let open = || match self.open {
+            0 => None,
+            _ => self.runs.iter().rposition(|run| run.ended.is_none()),
+        };
+        let Some(run) = named.or_else(open).and_then(|at| self.runs.get_mut(at)) else {
+            return self.end_of_unknown(ended, end);
+        };
+        self.open -= usize::from(run.ended.is_none());
+        // After a gap it may be the end of a later run.
+        let ended = Moment {
+            is_exact: ended.is_exact && (named.is_some() || !self.after_gap),
+            ..ended
+        };
+        match &mut run.ended {
+            Some((known, _)) if known.is_exact => {}
+            told => *told = Some((ended, end)),
+        }
+    }
+
+    /// Place of the run that started at a moment.
+    fn started_at(&self, nano: i64) -> Option<usize> {
+        let after = self.runs.partition_point(|run| run.started.nano <= nano);
+        let at = after.checked_sub(1)?;
+        (self.runs.get(at)?.started.nano == nano).then_some(at)
+    }
+
+    /// Notes the end of a run whose start no event tells.
+    fn end_of_unknown(&mut self, ended: Moment, end: End) {
+        let after = self.runs.partition_point(|run| run.started.nano <= ended.nano);
+        let before = after.checked_sub(1).and_then(|at| self.runs.get(at));
+        let before = before.and_then(|run| run.ended).map(|(known, _)| known);
+        if before.is_some_and(|known| known.is_close_to(ended)) {
+            return;
+        }
+        let since = before.map(|known| known.nano).or(self.first);
+        if before.is_none() && !self.is_from_creation {
+            self.before_first = Some(self.gaps.len());
+        }
+        self.gaps.push(Gap {
+            time: Interval::new(since.unwrap_or(ended.nano).min(ended.nano), ended.nano),
+            reason: String::new(),
+            doubt: Doubt::Run,
+        });
+        let run = Begun {
+            started: ended,
+            ended: Some((ended, end)),
+        };
+        self.runs.insert(after, run);
+    }
+
+    fn pause(&mut self, event: &Event) {
+        self.pauses.push((event.time_nano, event.action == "pause"));
+        self.explain_gap(Doubt::Pause);
+    }
+
+    /// The event after a gap says what happened within it.
+    fn explain_gap(&mut self, doubt: Doubt) {
+        if self.after_gap
+            && let Some(gap) = self.gaps.last_mut()
+        {
+            gap.doubt = doubt;
+        }
+    }
+
+    /// What was created while its collector did not read may have begun to run as soon as that.
+    fn extend_first_gap(&mut self, watch: &Watch) {
+        let Some((gap, first)) = self
+            .before_first
+            .and_then(|at| self.gaps.get_mut(at))
+            .zip(self.first)
+        else {
+            return;
+        };
+        let unread = watch.gaps().iter().map(|(time, _)| time);
+        let unread = unread.filter(|time| time.from <= first && first <= time.to);
+        let since = unread.map(|time| time.from).min();
+        gap.time.from = gap.time.from.min(since.unwrap_or(first));
+    }
+
+    /// Puts together what the events tell. `watch` is what the container's collector says of itself.
+    pub fn life(mut self, id: &str, watch: &Watch) -> Life {
+        self.extend_first_gap(watch);
+        self.runs.sort_by_key(|run| run.started.nano);
+        self.pauses.sort_by_key(|(at, _)| *at);
+        // No event tells of a pause that began before the collector did. Only an inventory does.
+        let untold = watch.paused(id).iter().filter(|at| !self.tells_pause_near(**at));
+        let untold: Vec<(i64, bool)> = untold.map(|at| (*at, true)).collect();
+        self.pauses.extend(untold);
+        self.pauses.sort_by_key(|(at, _)| *at);
+        self.alive.extend_from_slice(watch.alive(id));
+        self.alive.sort_unstable();
+        let mut life = Life {
+            is_removed: self.removed.is_some(),
+            ..Life::default()
+        };
+        let mut after = i64::MIN;
+        for (at, run) in self.runs.iter().enumerate() {
+            let next = self.runs.get(at + 1).map(|next| next.started.nano);
+            let run = self.run(run, (after, next), watch, &mut life.unknown);
+            after = run.time.to;
+            life.runs.push(run);
+        }
+        self.settle_gaps(&mut life);
+        life.doubt_pauses(watch);
+        let (held, untold) = self.limits.held();
+        life.resources = held;
+        life.doubt_limits(untold);
+        life
+    }
+
+    /// Whether an event tells of a pause, or of its end, close to a moment. The pauses are sorted.
+    fn tells_pause_near(&self, at: i64) -> bool {
+        let first = self
+            .pauses
+            .partition_point(|(told, _)| *told < at.saturating_sub(SAME_PAUSE));
+        let next = self.pauses.get(first);
+        next.is_some_and(|(told, _)| *told <= at.saturating_add(SAME_PAUSE))
+    }
+
+    /// A run between the end of the one before and the start of the next.
+    fn run(
+        &self,
+        run: &Begun,
+        (after, next): (i64, Option<i64>),
+        watch: &Watch,
+        unknown: &mut Vec<Unknown>,
+    ) -> Run {
+        let mut doubt = |from: i64, to: i64, why: Why| {
+            let time = Interval::new(from, to);
+            unknown.extend((time.length() > 0).then_some(Unknown { time, why }));
+        };
+        let started = run.started.nano;
+        if !run.started.is_exact {
+            doubt(
+                started.saturating_sub(TOLD_WITHIN).max(after),
+                started,
+                Why::NotInspected,
+            );
+        }
+        // Whatever comes next, the run has ended before.
+        let before = next.or(self.removed.filter(|removed| *removed >= started));
+        let (ended, end) = match (run.ended, before) {
+            (Some((ended, end)), _) => {
+                if !ended.is_exact {
+                    doubt(
+                        ended.nano.saturating_sub(TOLD_WITHIN).max(started),
+                        ended.nano,
+                        Why::NotInspected,
+                    );
+                }
+                (ended.nano, end)
+            }
+            (None, Some(before)) => {
+                let last = self.last_alive((started, before));
+                doubt(last, before, Why::NotTold);
+                (last, End::Unknown)
+            }
+            (None, None) => {
+                let last = watch.last_word().unwrap_or(started);
+                (last.max(self.last_alive((started, i64::MAX))), End::Open)
+            }
+        };
+        let time = Interval::new(started, ended);
+        Run {
+            time,
+            end,
+            is_exact: run.started.is_exact && run.ended.is_some_and(|(ended, _)| ended.is_exact),
+            // No run outlasts the start of the next.
+            pauses: self.pauses_within(Interval::new(time.from, next.unwrap_or(i64::MAX).min(time.to))),
+        }
+    }
+
+    /// The last sign of life of a run that began at a moment, up to another.
+    fn last_alive(&self, (from, to): (i64, i64)) -> i64 {
+        // What begins at that moment is another run.
+        let until = self.alive.partition_point(|alive| *alive < to);
+        let last = self.alive.get(..until).and_then(|alive| alive.last());
+        last.map_or(from, |last| from.max(*last))
+    }
+
+    /// A process that is killed while it is paused sends no `unpause`: the pause ends with the run.
+    fn pauses_within(&self, time: Interval) -> Vec<Interval> {
+        let first = self.pauses.partition_point(|(at, _)| *at < time.from);
+        let of_run = self.pauses.iter().skip(first);
+        let of_run = of_run.take_while(|(at, _)| *at <= time.to);
+        let (mut pauses, mut since) = (Vec::new(), None);
+        for (at, is_paused) in of_run {
+            match (is_paused, since) {
+                (true, None) => since = Some(*at),
+                (false, Some(from)) => {
+                    pauses.push(Interval::new(from, *at));
+                    since = None;
+                }
+                _ => {}
+            }
+        }
+        pauses.extend(since.map(|from| Interval::new(from, time.to)));
+        merged(pauses)
+    }
+
+    /// What is known for certain within a gap stays so.
+    fn settle_gaps(&self, life: &mut Life) {
+        let times = |runs: &[Run], is_exact: bool| {
+            let runs = runs.iter().filter(|run| run.is_exact || !is_exact);
+            merged(runs.map(|run| run.time).collect())
+        };
+        let (certain, all) = (times(&life.runs, true), times(&life.runs, false));
+        let inexact = life.runs.iter().filter(|run| !run.is_exact);
+        let inexact: Vec<i64> = inexact.map(|run| run.time.from).collect();
+        let mut gaps: Vec<&Gap> = self.gaps.iter().filter(|gap| gap.time.length() > 0).collect();
+        gaps.sort_by_key(|gap| gap.time);
+        let mut covered = i64::MIN;
+        for gap in gaps {
+            let why = match gap.reason.as_str() {
+                "" => Why::NotTold,
+                reason => Why::Gap(reason.to_owned()),
+            };
+            let doubt = |time: Interval| Unknown {
+                time,
+                why: why.clone(),
+            };
+            match gap.doubt {
+                Doubt::Run => {}
+                Doubt::Pause => {
+                    if gap.time.common_with(&all).next().is_some() {
+                        life.unknown_pauses.push(doubt(gap.time));
+                    }
+                    continue;
+                }
+                // As a whole: what holds after it may have held within it.
+                Doubt::Limits => {
+                    life.unknown_limits.push(doubt(gap.time));
+                    continue;
+                }
+            }
+            // The run that went on when the gap began went on until its last sign of life.
+            let open = inexact.partition_point(|from| *from <= gap.time.from);
+            let open = open.checked_sub(1).and_then(|at| inexact.get(at));
+            let alive = open.map(|from| Interval::new(*from, self.last_alive((*from, gap.time.to))));
+            // Gaps may overlap: each moment counts for the first gap that has it.
+            let own = Interval::new(gap.time.from.max(covered), gap.time.to);
+            covered = covered.max(gap.time.to);
+            let left = own.without(&certain);
+            let left = left.iter().flat_map(|time| time.without(alive.as_slice()));
+            life.unknown.extend(left.map(doubt));
+        }
+    }
+}
+
+/// Whether an engine tells this only of a container that has a process.
+fn is_sign_of_life(action: &str) -> bool {
+    matches!(action, "start" | "pause" | "unpause") || is_probe(action)
+}

@@ -1,0 +1,65 @@
+//! Parts of a log. Logs only grow, so an entry that is proven as of one final block is the same in every later block.
+
+use super::log_pages::Page;
+use super::source::Source;
+use super::unproven::Unproven;
+use super::verifier::{LogRead, Verifier};
+use e2l_ledger::LogEntry;
+use std::ops::Range;
+
+impl<S: Source> Verifier<S> {
+    /// The first page of a log, with about `wanted` entries. It proves how long the log is.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn first_of_log(&self, chaincode: &str, log: &[u8], wanted: u64) -> Result<Page, S::Error> {
+        let (proof, page) = self.log_page(chaincode, log, 0, wanted).await?;
+        let block = page.block;
+        self.may_be_newest(block.header.height)?;
+        self.is_of_chain(&block).await?;
+        Ok(Page { proof, block })
+    }
+
+    /// The entries at these positions, which the caller knows to exist.
+    ///
+    /// # Errors
+    /// There is no answer, it is not proven, or entries are missing.
+    pub async fn log_range(
+        &self,
+        chaincode: &str,
+        log: &[u8],
+        mut range: Range<u64>,
+    ) -> Result<Vec<LogEntry>, S::Error> {
+        let mut entries = Vec::new();
+        while !range.is_empty() {
+            let left = range.end - range.start;
+            let (proof, page) = self.log_page(chaincode, log, range.start, left).await?;
+            if proof.entries.is_empty() {
+                return Err(
+                    Unproven::OtherSubject(format!("nothing, with {left} entries still to come")).into(),
+                );
+            }
+            self.is_of_chain(&page.block).await?;
+            range.start += proof.entries.len() as u64;
+            entries.extend(proof.log_entries().take_while(|entry| entry.position < range.end));
+        }
+        Ok(entries)
+    }
+
+    /// The newest `count` entries of a log, or all if it has fewer. The result has no `proofs`.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn newest_of_log(&self, chaincode: &str, log: &[u8], count: u64) -> Result<LogRead, S::Error> {
+        let Page { proof, block } = self.first_of_log(chaincode, log, 1).await?;
+        let length = proof.head.length;
+        let entries = self
+            .log_range(chaincode, log, length.saturating_sub(count)..length)
+            .await?;
+        Ok(LogRead {
+            entries,
+            block,
+            proofs: Vec::new(),
+        })
+    }
+}

@@ -1,0 +1,261 @@
+"""Uses the console in a real browser. Screenshots go to DIRECTORY.
+
+console.py ADDRESS DIRECTORY use SOCKET IMAGE    every view, while containers run on the engine at SOCKET
+console.py ADDRESS DIRECTORY lies FILE ID        the peer tells the lie that FILE names; ID is a container that has ended
+console.py ADDRESS DIRECTORY times               how long views take, on the ledger of `e2l bench suite --only month`
+"""
+import subprocess
+import sys
+from pathlib import Path
+
+from selenium import webdriver
+from selenium.webdriver import ActionChains
+from selenium.webdriver.common.by import By
+from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.support.ui import WebDriverWait
+
+PATIENCE = 60
+# What Chromium says of all that it loads when an interface of this machine comes or goes.
+NETWORK_CHANGED = "ERR_NETWORK_CHANGED"
+VIEWS = {
+    "overview": "/",
+    "services": "/services",
+    "service": "/services?of=service%3Dshop",
+    "usage": "/usage",
+    "bills": "/bills",
+    "statement": "/bills/provider/demo/1",
+    "ledger": "/ledger",
+    "block": "/ledger/1",
+    "search": "/find?q=alpine:3.20",
+}
+HOSTILE = "<img src=x onerror=alert(1)><i>x</i> \u202eשלום " + "🦀" * 200 + "w" * 20_000
+GREEN_BESIDES_MARKS = """
+    const isGreen = (colour) => { const [r, g, b] = colour.match(/\\d+/g).map(Number); return g > r + 20 && g > b + 20; };
+    return [...document.querySelectorAll('body *:not(.mark)')].map((one) => getComputedStyle(one))
+        .some((style) => isGreen(style.color) || isGreen(style.backgroundColor));
+"""
+# Notes when each card gets its mark, in milliseconds since the navigation began.
+STOPWATCH = """
+    window.times = {};
+    new MutationObserver(() => document.querySelectorAll('.mark').forEach((mark) =>
+        (times[mark.previousSibling.textContent] ??= Math.round(performance.now())))).observe(document, { subtree: true, childList: true });
+"""
+MANY_RUNS = """
+    const { timelines } = await import('/files/services.js');
+    const run = (from) => ({ from, to: from + 5e4, end: 'ended', code: from % 7 ? 0 : 1, pauses: [] });
+    const containers = Array.from({ length: 1e5 }, (_, n) => ({ group: `service=${n % 20}`, runs: [run(n * 800)], unknown: [] }));
+    const began = performance.now();
+    document.getElementById('view').replaceChildren(...timelines({ containers, gaps: [] }, { since: 0, until: 8e7 }).flat().filter(Boolean));
+    document.querySelectorAll('canvas').forEach((canvas) => canvas.redraw());
+    return Math.round(performance.now() - began);
+"""
+
+
+def open_browser():
+    options = webdriver.ChromeOptions()
+    options.binary_location = "/usr/bin/chromium"
+    for argument in ("--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", "--hide-scrollbars"):
+        options.add_argument(argument)
+    options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
+    browser = webdriver.Chrome(options=options, service=webdriver.ChromeService("/usr/bin/chromedriver"))
+    browser.set_window_size(1280, 1080)
+    return browser
+
+
+class Page:
+    def __init__(self, address, directory):
+        self.browser, self.directory = open_browser(), Path(directory)
+        self.said = []
+        self.browser.get(address)
+        self.root = address.split("/enter/")[0]
+        self.until("the page is there", lambda: self.find("nav a"))
+        assert "enter" not in self.browser.current_url, "the address holds the key"
+
+    def find(self, selector):
+        return self.browser.find_elements(By.CSS_SELECTOR, selector)
+
+    def text(self):
+        return self.browser.find_element(By.ID, "view").text
+
+    def until(self, what, holds):
+        try:
+            return WebDriverWait(self.browser, PATIENCE, poll_frequency=0.1).until(lambda _: holds())
+        except Exception as error:
+            self.shoot("failed")
+            raise AssertionError(f"not within {PATIENCE} s: {what}; the page says: {self.text()}; {self.complaints()}") from error
+
+    def complaints(self):
+        self.said += [entry["message"] for entry in self.browser.get_log("browser") if entry["level"] == "SEVERE"]
+        return [message for message in self.said if NETWORK_CHANGED not in message]
+
+    def shoot(self, name):
+        self.browser.save_screenshot(str(self.directory / f"{name}.png"))
+
+    def go(self, path):
+        # Other tests make and remove networks of containers.
+        for _ in range(5):
+            before = len(self.said)
+            self.browser.get(self.root + path)
+            self.complaints()
+            if not any(NETWORK_CHANGED in message for message in self.said[before:]):
+                return
+
+    def verified(self, what):
+        self.until(f"{what} is verified", lambda: self.find(".mark") and not self.find(".waits"))
+        assert not self.find(".failed"), self.text()
+
+    def fits(self, what):
+        width, needed = self.browser.execute_script("return [document.documentElement.clientWidth, document.documentElement.scrollWidth]")
+        assert needed <= width, f"{what} needs {needed} pixels of {width}"
+
+    def check(self, name):
+        self.verified(name)
+        self.fits(name)
+        assert not self.find("#view img, bdi *"), f"a name has become markup in {name}"
+        assert not self.browser.execute_script(GREEN_BESIDES_MARKS), f"something else is green in {name}"
+        self.shoot(name)
+
+    def tour(self, prefix, views):
+        for name, path in views.items():
+            self.go(path)
+            self.check(prefix + name)
+
+    def says(self, text):
+        self.until(f"the page says {text}", lambda: text in self.text())
+
+    def press(self, *keys):
+        ActionChains(self.browser).send_keys(*keys).perform()
+
+    def tab_to(self, selector):
+        for _ in range(40):
+            if self.browser.execute_script("return document.activeElement.matches(arguments[0])", selector):
+                return
+            self.press(Keys.TAB)
+        raise AssertionError(f"the keyboard does not reach {selector}")
+
+    def search(self, text):
+        self.go("/bills")
+        self.tab_to("#search input")
+        self.press(text, Keys.ENTER)
+
+    def address_of(self, selector):
+        return self.browser.execute_script("return document.querySelector(arguments[0]).href", selector)
+
+
+def lies(page, file, container):
+    reports = "/usage?of=service%3Dreports"
+    of_events = ["/", VIEWS["services"], reports, VIEWS["statement"], f"/container/{container}"]
+    of_lists = [VIEWS["service"], reports, VIEWS["statement"]]
+    cases = {
+        "garbled": VIEWS.values(),
+        "longer-run": of_events,
+        "hidden-event": of_events,
+        "invented-event": of_events,
+        "hidden-container": of_lists,
+        "invented-container": of_lists,
+        "other-total": [VIEWS["bills"], VIEWS["statement"]],
+        "old-answers": [reports],
+    }
+    page.go(reports)
+    page.verified("the truth from the same peer")
+    for lie, paths in cases.items():
+        Path(file).write_text(lie)
+        for path in paths:
+            page.go(path)
+            page.says("outdated" if lie == "old-answers" else "NOT VERIFIED")
+            page.until("every card has its answer", lambda: not page.find(".waits"))
+            assert not page.find(".mark"), f"{lie} in {path}: {page.text()}"
+        page.shoot(f"lie-{lie}")
+
+
+def follow_a_container(page, docker, image):
+    """The page shows what a real container does, without being reloaded. Returns the container's id."""
+    page.go("/")
+    page.verified("the overview")
+    container = docker("run", "-d", "--network", "none", "--name", "checkout", image, "/bin/sleep", "3600")
+    page.until("it runs", lambda: "checkout" in page.find(".card")[0].text)
+    page.until("the opening inventory is there", lambda: "No recent inventory" not in page.text())
+    page.search("checkout")
+    page.says("still running")
+    for arguments, shown in [(["pause"], " pause "), (["unpause"], "unpause"), (["kill"], "exit code 137"), (["start"], "2 runs")]:
+        docker(*arguments, container)
+        page.until(shown, lambda: shown in " ".join(page.text().split()))
+    page.check("container")
+    return container
+
+
+def search_and_prove(page, container):
+    transaction = page.address_of("a[href^='/ledger/tx/']").split("/")[-1]
+    for text, shown in [(container[:12], container), (container[:6], container[:12]), ("nobody", "Nothing was found"), (transaction[:10], transaction)]:
+        page.search(text)
+        page.says(shown)
+    page.check("transaction")
+    page.tab_to(".mark")
+    page.press(Keys.ENTER)
+    page.until("the proof is shown", lambda: "Signed by" in page.find("#proof")[0].text)
+    page.shoot("proof")
+    # The caller gives it to `e2l verify`.
+    download = "return fetch(arguments[0]).then((file) => file.text(), () => null)"
+    proof = page.until("the proof is downloaded", lambda: page.browser.execute_script(download, page.address_of("#proof a")))
+    (page.directory / "proof.json").write_text(proof)
+
+
+def look_closer(page):
+    page.go(VIEWS["services"])
+    page.verified("services")
+    ActionChains(page.browser).drag_and_drop_by_offset(page.find(".draggable")[0], 200, 0).perform()
+    page.until("the range is in the address", lambda: "since=" in page.browser.current_url)
+    page.verified("the range")
+    page.go(VIEWS["statement"])
+    page.says("14 reports failed")
+    page.tab_to("summary")
+    page.press(Keys.ENTER)
+    page.says("database")
+    page.browser.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Europe/Berlin"})
+    page.find("#zone")[0].click()
+    page.says("2026-01-01 01:00:00")
+    page.says("Europe/Berlin")
+
+
+def use(page, socket, image):
+    def docker(*arguments):
+        return subprocess.check_output(["docker", "-H", f"unix://{socket}", *arguments], text=True).strip()
+
+    search_and_prove(page, follow_a_container(page, docker, image))
+    page.tour("", VIEWS)
+    look_closer(page)
+    labels = ["--label", f"com.docker.swarm.service.name={HOSTILE}", "--label", "<i>key</i>=1"]
+    hostile = docker("run", "-d", "--network", "none", "--name", "n" * 20_000, *labels, image, "/bin/sleep", "3600")
+    page.go(f"/container/{hostile}")
+    page.says("still running")
+    page.browser.execute_script("document.querySelector('details').open = true")
+    page.says("<img src")
+    page.check("hostile")
+    page.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {"width": 360, "height": 900, "deviceScaleFactor": 1, "mobile": True})
+    page.tour("phone-", VIEWS | {"hostile": f"/container/{hostile}"})
+    page.browser.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
+    page.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": "dark"}]})
+    page.tour("dark-", {name: VIEWS[name] for name in ("overview", "services", "usage")})
+    assert not page.complaints(), page.complaints()
+
+
+def times(page):
+    page.browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": STOPWATCH})
+    page.verified("the page that the entrance leads to")
+    for name, path in 3 * [("large-overview", "/")] + 5 * [("large-month", "/usage?of=service%3Dshop&last=30d")] + [("large-services", "/services")]:
+        page.go(path)
+        # Polling from outside would take processor time from the page.
+        page.browser.execute_script("return Promise.all([...document.querySelectorAll('.card')].map((card) => card.loaded))")
+        page.verified(name)
+        page.shoot(name)
+        page.find(".mark")[0].click()
+        print(path, "verified after ms:", page.browser.execute_script("return times"), "computing:", page.find("#proof dd")[-1].text)
+    print("100,000 runs drawn in ms:", page.browser.execute_script(f"return (async () => {{ {MANY_RUNS} }})()"))
+
+
+if __name__ == "__main__":
+    page = Page(sys.argv[1], sys.argv[2])
+    try:
+        {"use": use, "lies": lies, "times": times}[sys.argv[3]](page, *sys.argv[4:])
+    finally:
+        page.browser.quit()

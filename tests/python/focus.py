@@ -1,0 +1,47 @@
+"""Checks rows of FOCUS 1.4: focus.py FILE.csv TOTAL
+
+TOTAL is what BilledCost must add up to. If $E2L_FOCUS_PYTHON names a Python that has the FinOps Foundation's validator, that runs too.
+scripts/test-long.sh installs it.
+"""
+import csv
+import os
+import re
+import subprocess
+import sys
+from fractions import Fraction
+
+NOT_NULL = """BilledCost BillingAccountId BillingCurrency BillingPeriodStart BillingPeriodEnd ChargeCategory ChargePeriodStart ChargePeriodEnd
+    ContractedCost EffectiveCost HostProviderName InvoiceIssuerName ListCost ServiceCategory ServiceName ServiceProviderName""".split()
+NULLABLE = "BillingAccountName ChargeClass ChargeDescription PricingQuantity PricingUnit".split()
+# InvoiceId must be null without an invoice, or not null with one. The validator tries both branches and reports the one that does not apply.
+OTHER_BRANCH = {"InvoiceId-C-004-C"}
+
+
+def check_row(row):
+    assert all(row[name] for name in NOT_NULL) and all(name in row for name in NULLABLE), row
+    for period in ("BillingPeriod", "ChargePeriod"):
+        start, end = row[period + "Start"], row[period + "End"]
+        assert all(re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", moment) for moment in (start, end)) and start <= end, row
+    assert row["ServiceCategory"] == "Compute" and row["ChargeClass"] in ("", "Correction"), row
+    if row["ChargeCategory"] == "Usage" and not row["ChargeClass"]:
+        assert Fraction(row["PricingQuantity"]) * Fraction(row["ListUnitPrice"]) == Fraction(row["ListCost"]), row
+        assert Fraction(row["x_ExactQuantity"]) * Fraction(row["ListUnitPrice"]) == Fraction(row["x_ExactCost"]), row
+
+
+def validate(python, path):
+    # The validator finds its list of currencies only from the directory that it is installed in.
+    packages = subprocess.check_output([python, "-c", "import sysconfig; print(sysconfig.get_path('purelib'))"], text=True).strip()
+    command = [python, "-m", "focus_validator.main", "--data-file", path, "--validate-version", "1.2", "--block-download"]
+    said = subprocess.check_output(command, cwd=packages, text=True, stderr=subprocess.STDOUT)
+    assert set(re.findall(r"(\S+): FAIL", said)) <= OTHER_BRANCH and "InvoiceId-C-003-C: PASS" in said, said
+    print(re.search(r"Total: .*", said).group())
+
+
+path, total = sys.argv[1:]
+with open(path, newline="") as file:
+    rows = list(csv.DictReader(file))
+assert rows and sum(Fraction(row["BilledCost"]) for row in rows) == Fraction(total), rows
+for row in rows:
+    check_row(row)
+if python := os.environ.get("E2L_FOCUS_PYTHON"):
+    validate(python, os.path.abspath(path))

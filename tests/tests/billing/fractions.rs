@@ -1,0 +1,136 @@
+//! Amounts, compared with an independent computation in Python.
+
+use super::{DAY, Office, PROJECT};
+use crate::usage::Scene;
+use e2l_event::{Event, Facts, Resources};
+use e2l_tests::{event, run_python};
+use serde_json::Value;
+
+/// All runs of a container, from a moment on, each told with its times to the nanosecond.
+fn many_runs(random: &mut fastrand::Rng, number: u32, mut now: i64, end: i64) -> Vec<Event> {
+    let name = format!("job-{number}");
+    let service = ("com.docker.swarm.service.name", ["a", "b"][random.usize(0..2)]);
+    let limits = Resources {
+        nano_cpus: Some(random.i64(1..=8) * 250_000_000),
+        memory: Some(random.i64(1..=4000) << 20),
+        ..Resources::default()
+    };
+    let told = |action: &str, time_nano: i64, facts: Option<Facts>| {
+        let mut event = event(&name, action);
+        let labels = [PROJECT, service].map(|(key, value)| (key.to_owned(), value.to_owned()));
+        event.attributes.extend(labels);
+        (event.time, event.time_nano, event.facts) = (time_nano / 1_000_000_000, time_nano, facts);
+        event
+    };
+    let mut events = vec![told("create", now, None)];
+    while events.len() < 20 {
+        let length = match random.u8(0..3) {
+            0 => random.i64(1..90_000_000_000),
+            _ => random.i64(1..40 * DAY),
+        };
+        let (from, to) = (now + 1, now + 1 + length);
+        if to >= end {
+            break;
+        }
+        let facts = Facts {
+            started_nano: Some(from),
+            resources: Some(limits.clone()),
+            ..Facts::default()
+        };
+        events.push(told("start", from, Some(facts.clone())));
+        if length > 10 && random.bool() {
+            let pause = from + random.i64(1..length / 2);
+            events.push(told("pause", pause, None));
+            events.push(told("unpause", random.i64(pause + 1..to), None));
+        }
+        let facts = Facts {
+            finished_nano: Some(to),
+            exit_code: Some(0),
+            ..facts
+        };
+        events.push(told("die", to, Some(facts)));
+        now = to + random.i64(1..5 * DAY);
+    }
+    events
+}
+
+/// A version of a tariff, as TOML and as JSON.
+fn any_tariff(random: &mut fastrand::Rng, name: &str, version: u32, from: &str) -> (String, Value) {
+    let units = [
+        "second",
+        "hour",
+        "cpu-second",
+        "cpu-hour",
+        "gb-second",
+        "gib-hour",
+        "start",
+        "container",
+    ];
+    let rounding = ["half-up", "half-even", "down"][random.usize(0..3)];
+    let mut toml = format!(
+        "name = \"{name}\"\nversion = {version}\ncustomer = \"user\"\ncurrency = \"EUR\"\nfrom = \"{from}\"\n\
+         recorded_by = \"provider\"\ncontainers = [\"project=shop\"]\nrounding = \"{rounding}\"\n"
+    );
+    let mut lines = Vec::new();
+    for number in 0..6 {
+        let (per, of) = (
+            units[random.usize(0..units.len())],
+            ["a", "b"][random.usize(0..2)],
+        );
+        let price = format!("0.{:05}", random.u32(1..99_999));
+        let (paused, minimum) = (["0", "0.5", "1", "1.25"][random.usize(0..4)], random.u32(0..100));
+        toml += &format!(
+            "[[lines]]\nname = \"{number}\"\nof = \"service={of}\"\nper = \"{per}\"\nprice = \"{price}\"\npaused = \"{paused}\"\n\
+             minimum_seconds = {minimum}\n"
+        );
+        lines.push(serde_json::json!({
+            "of": format!("service={of}"), "per": per, "price": price, "paused": paused, "minimum_seconds": minimum,
+        }));
+    }
+    let json = serde_json::json!({ "from": from, "rounding": rounding, "lines": lines });
+    (toml, json)
+}
+
+#[test]
+fn amounts_are_those_of_exact_fractions_over_a_simulated_year() {
+    let mut random = fastrand::Rng::with_seed(25);
+    let mut scene = Scene::set();
+    let now = scene.now;
+    scene.now = now - 400 * DAY;
+    let mut office = Office::set(&[], scene);
+    office.0.now = now;
+    for number in 0..30 {
+        let begin = now - 1 - random.i64(1..380 * DAY);
+        let events = many_runs(&mut random, number, begin, now);
+        office.record(events);
+    }
+    let day = |ago: i64| e2l_event::Day::of(now - ago * DAY).to_string();
+    let directory = office.0.network.root().join("fractions");
+    std::fs::create_dir(&directory).unwrap();
+    let write = |name: &str, value: &Value| std::fs::write(directory.join(name), value.to_string()).unwrap();
+    write(
+        "events.json",
+        &office.0.network.json("user", &["events", "-n", "5000"]),
+    );
+    for name in ["one", "two", "three"] {
+        let mut versions = Vec::new();
+        for (version, from) in [(1, day(390)), (2, day(random.i64(50..300)))] {
+            let (toml, json) = any_tariff(&mut random, name, version, &from);
+            let file = office.file("tariff.toml", &toml);
+            office.does("provider", &["tariff", "propose", file.to_str().unwrap()]);
+            let version = version.to_string();
+            let tariff = format!("provider/{name}");
+            office.does("user", &["tariff", "agree", &tariff, "--version", &version]);
+            versions.push(json);
+        }
+        let tariff = format!("provider/{name}");
+        write("tariffs.json", &versions.into());
+        write(
+            "statement.json",
+            &office.0.network.json("user", &["statement", "draft", &tariff]),
+        );
+        let (code, found) = run_python("statement.py", &[&directory]);
+        assert_eq!(code, Some(0), "{name}: {found}");
+        assert!(found.contains("\"lines\": 12"), "{found}");
+    }
+}
