@@ -1,12 +1,14 @@
 //! Logs of the events contract as a whole, proven or on a peer's word.
 
 use crate::error::{CliError, CliResult};
+use crate::progress;
 use crate::session::Session;
-use e2l_client::Verifier;
+use crate::shelf::CacheShelf;
+use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::proof::{FinalHeader, LogPageProof};
-use e2l_reader::{EventRecord, LogRead};
+use e2l_reader::{EventRecord, Gatherer, LogRead, Shelf};
 
 /// Reads what one chaincode keeps.
 #[derive(Clone)]
@@ -14,6 +16,7 @@ pub struct Reader<'a> {
     session: &'a Session,
     chaincode: String,
     verify: bool,
+    shelf: Option<CacheShelf>,
 }
 
 /// All entries of a log.
@@ -32,7 +35,7 @@ pub struct WholeLog {
 pub struct LogProof {
     /// The block as of which they are.
     pub block: FinalHeader,
-    /// One for each page.
+    /// One for each page; empty unless [`Reader::with_all_proofs`] was asked for.
     pub pages: Vec<LogPageProof>,
 }
 
@@ -64,7 +67,34 @@ impl<'a> Reader<'a> {
             session,
             chaincode: chaincode.to_owned(),
             verify,
+            shelf: verify.then(|| CacheShelf::new(&session.network(), chaincode)),
         }
+    }
+
+    /// Reads whole logs from the peer and not from the cache, so that the results have the proofs of all pages.
+    pub fn with_all_proofs(self) -> Self {
+        Self { shelf: None, ..self }
+    }
+
+    /// Lends out a gatherer that uses the cache and shows its progress.
+    ///
+    /// # Errors
+    /// Those of `read`; the checkpoint cannot be read.
+    pub async fn gather<T>(
+        &self,
+        read: impl AsyncFnOnce(Gatherer<'_, LedgerClient>) -> Result<T, VerifyError>,
+    ) -> CliResult<T> {
+        let (verifier, progress) = (self.verifier()?, progress::reading());
+        let shelf = self.shelf.as_ref().map(|shelf| shelf as &dyn Shelf);
+        Ok(read(Gatherer::new(&verifier, &self.chaincode, shelf, &progress)).await?)
+    }
+
+    async fn read(&self, log: &[u8]) -> CliResult<LogRead> {
+        let verifier = self.verifier()?;
+        Ok(match &self.shelf {
+            Some(shelf) => verifier.cached_log(&self.chaincode, log, Some(shelf)).await?,
+            None => verifier.log(&self.chaincode, log).await?,
+        })
     }
 
     /// On whose behalf.
@@ -82,7 +112,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// No peer answers; what it answers is incomplete, or not proven.
     pub async fn log(&self, log: &[u8]) -> CliResult<WholeLog> {
-        Ok(self.whole(self.verifier()?.log(&self.chaincode, log).await?))
+        Ok(self.whole(self.read(log).await?))
     }
 
     /// The newest entries of a list, so many at least if there are; what is before them is left out.
@@ -118,7 +148,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// As for [`Reader::log`]; it holds something else than events.
     pub async fn history(&self, log: &[u8]) -> CliResult<History> {
-        let read = self.verifier()?.log(&self.chaincode, log).await?;
+        let read = self.read(log).await?;
         let events = read.events(self.session.anchor());
         let whole = self.whole(read);
         Ok(History {

@@ -2,6 +2,7 @@
 
 use crate::output::Terminal;
 use std::io::Write;
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Between two changes of the line.
@@ -71,5 +72,17 @@ impl Drop for Progress {
         if self.is_visible {
             let _ = write!(std::io::stderr(), "\r\x1b[K");
         }
+    }
+}
+
+/// A callback for a `Gatherer` that shows its progress, with a new line for each unit.
+pub fn reading() -> impl Fn(&'static str, u64, u64) + Sync {
+    let shown: Mutex<Option<Progress>> = Mutex::default();
+    move |unit, done, all| {
+        let mut shown = shown.lock().unwrap_or_else(PoisonError::into_inner);
+        shown.take_if(|before| before.unit != unit);
+        shown
+            .get_or_insert_with(|| Progress::new("reading", unit, all))
+            .show(done);
     }
 }

@@ -313,14 +313,19 @@ fn event_of(proven: &VerifiedTransaction, anchor: &Anchor) -> Option<EventRecord
         height: header.height,
         index: proven.index,
         block_time_nano: header.time_nano,
-        lateness: lateness(
-            event.time_nano,
-            header.time_nano,
-            &anchor.config_at(header.height).limits,
-        ),
         sender: &proven.sender,
     };
-    Some(EventRecord::new(event, &place, Endorsers::from(&proven.block)))
+    let lateness = lateness(
+        event.time_nano,
+        header.time_nano,
+        &anchor.config_at(header.height).limits,
+    );
+    Some(EventRecord::new(
+        event,
+        &place,
+        lateness,
+        Endorsers::from(&proven.block),
+    ))
 }
 
 fn untrue(error: FileError) -> CliError {

@@ -126,8 +126,19 @@ impl Session {
     /// Not every actor has approved the genesis; the checkpoint is not there or not of this network.
     pub fn verifier(&self) -> CliResult<Verifier> {
         let verifier = Verifier::new(self.client.clone(), Arc::clone(&self.anchor));
+        Ok(match self.last_checkpoint()? {
+            Some(checkpoint) => verifier.since(checkpoint),
+            None => verifier,
+        })
+    }
+
+    /// The last checkpoint, if one is named.
+    ///
+    /// # Errors
+    /// It is not there, or not of this network.
+    pub fn last_checkpoint(&self) -> CliResult<Option<e2l_reader::Checkpoint>> {
         let Some(path) = &self.checkpoint else {
-            return Ok(verifier);
+            return Ok(None);
         };
         let checkpoint = checkpoint_file::read(path, &self.anchor)?.ok_or_else(|| {
             CliError::usage(
@@ -135,7 +146,7 @@ impl Session {
                 "make one with `e2l audit --checkpoint FILE`",
             )
         })?;
-        Ok(verifier.since(checkpoint))
+        Ok(Some(checkpoint))
     }
 
     /// Reads logs on the peer's word.

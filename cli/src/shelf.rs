@@ -7,6 +7,7 @@ use std::io::Write;
 use std::path::PathBuf;
 
 /// A directory for one chaincode of one network.
+#[derive(Clone)]
 pub struct CacheShelf(Option<PathBuf>);
 
 impl CacheShelf {

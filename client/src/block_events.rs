@@ -3,8 +3,9 @@
 use crate::event_filter::{passes, says_gap};
 use crate::wire::{EventFilter, LedgerEvent};
 use e2l_ledger::event::Event;
-use e2l_ledger::{Block, Call, Limits, Member, TransactionResult, ValidationCode};
-use e2l_reader::{Endorsers, lateness};
+use e2l_ledger::proof::Anchor;
+use e2l_ledger::{Block, Call, Limits, LogEntry, Member, TransactionResult, ValidationCode};
+use e2l_reader::{Endorsers, Place, lateness};
 
 /// What a filter finds.
 #[derive(Debug, Clone, Default)]
@@ -21,6 +22,60 @@ impl FoundEvents {
         self.events.append(&mut later.events);
         self.gaps.append(&mut later.gaps);
     }
+
+    /// Adds an encoded event if the filter wants it.
+    fn offer(
+        &mut self,
+        bytes: &[u8],
+        place: &Place<'_>,
+        (filter, limits, endorsers): (&EventFilter, &Limits, &Endorsers),
+    ) {
+        let (Ok(event), sender) = (Event::decode(bytes), place.sender) else {
+            return;
+        };
+        let list = if passes(filter, &event, sender) {
+            &mut self.events
+        } else if says_gap(filter, &event, sender) {
+            &mut self.gaps
+        } else {
+            return;
+        };
+        let (late, delay_ms) = lateness(event.time_nano, place.block_time_nano, limits);
+        list.push(LedgerEvent {
+            transaction_id: place.transaction.0.to_vec().into(),
+            height: place.height,
+            index: place.index,
+            code: u32::from(place.code as u8),
+            event: bytes.to_vec().into(),
+            sender: sender.name.clone(),
+            actor: sender.actor.clone(),
+            role: sender.role.as_str().to_owned(),
+            block_time_nano: place.block_time_nano,
+            late,
+            delay_ms,
+            sealed: endorsers.sealed,
+            endorsed_by: endorsers.actors.clone(),
+        });
+    }
+}
+
+/// As [`block_events`], for entries of the events contract's logs.
+pub fn log_events(
+    entries: Vec<LogEntry>,
+    filter: &EventFilter,
+    anchor: &Anchor,
+    endorsers: &Endorsers,
+) -> FoundEvents {
+    let mut found = FoundEvents::default();
+    for entry in entries {
+        let limits = &anchor.config_at(entry.provenance.height).limits;
+        found.offer(
+            &entry.value,
+            &Place::from(&entry.provenance),
+            (filter, limits, endorsers),
+        );
+    }
+    found
 }
 
 /// The events of a block that are in force (of any code where the filter says so) and pass the filter, and the gaps that matter to
@@ -37,34 +92,15 @@ pub fn block_events(
         if !wanted || call.function != "createEvent" {
             continue;
         }
-        let Ok(event) = Event::decode(&call.argument) else {
-            continue;
-        };
-        let passes = passes(filter, &event, sender);
-        if !passes && !says_gap(filter, &event, sender) {
-            continue;
-        }
-        let list = if passes {
-            &mut found.events
-        } else {
-            &mut found.gaps
-        };
-        let (late, delay_ms) = lateness(event.time_nano, block.header.time_nano, limits);
-        list.push(LedgerEvent {
-            transaction_id: result.id.0.to_vec().into(),
+        let place = Place {
+            transaction: result.id,
+            code: result.code,
             height: block.header.height,
             index,
-            code: u32::from(result.code as u8),
-            event: call.argument.clone().into(),
-            sender: sender.name.clone(),
-            actor: sender.actor.clone(),
-            role: sender.role.as_str().to_owned(),
             block_time_nano: block.header.time_nano,
-            late,
-            delay_ms,
-            sealed: endorsers.sealed,
-            endorsed_by: endorsers.actors.clone(),
-        });
+            sender,
+        };
+        found.offer(&call.argument, &place, (filter, limits, endorsers));
     }
     found
 }

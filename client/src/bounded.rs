@@ -2,6 +2,7 @@
 
 use crate::caller::Caller;
 use crate::outlet::Outlet;
+use crate::serve::MAX_MESSAGE_BYTES;
 use crate::share::{PLACE, Place, Share, Taken};
 use crate::status::{refusal, refusal_status};
 use crate::wire::refusal::Reason;
@@ -21,6 +22,15 @@ use tonic::codegen::StdError;
 /// Calls whose answer is a stream.
 const STREAMS: [&str; 4] = ["/Submit", "/Events", "/Announce", "/FetchBlocks"];
 
+/// Longest message of a call, bytes. A question stays in memory as long as it is answered, so only calls that bring data may be long.
+fn longest_message(path: &str) -> usize {
+    match path.rsplit('/').next() {
+        Some("Submit" | "Raft" | "Forward" | "Announce") => MAX_MESSAGE_BYTES,
+        Some("Query") => 4 << 20,
+        _ => 512 << 10,
+    }
+}
+
 /// Answers a call within its caller's share.
 pub(crate) async fn bounded(request: Request, next: Next) -> Response {
     let Some(caller) = request.extensions().get::<Caller>().cloned() else {
@@ -38,7 +48,8 @@ pub(crate) async fn bounded(request: Request, next: Next) -> Response {
                        another peer";
         return refusal_status(&refusal(Reason::Busy, message)).into_http();
     };
-    let request = request.map(|body| Body::new(Question::new(body, share)));
+    let longest = longest_message(request.uri().path());
+    let request = request.map(|body| Body::new(Question::new(body, share, longest)));
     let response = PLACE.scope(place.clone(), next.run(request)).await;
     response.map(|body| Body::new(Answer::new(body, place, outlet)))
 }
@@ -84,15 +95,18 @@ impl Framing {
 struct Question {
     body: Body,
     share: Share,
+    /// Most bytes of one message.
+    longest: usize,
     framing: Framing,
     coming: Option<Taken>,
 }
 
 impl Question {
-    fn new(body: Body, share: Share) -> Self {
+    fn new(body: Body, share: Share, longest: usize) -> Self {
         Self {
             body,
             share,
+            longest,
             framing: Framing::default(),
             coming: None,
         }
@@ -104,8 +118,13 @@ impl Question {
             self.coming = None;
         }
         let Some(bytes) = begun else { return Ok(()) };
-        // A longer one is refused by its length.
-        self.coming = self.share.message(bytes.min(crate::serve::MAX_MESSAGE_BYTES));
+        if bytes > self.longest {
+            return Err(Status::out_of_range(format!(
+                "the message is too large: it has {bytes} bytes, the limit is: {} bytes",
+                self.longest
+            )));
+        }
+        self.coming = self.share.message(bytes);
         if self.coming.is_none() {
             let message = "too many bytes of unfinished messages of its caller wait here: send fewer at once";
             return Err(refusal_status(&refusal(Reason::Busy, message)));

@@ -19,6 +19,7 @@ mod bounded;
 mod caller;
 mod channel;
 mod client;
+mod codec;
 mod config_changes;
 mod connection;
 mod daemon_log;
@@ -60,7 +61,7 @@ mod verified_events;
 pub mod wire;
 
 pub use agreement::{Agreed, AgreementError, Said};
-pub use block_events::{FoundEvents, block_events};
+pub use block_events::{FoundEvents, block_events, log_events};
 pub use caller::{Caller, caller};
 pub use channel::{Target, connect, connect_lazy};
 pub use client::LedgerClient;

@@ -47,14 +47,13 @@ impl TryFrom<wire::LedgerEvent> for EventRecord {
             height,
             index,
             block_time_nano: sent.block_time_nano,
-            lateness: (sent.late, sent.delay_ms),
             sender: &sender,
         };
         let endorsers = Endorsers {
             actors: sent.endorsed_by,
             sealed: sent.sealed,
         };
-        Ok(Self::new(event, &place, endorsers))
+        Ok(Self::new(event, &place, (sent.late, sent.delay_ms), endorsers))
     }
 }
 

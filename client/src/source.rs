@@ -49,6 +49,7 @@ impl Source for LedgerClient {
             log: log.to_vec().into(),
             from,
             limit,
+            more_logs: Vec::new(),
         };
         Ok(LedgerClient::log_page(self, request).await?.proof)
     }

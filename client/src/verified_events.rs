@@ -4,7 +4,6 @@
 use crate::block_events::block_events;
 use crate::source::{Verifier, VerifyError};
 use crate::wire;
-use e2l_ledger::Header;
 use e2l_reader::{Chained, Endorsers};
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt, TryStreamExt};
@@ -13,9 +12,6 @@ use std::ops::RangeInclusive;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
-
-/// Blocks fetched at once.
-const AT_ONCE: usize = 8;
 
 /// Replies of [`verified_events`], as those of [`crate::LedgerClient::events`]. An error is its last item.
 pub struct VerifiedEvents(BoxStream<'static, Result<wire::EventsReply, VerifyError>>);
@@ -96,37 +92,31 @@ impl Reader {
         })
     }
 
-    /// A block's events, with its header: whoever asks for several at once checks in order that they are linked.
-    async fn block(&self, height: u64, last: u64) -> Result<(Header, wire::EventsReply), VerifyError> {
-        let (block, proven) = self.verifier.block(height).await?;
-        let endorsers = Endorsers::from(&proven);
-        let config = self.verifier.anchor().config_at(height);
-        let found = block_events(&block, &self.filter, &config.limits, &endorsers);
-        let reply = wire::EventsReply {
-            events: found.events,
-            as_of_height: height,
-            as_of_time_nano: block.header.time_nano,
-            caught_up: height == last,
-            gaps: found.gaps,
-        };
-        Ok((block.header, reply))
+    /// One reply for each of these heights. That of `last` says that it has caught up.
+    fn replies(self, heights: impl Iterator<Item = u64> + Send + 'static, last: u64) -> Replies {
+        let blocks = self.verifier.clone().blocks(heights, self.chained);
+        let replies = blocks.map_ok(move |(block, proven)| {
+            let height = block.header.height;
+            let config = self.verifier.anchor().config_at(height);
+            let found = block_events(&block, &self.filter, &config.limits, &Endorsers::from(&proven));
+            wire::EventsReply {
+                events: found.events,
+                as_of_height: height,
+                as_of_time_nano: block.header.time_nano,
+                caught_up: height == last,
+                gaps: found.gaps,
+            }
+        });
+        replies.boxed()
     }
 
     /// Blocks from `first` to `last`, until enough events have come.
     fn range(self, first: u64, last: u64) -> Replies {
-        let mut left = self.left;
-        let chained = Arc::clone(&self.chained);
-        let blocks = futures::stream::iter(first..=last).map(move |height| {
-            let reader = self.clone();
-            async move { reader.block(height, last).await }
-        });
-        let mut ended = false;
-        let replies = blocks.buffered(AT_ONCE).map(move |read| {
-            let (header, mut reply) = read?;
-            chained.check(&header)?;
+        let (mut left, mut ended) = (self.left, false);
+        let replies = self.replies(first..=last, last).map_ok(move |mut reply| {
             reply.events.truncate(usize::try_from(left).unwrap_or(usize::MAX));
             left -= reply.events.len() as u64;
-            Ok::<_, VerifyError>((reply, left))
+            (reply, left)
         });
         replies
             .try_take_while(move |(_, left)| {
@@ -147,12 +137,8 @@ impl Reader {
         let tip = *heights.end();
         let mut found: VecDeque<wire::LedgerEvent> = VecDeque::new();
         let mut at_tip = self.nothing(tip).await?;
-        let down = self.clone();
-        let heights = futures::stream::iter(heights.rev()).map(|height| down.block(height, tip));
-        let mut blocks = std::pin::pin!(heights.buffered(AT_ONCE));
-        while let Some(read) = blocks.next().await {
-            let (header, reply) = read?;
-            self.chained.check(&header)?;
+        let mut replies = self.clone().replies(heights.rev(), tip);
+        while let Some(reply) = replies.try_next().await? {
             at_tip.gaps.extend(reply.gaps);
             for event in reply.events.into_iter().rev() {
                 if (found.len() as u64) < self.left {

@@ -30,13 +30,13 @@ const retried = (load, tries = 3) => load().catch(async (error) => {
 });
 
 const ready = (async () => {
-  const [module, genesis] = await retried(() => Promise.all([
+  const [module, trusted] = await retried(() => Promise.all([
     WebAssembly.instantiateStreaming(fetch("/files/verifier.wasm")),
-    fetch("/genesis.json").then((answer) => answer.text()),
+    fetch("/trusted.json").then((answer) => answer.text()),
   ]));
   wasm = module.instance.exports;
-  const why = textOf("trust", ...putText(genesis));
-  if (why) throw new Error(`The genesis cannot be trusted: ${why}`);
+  const why = textOf("trust", ...putText(trusted));
+  if (why) throw new Error(`The genesis or the checkpoint cannot be trusted: ${why}`);
 })();
 
 const PAGES = "logs?pages=";
@@ -46,10 +46,14 @@ const MOST_ENTRIES = 2000;
 // The numbers of the questions whose answers the page still wants.
 const wanted = new Set();
 
+async function reasonOf(response) {
+  return response.headers.get("content-type") === "application/json" ? (await response.json()).error : response.text();
+}
+
 function fetchProof(path) {
   const fetched = retried(async () => {
     const response = await fetch(`/api/v1/proofs/${path}`, { cache: "no-store" });
-    return response.ok ? { content: await response.arrayBuffer() } : { why: await response.text() };
+    return response.ok ? { content: await response.arrayBuffer() } : { why: await reasonOf(response) };
   });
   return fetched.catch(() => ({ why: "The console's program does not answer. Is `e2l console` still running?" }));
 }

@@ -1,7 +1,7 @@
 //! Verified reading. A peer's answers count only as far as they are proven from the genesis, and what is computed from them every actor
 //! computes alike.
 //!
-//! - [`Source`]: who sends answers. A gRPC client is one; tests have others.
+//! - [`Source`]: who sends answers. The gRPC client is one, the proofs in an export are another.
 //! - [`Verifier`]: reads from a source and believes nothing.
 //! - [`Answers`]: what a source has sent, kept so that others can check it with no peer.
 //! - [`EventRecord`]: an event of the ledger as every output shows it.
@@ -21,8 +21,8 @@ mod usage;
 mod verify;
 
 pub use gather::{
-    Container, DAY, EVENTS_CONTRACT, EventRef, Filter, Gathered, Gatherer, Key, Question, Recorder, Running,
-    RunningNow, Shelf, compared_life, time_of,
+    Container, DAY, EVENTS_CONTRACT, EventRef, Filter, Gathered, Gatherer, Key, Object, Objects, Question,
+    Recorder, Running, RunningNow, compared_life, time_of,
 };
 pub use image_name::is_image;
 pub use record::{EVENT_FIELDS, Endorsers, EventRecord, Place, lateness, nano_of, rfc3339};
@@ -37,5 +37,5 @@ pub use usage::{
 };
 pub use verify::{
     Answers, Chained, Checkpoint, Heights, Keeping, LogPages, LogRead, Page, SenderPlace, SentBlock,
-    SentCode, SentHead, Source, Unproven, Verifier, actors_of, learn_changes, learn_changes_from,
+    SentCode, SentHead, Shelf, Source, Unproven, Verifier, actors_of, learn_changes, learn_changes_from,
 };

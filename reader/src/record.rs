@@ -3,7 +3,7 @@
 use e2l_ledger::attributes::CONFLICT;
 use e2l_ledger::event::{Event, EventError, Facts};
 use e2l_ledger::proof::FinalHeader;
-use e2l_ledger::{Digest, Limits, LogEntry, Member, Role, ValidationCode};
+use e2l_ledger::{Digest, Limits, LogEntry, Member, Provenance, Role, ValidationCode};
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 use std::collections::BTreeMap;
 use time::OffsetDateTime;
@@ -144,10 +144,22 @@ pub struct Place<'a> {
     pub index: u32,
     /// Time of the block.
     pub block_time_nano: i64,
-    /// See [`lateness`].
-    pub lateness: (bool, i64),
     /// Its sender.
     pub sender: &'a Member,
+}
+
+impl<'a> From<&'a Provenance> for Place<'a> {
+    fn from(entry: &'a Provenance) -> Self {
+        Self {
+            transaction: entry.transaction,
+            // Only valid calls have entries.
+            code: ValidationCode::Valid,
+            height: entry.height,
+            index: entry.index,
+            block_time_nano: entry.block_time_nano,
+            sender: &entry.sender,
+        }
+    }
 }
 
 /// Who has endorsed what is shown.
@@ -169,9 +181,9 @@ impl From<&FinalHeader> for Endorsers {
 }
 
 impl EventRecord {
-    /// An event at its place.
-    pub fn new(event: Event, place: &Place<'_>, endorsers: Endorsers) -> Self {
-        let ((late, delay_ms), sender) = (place.lateness, place.sender);
+    /// An event at its place, with its [`lateness`].
+    pub fn new(event: Event, place: &Place<'_>, (late, delay_ms): (bool, i64), endorsers: Endorsers) -> Self {
+        let sender = place.sender;
         let from_collector = sender.role == Role::Collector;
         Self {
             tx_id: place.transaction,
@@ -208,18 +220,9 @@ impl EventRecord {
     /// The entry is no event.
     pub fn of_entry(entry: &LogEntry, limits: &Limits, endorsers: Endorsers) -> Result<Self, EventError> {
         let event = Event::decode(&entry.value)?;
-        let place = &entry.provenance;
-        let place = Place {
-            transaction: place.transaction,
-            // Only valid calls have entries.
-            code: ValidationCode::Valid,
-            height: place.height,
-            index: place.index,
-            block_time_nano: place.block_time_nano,
-            lateness: lateness(event.time_nano, place.block_time_nano, limits),
-            sender: &place.sender,
-        };
-        Ok(Self::new(event, &place, endorsers))
+        let place = Place::from(&entry.provenance);
+        let lateness = lateness(event.time_nano, place.block_time_nano, limits);
+        Ok(Self::new(event, &place, lateness, endorsers))
     }
 }
 

@@ -217,10 +217,9 @@ mod tests {
             height: 1,
             index: 0,
             block_time_nano: 1,
-            lateness: (false, 0),
             sender: &sender,
         };
-        EventRecord::new(event, &place, Endorsers::default())
+        EventRecord::new(event, &place, (false, 0), Endorsers::default())
     }
 
     fn event(kind: &'static str, attributes: &[(&str, &str)]) -> EventRecord {

@@ -4,13 +4,8 @@ use bytes::Bytes;
 use e2l_ledger::event::logs::{DAYS, Recording, collectors, of_day};
 use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation, Subject, made_up_id};
 use e2l_ledger::proof::{Anchor, FinalHeaderProof, LogPageProof, MapProof, PageEntry};
-use e2l_ledger::{
-    Canonical, Digest, GenesisFile, Header, LogEntry, LogHead, Member, Provenance, Role, StateKey,
-};
-use e2l_reader::{
-    Gatherer, Heights, Interval, Key, Line, Question, SentBlock, SentCode, SentHead, Shelf, Source, Unproven,
-    Verifier,
-};
+use e2l_ledger::{Canonical, Digest, GenesisFile, Header, LogEntry, LogHead, Member, Provenance, Role};
+use e2l_reader::{Gatherer, Interval, Key, Line, Question, Shelf, Source, Unproven, Verifier};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -117,39 +112,9 @@ impl Source for &Ledger {
         Ok(self.page(log, from).encode().into())
     }
 
-    async fn block(&self, _: u64) -> Result<SentBlock, Unproven> {
-        unreachable!()
-    }
-
-    async fn receipt(&self, _: &Digest) -> Result<Bytes, Unproven> {
-        unreachable!()
-    }
-
-    async fn state_value(&self, _: &StateKey) -> Result<Bytes, Unproven> {
-        unreachable!()
-    }
-
     async fn config_changes(&self, _: u64) -> Result<Vec<Bytes>, Unproven> {
         unreachable!()
     }
-
-    async fn ancestry(&self, _: &[Heights]) -> Result<Bytes, Unproven> {
-        unreachable!()
-    }
-
-    async fn sender_head(&self, _: &Member) -> Result<SentHead, Unproven> {
-        unreachable!()
-    }
-
-    async fn collector_code(&self, _: Option<&Digest>) -> Result<SentCode, Unproven> {
-        unreachable!()
-    }
-
-    async fn evidence(&self) -> Result<Vec<Bytes>, Unproven> {
-        unreachable!()
-    }
-
-    async fn pause(&self) {}
 }
 
 #[derive(Default)]

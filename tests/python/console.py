@@ -2,6 +2,7 @@
 
 console.py ADDRESS DIRECTORY use SOCKET IMAGE    every view, while containers run on the engine at SOCKET
 console.py ADDRESS DIRECTORY lies FILE ID        the peer tells the lie that FILE names; ID is a container that has ended
+console.py ADDRESS DIRECTORY overview TEXT       each card of the overview that the page verifies shows TEXT
 console.py ADDRESS DIRECTORY times               how long views take, on the ledger of `e2l bench suite --only month`
 """
 import subprocess
@@ -168,6 +169,11 @@ def lies(page, file, container):
         page.shoot(f"lie-{lie}")
 
 
+def overview(page, text):
+    page.until("every card has its answer", lambda: page.find(".card") and not page.find(".waits"))
+    assert all(text in card.text for card in page.find(".card")[:3]), page.text()
+
+
 def follow_a_container(page, docker, image):
     """The page shows what a real container does, without being reloaded. Returns the container's id."""
     page.go("/")
@@ -256,6 +262,6 @@ def times(page):
 if __name__ == "__main__":
     page = Page(sys.argv[1], sys.argv[2])
     try:
-        {"use": use, "lies": lies, "times": times}[sys.argv[3]](page, *sys.argv[4:])
+        {"use": use, "lies": lies, "overview": overview, "times": times}[sys.argv[3]](page, *sys.argv[4:])
     finally:
         page.browser.quit()

@@ -174,6 +174,7 @@ impl wire::ledger_server::Ledger for Lying {
     ) -> Result<Response<wire::GetLogPageReply>, Status> {
         let reply = self.truth.log_page(request.into_inner()).await.map_err(failed)?;
         Ok(Response::new(wire::GetLogPageReply {
+            more_proofs: reply.more_proofs.iter().map(|proof| self.alter(proof)).collect(),
             proof: self.alter(&reply.proof),
         }))
     }

@@ -131,6 +131,7 @@ fn what_no_checksum_protects_is_checked_by_the_read_that_needs_it() {
             log: log_of("c1").into(),
             from: 2,
             limit: 1,
+            more_logs: Vec::new(),
         };
         let refused = user.log_page(beyond).await;
         assert!(matches!(refused, Err(ClientError::Invalid { .. })), "{refused:?}");

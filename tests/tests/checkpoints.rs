@@ -1,5 +1,6 @@
 //! A majority that writes its history anew deceives who knows the genesis alone, and nobody who has a checkpoint.
 
+use crate::console::overview_says;
 use e2l_tests::{Members, Network, event};
 use std::path::Path;
 
@@ -86,6 +87,7 @@ fn nothing_older_and_no_other_chain_than_the_checkpoint_is_believed() {
         let (code, said) = reader.with(reading);
         assert_eq!(code, Some(0), "{reading:?}: {said}");
     }
+    overview_says(&network, &checkpoint, "verified · block 8");
     let (code, said) = reader.with(&["history", "nobody"]);
     assert!(code == Some(1) && said.contains("(proven: "), "{said}");
     let (code, said) = reader.with(&["audit"]);
@@ -112,6 +114,7 @@ fn nothing_older_and_no_other_chain_than_the_checkpoint_is_believed() {
     begin_anew(&mut network);
     record(&network, 1, "web", 12);
     network.wait_for_agreement(12);
+    overview_says(&network, &checkpoint, "not of the chain of your checkpoint");
     let reader = Reader {
         network: &network,
         checkpoint: &checkpoint,

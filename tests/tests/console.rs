@@ -24,8 +24,8 @@ struct Console {
 }
 
 impl Console {
-    fn open(network: &Network, actor: &str) -> Self {
-        let mut command = network.e2l_command(actor, &["console", "--port", "0"]);
+    fn open(network: &Network, arguments: &[&str]) -> Self {
+        let mut command = network.e2l_command("user", &[&["console", "--port", "0"], arguments].concat());
         let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
         let mut said = BufReader::new(process.stderr.take().unwrap()).lines();
         let entrance = said.find_map(|line| {
@@ -134,7 +134,7 @@ fn a_browser_verifies_what_ran_and_shows_it() {
         .network
         .configure_collector(2, |text| format!("heartbeat_every_s = 2\n{text}"));
     let _collector = CollectorProcess::of_engine(&scene.network, 2, &engine.socket());
-    let console = Console::open(&scene.network, "user");
+    let console = Console::open(&scene.network, &[]);
     use_console(
         &console,
         &["use", engine.socket().to_str().unwrap(), engine.image()],
@@ -204,6 +204,14 @@ fn ends_while_a_page_listens(mut console: Console) {
     page.wait().unwrap();
 }
 
+/// Checks in a browser that a console with this checkpoint shows a text in its overview.
+pub fn overview_says(network: &Network, checkpoint: &str, text: &str) {
+    use_console(
+        &Console::open(network, &["--checkpoint", checkpoint]),
+        &["overview", text],
+    );
+}
+
 /// Tells a lie of this kind in a page of a log. The page stays well formed.
 fn falsify(kind: &str, page: &mut LogPageProof) {
     let is_end = |value: &[u8]| Event::decode(value).is_ok_and(|event| event.action == "die");
@@ -269,7 +277,7 @@ fn what_a_lying_peer_says_gets_no_green_mark() {
         .run("user", &["usage", "--since", "7d", "--of", "service=reports"]);
     let service = ("com.docker.swarm.service.name", "reports");
     scene.record(&scene.life("withheld", 20, 10, &[service]));
-    let console = Console::open(&scene.network, "user");
+    let console = Console::open(&scene.network, &[]);
     use_console(
         &console,
         &["lies", told.to_str().unwrap(), &made_up_id("report-0")],

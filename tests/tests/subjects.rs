@@ -343,3 +343,26 @@ fn a_made_up_id_hides_neither_a_collector_nor_a_name() {
         &["has said anything about itself"],
     );
 }
+
+#[test]
+fn an_event_that_the_contract_rejects_is_named_by_a_gap() {
+    let scene = Scene::set();
+    let service = "s3s3s3s3s3s3s3s3s3s3s3s3s";
+    let now = e2l_tests::now_nano();
+    let line = serde_json::json!({
+        "Type": "service", "Action": "x".repeat(300), "scope": "swarm", "Actor": { "ID": service, "Attributes": {} },
+        "time": now / 1_000_000_000, "timeNano": now,
+    });
+    let file = scene.network.root().join("rejected.jsonl");
+    std::fs::write(&file, format!("{line}\n")).unwrap();
+    let mut collector = scene
+        .network
+        .collector(2, &["--source", &format!("replay:{}", file.display())]);
+    let deadline = Instant::now() + e2l_tests::PATIENCE;
+    while !scene.history(&[service]).status.success() && Instant::now() < deadline {
+        std::thread::sleep(Duration::from_millis(200));
+    }
+    collector.kill().unwrap();
+    collector.wait().unwrap();
+    assert_eq!(scene.actions(&[service]), ["gap"]);
+}

@@ -1,5 +1,8 @@
 //! `e2l usage`: what ran, and for how long, from what is on the ledger.
 
+mod cache;
+mod proven_export;
+
 use e2l_event::{Event, EventKind, Facts, Resources};
 use e2l_tests::{Members, Network, TestCollector, event, made_up_id, now_nano, run_python, said};
 use serde_json::Value;

@@ -232,6 +232,7 @@ fn page_now(members: &Members, from: u64, limit: u32) -> LogPageProof {
         log: log_of("web").into(),
         from,
         limit,
+        more_logs: Vec::new(),
     };
     let reply = runtime.block_on(async { members.reader("provider").unwrap().log_page(request).await });
     LogPageProof::decode(&reply.unwrap().proof).unwrap()
@@ -322,7 +323,7 @@ fn the_peer_does_not_choose_what_a_name_stands_for() {
     let said = text(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
     assert!(
-        said.contains("proven: every block up to there was verified"),
+        said.contains("proven: every event up to there was verified"),
         "{said}"
     );
     let said = text(&network.e2l("user", &["history", "nobody", "--no-verify"]));

@@ -24,6 +24,7 @@ pub struct ConsoleArgs {
 pub async fn run(session: &Session, args: &ConsoleArgs) -> CliResult<()> {
     // Better now than on the page: who cannot be reached, and what is not proven.
     session.current_config().await?;
+    session.last_checkpoint()?;
     let listener = listen(args.port).await?;
     let console = Console::new(session.clone(), &listener, !args.api_only)?;
     let address = Terminal::stderr().paint(Style::Accent, &console.address());

@@ -1,6 +1,7 @@
 //! `e2l events`: the ledger as a stream.
 
 mod first_block;
+mod of_container;
 mod sole;
 
 use crate::collector_name::collector_name;
@@ -18,6 +19,7 @@ use e2l_client::wire;
 use e2l_reader::EventRecord;
 use first_block::first_block;
 use futures::StreamExt;
+use futures::stream::BoxStream;
 use sole::{Sole, Start};
 use std::io::{BufWriter, Write};
 use std::time::Duration;
@@ -128,6 +130,7 @@ pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
     args.check()?;
     // How long events may be under way, and how many actors vote, may be other than in the genesis.
     session.current_config().await?;
+    let listed_up_to = of_container::height(session, args).await?;
     let mut request = args.request();
     let mut soles = Vec::new();
     if let Some(filter) = &mut request.filter {
@@ -153,6 +156,10 @@ pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
         }
         request.from_height = session.status().await?.final_height + 1;
     }
+    let stream = match listed_up_to {
+        Some(height) => of_container::events(session, request, height).await?,
+        None => session.events(request, !args.no_verify).await?,
+    };
     let terminal = Terminal::stdout();
     let view = EventView::new(Lines::Ledger, session.voters(), terminal);
     let out = BufWriter::new(std::io::stdout().lock());
@@ -160,7 +167,7 @@ pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
     let mut gaps = Gaps::default();
     let as_of = pump(
         session,
-        request,
+        stream,
         args,
         (soles.as_mut_slice(), &mut sink, &mut gaps),
     )
@@ -236,13 +243,12 @@ async fn ids(
 /// Writes what comes. Returns the height and time up to which the ledger was looked at.
 async fn pump<W: Write>(
     session: &Session,
-    request: wire::EventsRequest,
+    mut stream: BoxStream<'_, CliResult<wire::EventsReply>>,
     args: &EventsArgs,
     (soles, sink, gaps): (&mut [Sole<'_>], &mut EventSink<W>, &mut Gaps),
 ) -> CliResult<Option<(u64, i64)>> {
     let follow = args.follow;
     let mut check = swarm_check(session, None, !args.no_verify);
-    let mut stream = session.events(request, !args.no_verify).await?;
     let mut as_of = None;
     let mut caught_up = false;
     let end = args

@@ -3,26 +3,27 @@
 mod columns;
 mod files;
 mod manifest;
+mod proofs;
+mod rows;
 
 pub use manifest::{Manifest, ManifestKind};
 
 use crate::commands::events::moment;
-use crate::commands::usage::{day_of_runs, day_of_usage};
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::output::stamp;
 use crate::progress::Progress;
 use crate::proof_file::ProofFile;
 use crate::session::Session;
-use columns::{Column, FileFormat, What};
+use crate::shelf::CacheShelf;
+use columns::{FileFormat, What};
 use e2l_client::Verifier;
 use e2l_ledger::event::Day;
-use e2l_ledger::event::logs::of_day;
-use e2l_reader::{DAY, EVENTS_CONTRACT, Endorsers, EventRecord, Gatherer};
-use files::RowFile;
+use e2l_reader::{DAY, EVENTS_CONTRACT, Gatherer, Shelf, learn_changes};
 use manifest::{DayFile, MANIFEST};
-use serde_json::Value;
+use proofs::{ExportSource, HEAD, ROWS, check_age, events_on};
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
@@ -44,6 +45,9 @@ pub struct ExportArgs {
     /// Up to this day, which is the last [default: the newest day that there is]
     #[arg(long, value_name = "DAY", value_parser = day)]
     until: Option<Day>,
+    /// Add the proofs, from which `e2l verify` computes every row again without a peer. They take about 1 KB for each event
+    #[arg(long)]
+    proofs: bool,
     /// The chaincode that keeps the events
     #[arg(long, value_name = "NAME", default_value = EVENTS_CONTRACT)]
     chaincode: String,
@@ -70,7 +74,14 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     let directory = args.out.join(args.what.as_str());
     std::fs::create_dir_all(&directory).map_err(|error| CliError::file("create", &directory, &error))?;
     let mut manifest = Manifest::new(session.network(), &args.chaincode, args.what, args.format);
+    manifest.proofs = args.proofs;
     match Manifest::read(&directory.join(MANIFEST))? {
+        Some(known) if args.proofs && !known.proofs => {
+            return Err(CliError::usage(
+                format!("{} holds an export without proofs", directory.display()),
+                "name another directory with --out",
+            ));
+        }
         Some(known) if known.is_like(&manifest) => manifest = known,
         Some(_) => {
             return Err(CliError::usage(
@@ -88,7 +99,6 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
         verifier: &session.verifier()?,
         args,
         directory: &directory,
-        columns: &args.what.columns(),
     };
     let written = export.update(&mut manifest).await?;
     let claim = |name: &str| manifest.as_of.as_ref()?.claim[name].as_i64();
@@ -109,7 +119,6 @@ struct Export<'a> {
     verifier: &'a Verifier,
     args: &'a ExportArgs,
     directory: &'a Path,
-    columns: &'a [Column],
 }
 
 impl Export<'_> {
@@ -140,7 +149,7 @@ impl Export<'_> {
                 Some(known) if known.settled && self.args.what != What::Events => known.clone(),
                 _ => {
                     unchecked.remove(&day.to_string());
-                    self.day(day, known).await?
+                    self.day(manifest, day, known).await?
                 }
             };
             written += usize::from(known.is_none_or(|known| known.blake3 != file.blake3));
@@ -180,89 +189,68 @@ impl Export<'_> {
         manifest.write(self.directory)
     }
 
-    /// Writes a day's rows. A file of events is kept if the day has no new ones.
-    async fn day(&self, day: Day, known: Option<&DayFile>) -> CliResult<DayFile> {
-        let log = of_day(day);
-        let mut pages = self.verifier.log_pages(&self.args.chaincode, &log);
-        let mut next = pages.next().await?;
-        let events = next.as_ref().map_or(0, |page| page.proof.head.length);
-        if let Some(known) = known.filter(|known| known.settled && known.events == events) {
-            return Ok(known.clone());
+    /// A verifier that keeps its answers as one part of a day's proofs, if the export has proofs.
+    fn reader(
+        &self,
+        manifest: &Manifest,
+        day: Day,
+        part: &str,
+    ) -> CliResult<e2l_reader::Verifier<ExportSource>> {
+        let directory = manifest.proofs.then(|| proofs::place(self.directory, day, part));
+        Ok(self
+            .verifier
+            .of(ExportSource::of_peers(self.session.client().clone(), directory)?))
+    }
+
+    /// Brings a day's file up to date. A file of events is kept if the day has no new events.
+    async fn day(&self, manifest: &Manifest, day: Day, known: Option<&DayFile>) -> CliResult<DayFile> {
+        let head = self.reader(manifest, day, HEAD)?;
+        let events = events_on(&head, &manifest.chaincode, day).await?;
+        check_age(&head, self.height())?;
+        let file = match known {
+            Some(known) if known.settled && known.events == events => known.clone(),
+            _ => self.write(manifest, day, events).await?,
+        };
+        if manifest.proofs {
+            learn_changes(head.source(), &self.session.anchor().afresh()).await?;
         }
-        let path = self.path(day);
+        Ok(file)
+    }
+
+    /// The height at which this export began.
+    fn height(&self) -> u64 {
+        self.verifier
+            .oldest_answer()
+            .map_or(0, |block| block.header.height)
+    }
+
+    async fn write(&self, manifest: &Manifest, day: Day, events: u64) -> CliResult<DayFile> {
+        let path = manifest.path(day);
         let place = self.directory.join(&path);
         let parent = place.parent().unwrap_or(self.directory);
         std::fs::create_dir_all(parent).map_err(|error| CliError::file("create", parent, &error))?;
-        let temporary = tempfile::NamedTempFile::new_in(parent);
-        let temporary = temporary.map_err(|error| CliError::file("write", parent, &error))?;
-        let file = temporary.as_file().try_clone()?;
-        let mut rows = RowFile::new(file, self.args.format, self.columns)?;
-        let mut read = 0;
-        match self.args.what {
-            What::Events => {
-                while let Some(page) = next {
-                    read += page.proof.entries.len() as u64;
-                    for entry in page.proof.log_entries() {
-                        rows.push(self.event(&entry)?)?;
-                    }
-                    next = pages.next().await?;
-                }
-            }
-            What::Runs | What::Usage => {
-                read = events;
-                let chaincode = &self.args.chaincode;
-                let found = match self.args.what {
-                    What::Runs => day_of_runs(self.session, self.verifier, chaincode, day).await?,
-                    _ => day_of_usage(self.session, self.verifier, chaincode, day).await?,
-                };
-                for row in found {
-                    rows.push(row)?;
-                }
-            }
-        }
-        let count = rows.rows;
-        rows.finish()?;
-        let blake3 = file_digest(temporary.path())?;
-        let bytes = temporary.as_file().metadata()?.len();
-        readable(temporary.as_file())?;
-        temporary
-            .persist(&place)
-            .map_err(|error| CliError::file("write", &place, &error.error))?;
+        // The name is fixed, so that the next export overwrites what a killed one has left.
+        let temporary = self.directory.join("_unfinished");
+        let file = File::create(&temporary).map_err(|error| CliError::file("write", &temporary, &error))?;
+        let verifier = self.reader(manifest, day, ROWS)?;
+        // The cache has no proofs.
+        let shelf = CacheShelf::new(&manifest.network, &manifest.chaincode);
+        let shelf: Option<&dyn Shelf> = (!manifest.proofs).then_some(&shelf);
+        let rows = rows::write_day(&verifier, shelf, manifest, day, file).await?;
+        check_age(&verifier, self.height())?;
+        std::fs::rename(&temporary, &place).map_err(|error| CliError::file("write", &place, &error))?;
         Ok(DayFile {
             day: day.to_string(),
             path,
-            rows: count,
-            bytes,
-            blake3,
-            events: read,
+            rows,
+            bytes: place.metadata()?.len(),
+            blake3: file_digest(&place)?,
+            events,
             settled: true,
         })
-    }
-
-    fn event(&self, entry: &e2l_ledger::LogEntry) -> CliResult<Value> {
-        let limits = &self.session.anchor().config_at(entry.provenance.height).limits;
-        let record = EventRecord::of_entry(entry, limits, Endorsers::default())
-            .map_err(|error| CliError::usage(error, "name the events contract with --chaincode"))?;
-        serde_json::to_value(record).map_err(|error| CliError::usage(error, "report this as a defect"))
     }
 
     fn is_there(&self, file: &DayFile) -> bool {
         file_digest(&self.directory.join(&file.path)).is_ok_and(|found| found == file.blake3)
     }
-
-    /// As data lakes have it: `year=2026/month=12/day=20/events.parquet`.
-    fn path(&self, day: Day) -> String {
-        let text = day.to_string();
-        let mut parts = text.split('-');
-        let mut part = || parts.next().unwrap_or_default();
-        let (year, month, day) = (part(), part(), part());
-        let (what, ending) = (self.args.what.as_str(), self.args.format.extension());
-        format!("year={year}/month={month}/day={day}/{what}.{ending}")
-    }
-}
-
-/// Temporary files are their owner's alone.
-fn readable(file: &std::fs::File) -> CliResult<()> {
-    use std::os::unix::fs::PermissionsExt;
-    Ok(file.set_permissions(std::fs::Permissions::from_mode(0o644))?)
 }

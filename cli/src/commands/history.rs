@@ -3,7 +3,7 @@
 mod compare;
 pub(super) mod find;
 mod listed;
-mod search;
+pub(super) mod search;
 
 use crate::collector_name::collector_name;
 use crate::error::{CliError, CliResult};
@@ -57,7 +57,10 @@ pub struct HistoryArgs {
 /// Nothing of that name is on the ledger, or several are; the answer is incomplete; no peer answers.
 pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
     let chaincode = chaincode(session, args).await?;
-    let reader = Reader::new(session, &chaincode, !args.no_verify);
+    let mut reader = Reader::new(session, &chaincode, !args.no_verify);
+    if args.out.is_some() {
+        reader = reader.with_all_proofs();
+    }
     let (id, logs) = match find(&reader, &args.id, args.collector.as_deref()).await? {
         Found::Histories { id, logs } => (id, logs),
         Found::Unknown { list, named } => return unknown(session, args, &list, &named).await,

@@ -8,22 +8,20 @@ use crate::commands::history::find::{Found, find};
 use crate::error::{CliError, CliResult};
 use crate::history_read::Reader;
 use crate::output::{sanitise, stamp};
-use crate::progress::Progress;
+use crate::progress;
 use crate::session::Session;
 use crate::shelf::CacheShelf;
 use crate::unix_now_nano;
 use e2l_client::Verifier;
-use e2l_ledger::event::Day;
 use e2l_reader::{
-    EVENTS_CONTRACT, End, Filter, Gathered, Gatherer, Interval, Key, Question, Shelf, Usage,
-    container_fields, line_object, measured_fields, run_object, time_of,
+    EVENTS_CONTRACT, End, Filter, Gathered, Gatherer, Interval, Key, Question, Shelf, line_object, run_object,
 };
 use period::{PeriodArgs, today};
 use serde_json::Value;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 pub use period::month;
+pub use show::reasons;
 
 /// Reads what is asked for, and shows how far it is.
 async fn gather(
@@ -33,88 +31,10 @@ async fn gather(
     question: Question<'_>,
 ) -> CliResult<Gathered> {
     let shelf = CacheShelf::new(&session.network(), chaincode);
-    let shown: Mutex<Option<(&'static str, Progress)>> = Mutex::default();
-    let progress = |unit: &'static str, done: u64, all: u64| {
-        let mut shown = shown.lock().unwrap_or_else(PoisonError::into_inner);
-        if shown.as_ref().is_none_or(|(before, _)| *before != unit) {
-            // The line before goes first.
-            *shown = None;
-            *shown = Some((unit, Progress::new("reading", unit, all)));
-        }
-        if let Some((_, progress)) = &mut *shown {
-            progress.show(done);
-        }
-    };
+    let progress = progress::reading();
     let shelf: Option<&dyn Shelf> = (!verifier.believes()).then_some(&shelf);
     let gatherer = Gatherer::new(verifier, chaincode, shelf, &progress);
     Ok(gatherer.gather(question).await?)
-}
-
-async fn of_day(
-    session: &Session,
-    verifier: &Verifier,
-    chaincode: &str,
-    day: Day,
-) -> CliResult<(Interval, Gathered)> {
-    let period = time_of(day);
-    let question = Question {
-        period,
-        of: None,
-        recorded_by: None,
-        sum_by: None,
-    };
-    let gathered = gather(session, verifier, chaincode, question).await?;
-    Ok((period, gathered))
-}
-
-/// Runs that began on a day.
-///
-/// # Errors
-/// As for [`run`].
-pub async fn day_of_runs(
-    session: &Session,
-    verifier: &Verifier,
-    chaincode: &str,
-    day: Day,
-) -> CliResult<Vec<Value>> {
-    let (period, gathered) = of_day(session, verifier, chaincode, day).await?;
-    let mut found = Vec::new();
-    for container in &gathered.containers {
-        let watch = gathered.watch(container);
-        let runs = gathered.life(container).runs.into_iter();
-        for run in runs.filter(|run| period.contains(run.time.from)) {
-            found.push((run.time, &container.id, run_object(container, watch, &run)));
-        }
-    }
-    found.sort_by(|a, b| (a.0, a.1).cmp(&(b.0, b.1)));
-    Ok(found.into_iter().map(|(_, _, row)| row).collect())
-}
-
-/// What each container that ran on a day comes to on that day.
-///
-/// # Errors
-/// As for [`run`].
-pub async fn day_of_usage(
-    session: &Session,
-    verifier: &Verifier,
-    chaincode: &str,
-    day: Day,
-) -> CliResult<Vec<Value>> {
-    let (period, gathered) = of_day(session, verifier, chaincode, day).await?;
-    let mut rows = Vec::new();
-    for container in &gathered.containers {
-        let watch = gathered.watch(container);
-        let mut usage = Usage::within(period);
-        gathered.add_to(&mut usage, &Key::Container, container);
-        for line in usage.lines() {
-            let mut row = container_fields(container, watch);
-            row.insert("date".to_owned(), day.to_string().into());
-            row.extend(measured_fields(&line.measured));
-            row.insert("reasons".to_owned(), show::reasons(&line).into());
-            rows.push(Value::Object(row));
-        }
-    }
-    Ok(rows)
 }
 
 /// What is asked.

@@ -144,24 +144,43 @@ fn verify_statement(args: &VerifyArgs, file: &StatementFile, format: Format) -> 
 }
 
 fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliResult<()> {
-    let directory = args.file.parent().unwrap_or(Path::new("."));
+    let directory = args
+        .file
+        .parent()
+        .filter(|parent| *parent != Path::new(""))
+        .unwrap_or(Path::new("."));
     manifest.verify(directory, &trusted(&args.genesis)?)?;
     let mut out = std::io::stdout().lock();
     let claim = manifest.as_of.as_ref().map(|proof| &proof.claim);
     if format != Format::Table {
         let verdict = serde_json::json!({
             "valid": true, "kind": manifest.kind, "files": manifest.files.len(), "as_of": claim,
+            "rows_proven": manifest.proofs, "chaincode": manifest.chaincode, "days": manifest.days(),
         });
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
     }
-    let height = claim
-        .and_then(|claim| claim["height"].as_u64())
-        .unwrap_or_default();
+    let (what, height) = (manifest.rows_of.as_str(), manifest.height());
+    if manifest.proofs {
+        writeln!(
+            out,
+            "valid: the ledger gives exactly these rows of {what}, complete up to block {height}."
+        )?;
+    } else {
+        writeln!(
+            out,
+            "valid: the files of {what} match the manifest, and block {height} is final."
+        )?;
+        writeln!(
+            out,
+            "The rows are NOT proven. For that, ask for an export made with --proofs."
+        )?;
+    }
+    writeln!(out, "Contract: {}", quoted(&manifest.chaincode))?;
     writeln!(
         out,
-        "valid: the files of {} match the manifest, and block {height} is final.\nThe manifest is not signed. To check the rows, export again and compare.",
-        manifest.rows_of.as_str(),
+        "Days: {}. It says nothing about other days.",
+        manifest.days().join(", ")
     )?;
     Ok(())
 }

@@ -30,7 +30,7 @@ const INCIDENTS: u32 = 100;
 #[openapi(
     info(
         title = "event2ledger console",
-        description = "Read-only. Everything but `status`, `collectors` and `incidents` is verified from the genesis before it is answered."
+        description = "Read-only. Everything but `status`, `collectors`, `incidents` and `proofs` is verified from the genesis before it is answered."
     ),
     paths(status, collectors_, incidents_, usage_, runs, events, live),
     components(schemas(Problem, CloudEvent, Page))
@@ -40,7 +40,10 @@ struct Description;
 /// All routes but those of proofs.
 pub fn routes() -> Router<Console> {
     Router::new()
-        .route("/openapi.json", get(async || Json(Description::openapi())))
+        .route(
+            "/openapi.json",
+            get(async || Json(Description::openapi().merge_from(super::proofs::Description::openapi()))),
+        )
         .route("/status", get(status))
         .route("/collectors", get(collectors_))
         .route("/incidents", get(incidents_))
@@ -52,7 +55,7 @@ pub fn routes() -> Router<Console> {
 
 /// Why there is no answer.
 #[derive(Debug, Serialize, ToSchema)]
-struct Problem {
+pub(super) struct Problem {
     /// What went wrong.
     error: String,
     /// What to do next.
@@ -68,7 +71,8 @@ impl IntoResponse for Problem {
 /// An answer, or why there is none.
 type Answer<T> = Result<Json<T>, Response>;
 
-fn failed(error: CliError) -> Response {
+pub(super) fn failed(error: impl Into<CliError>) -> Response {
+    let error: CliError = error.into();
     let status = match error.exit() {
         Exit::Refused | Exit::Ok => StatusCode::NOT_FOUND,
         Exit::Usage => StatusCode::BAD_GATEWAY,
@@ -81,7 +85,7 @@ fn failed(error: CliError) -> Response {
     (status, Json(problem)).into_response()
 }
 
-fn wrong(error: String) -> Response {
+pub(super) fn wrong(error: String) -> Response {
     Problem {
         error,
         next: "see openapi.json".to_owned(),
@@ -90,9 +94,9 @@ fn wrong(error: String) -> Response {
 }
 
 /// What a caller asks for in an address.
-type Asked<T> = Result<Query<T>, QueryRejection>;
+pub(super) type Asked<T> = Result<Query<T>, QueryRejection>;
 
-fn question<T>(asked: Asked<T>) -> Result<T, String> {
+pub(super) fn question<T>(asked: Asked<T>) -> Result<T, String> {
     match asked {
         Ok(Query(question)) => Ok(question),
         Err(refused) => Err(refused.body_text()),

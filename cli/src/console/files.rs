@@ -47,6 +47,7 @@ pub fn routes() -> Router<Console> {
         .route("/", get(async || page()))
         .route("/files/{name}", get(file))
         .route("/genesis.json", get(genesis))
+        .route("/trusted.json", get(trusted))
         // The page has its icon in itself. Browsers may ask before they have read that.
         .route("/favicon.ico", get(async || StatusCode::NO_CONTENT))
         .fallback(view)
@@ -74,4 +75,12 @@ async fn file(Path(name): Path<String>) -> Response {
 
 async fn genesis(State(console): State<Console>) -> Response {
     axum::Json(console.session().genesis_file()).into_response()
+}
+
+/// All that the page trusts: the genesis, and the user's checkpoint as height and digest.
+async fn trusted(State(console): State<Console>) -> Result<Response, Response> {
+    let session = console.session();
+    let checkpoint = session.last_checkpoint().map_err(super::api::failed)?;
+    let checkpoint = checkpoint.map(|known| (known.height, known.header));
+    Ok(axum::Json((session.genesis_file(), checkpoint)).into_response())
 }

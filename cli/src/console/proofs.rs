@@ -1,30 +1,43 @@
 //! What peers send, as they send it. The page believes nothing of it before it has verified it.
-//!
-//! An answer has parts, each after its length (u32, little-endian).
 
 use super::Console;
+use super::api::{Asked, Problem, failed, question, wrong};
 use crate::commands::receipt::TransactionStart;
-use crate::error::CliError;
+use crate::error::{CliResult, Exit};
 use crate::proof_file::ProofFile;
-use axum::Router;
-use axum::extract::{Query, State};
-use axum::http::StatusCode;
+use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use axum::{Json, Router};
 use bytes::Bytes;
-use e2l_client::{LedgerClient, VerifyError};
+use e2l_client::LedgerClient;
+use e2l_client::wire::GetLogPageRequest;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Canonical, StateKey};
 use e2l_reader::{Heights, Source, Unproven};
 use futures::{StreamExt, TryStreamExt};
 use serde::Deserialize;
-use std::time::Duration;
+use utoipa::{IntoParams, IntoResponses, OpenApi};
 
-/// What a peer that is behind gets to catch up.
-const PAUSE: Duration = Duration::from_millis(200);
 /// Most pages of one request.
 const MOST_PAGES: usize = 64;
+
+/// This module's part of `openapi.json`.
+#[derive(OpenApi)]
+#[openapi(paths(
+    block,
+    receipt,
+    logs,
+    transaction,
+    checkpoint,
+    state,
+    changes,
+    ancestry,
+    evidence,
+    pause
+))]
+pub struct Description;
 
 /// One route for each kind of question that [`Source`] has.
 pub fn routes() -> Router<Console> {
@@ -41,39 +54,56 @@ pub fn routes() -> Router<Console> {
         .route("/pause", get(pause))
 }
 
-type Answer = Result<Vec<Bytes>, VerifyError>;
-
-fn answer(answer: Answer) -> Response {
-    match answer {
-        Ok(parts) => {
-            let mut content = Vec::with_capacity(parts.iter().map(|part| part.len() + 4).sum());
-            for part in parts {
-                // No message of a peer is as long as 4 GiB.
-                content.extend((part.len() as u32).to_le_bytes());
-                content.extend(part);
-            }
-            ([(CONTENT_TYPE, "application/octet-stream")], content).into_response()
-        }
-        Err(error) => (StatusCode::BAD_GATEWAY, CliError::from(error).to_string()).into_response(),
-    }
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "it only describes the answers in openapi.json")]
+enum Proofs {
+    /// Parts, each after its length (u32, little-endian). They are NOT verified: docs/format/proofs.md says how to do that.
+    #[response(status = 200, content_type = "application/octet-stream")]
+    Parts(String),
+    /// The question cannot be read.
+    #[response(status = 400)]
+    Malformed(Problem),
+    /// The peer does not have it.
+    #[response(status = 404)]
+    Missing(Problem),
+    /// No peer answers.
+    #[response(status = 502)]
+    NoPeer(Problem),
 }
 
-fn wrong(what: &str) -> Response {
-    (StatusCode::BAD_REQUEST, format!("{what} cannot be read")).into_response()
+type Answer = Result<Response, Response>;
+
+fn parts(parts: impl IntoIterator<Item = Bytes>) -> Response {
+    let mut content = Vec::new();
+    for part in parts {
+        // No message of a peer is as long as 4 GiB.
+        content.extend((part.len() as u32).to_le_bytes());
+        content.extend_from_slice(&part);
+    }
+    ([(CONTENT_TYPE, "application/octet-stream")], content).into_response()
+}
+
+fn unreadable(what: &str) -> Response {
+    wrong(format!("{what} cannot be read"))
 }
 
 fn client(console: &Console) -> &LedgerClient {
     console.session().client()
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct OfBlock {
+    /// Height of a final block.
     height: u64,
 }
 
-async fn block(State(console): State<Console>, Query(query): Query<OfBlock>) -> Response {
-    let sent = Source::block(client(&console), query.height).await;
-    answer(sent.map(|sent| vec![sent.block, sent.finality]))
+/// A block, and the proof that it is final.
+#[utoipa::path(get, path = "/api/v1/proofs/block", params(OfBlock), responses(Proofs))]
+async fn block(State(console): State<Console>, asked: Asked<OfBlock>) -> Answer {
+    let height = question(asked).map_err(wrong)?.height;
+    let sent = Source::block(client(&console), height).await.map_err(failed)?;
+    Ok(parts([sent.block, sent.finality]))
 }
 
 #[derive(Deserialize)]
@@ -81,99 +111,154 @@ struct OfReceipt {
     transaction: String,
 }
 
-async fn receipt(State(console): State<Console>, Query(query): Query<OfReceipt>) -> Response {
-    let Ok(id) = query.transaction.parse() else {
-        return wrong("the transaction's id");
-    };
-    let sent = Source::receipt(client(&console), &id).await;
-    answer(sent.map(|sent| vec![sent]))
+/// The receipt of a transaction.
+#[utoipa::path(get, path = "/api/v1/proofs/receipt", responses(Proofs),
+    params(("transaction" = String, Query, pattern = "^[0-9a-fA-F]{64}$")))]
+async fn receipt(State(console): State<Console>, asked: Asked<OfReceipt>) -> Answer {
+    let id = question(asked).map_err(wrong)?.transaction.parse();
+    let id = id.map_err(|_| unreadable("the transaction's id"))?;
+    Ok(parts([Source::receipt(client(&console), &id)
+        .await
+        .map_err(failed)?]))
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct OfLogs {
     /// Separated by commas, each as `CHAINCODE.LOG.FROM.LIMIT` with the two names in hexadecimal.
+    #[param(
+        pattern = r"^([2-7][0-9a-f])+\.([0-9a-f]{2})+\.[0-9]{1,18}\.[0-9]{1,4}(,([2-7][0-9a-f])+\.([0-9a-f]{2})+\.[0-9]{1,18}\.[0-9]{1,4}){0,63}$"
+    )]
     pages: String,
 }
 
-/// Several pages in one answer: a request costs a browser more than verifying a small page.
-async fn logs(State(console): State<Console>, Query(query): Query<OfLogs>) -> Response {
-    let page = |text: &str| {
-        let mut fields = text.split('.');
-        let chaincode = String::from_utf8(hex::decode(fields.next()?).ok()?).ok()?;
-        let log = hex::decode(fields.next()?).ok()?;
-        Some((
-            chaincode,
-            log,
-            fields.next()?.parse().ok()?,
-            fields.next()?.parse().ok()?,
-        ))
-    };
-    let pages: Option<Vec<_>> = query.pages.split(',').map(page).collect();
-    let Some(pages) = pages.filter(|pages| pages.len() <= MOST_PAGES) else {
-        return wrong("the list of pages");
-    };
-    let client = client(&console);
-    let sent = futures::stream::iter(pages).map(|(chaincode, log, from, limit)| async move {
-        Source::log_page(client, &chaincode, &log, from, limit).await
-    });
-    answer(
-        sent.buffered(LedgerClient::SMALL_PAGES_AT_ONCE)
-            .try_collect()
-            .await,
-    )
+/// Pages of logs, one part each. A request costs a browser more than verifying a small page, so it takes several.
+#[utoipa::path(get, path = "/api/v1/proofs/logs", params(OfLogs), responses(Proofs))]
+async fn logs(State(console): State<Console>, asked: Asked<OfLogs>) -> Answer {
+    let requests =
+        requests(&question(asked).map_err(wrong)?.pages).ok_or_else(|| unreadable("the list of pages"))?;
+    let sent = futures::stream::iter(requests).map(|request| all_pages(client(&console), request));
+    let sent = sent
+        .buffered(LedgerClient::SMALL_PAGES_AT_ONCE)
+        .try_concat()
+        .await;
+    Ok(parts(sent.map_err(failed)?))
 }
 
-/// The whole id of the transaction that begins with these digits. The answer has no part if the peer finds none.
-async fn transaction(State(console): State<Console>, Query(query): Query<OfReceipt>) -> Response {
-    let found = match TransactionStart::parse(&query.transaction) {
-        Ok(start) => start.whole(console.session()).await.ok(),
-        Err(_) => None,
-    };
-    answer(Ok(found.iter().map(|id| id.0.to_vec().into()).collect()))
+/// Reads a list of pages. Neighbours that differ only in their log share a request to the peer.
+fn requests(pages: &str) -> Option<Vec<GetLogPageRequest>> {
+    let mut requests: Vec<GetLogPageRequest> = Vec::new();
+    for page in pages.splitn(MOST_PAGES, ',') {
+        let mut fields = page.splitn(4, '.');
+        let next = GetLogPageRequest {
+            chaincode: String::from_utf8(hex::decode(fields.next()?).ok()?).ok()?,
+            log: hex::decode(fields.next()?).ok()?.into(),
+            from: fields.next()?.parse().ok()?,
+            limit: fields.next()?.parse().ok()?,
+            more_logs: Vec::new(),
+        };
+        match requests.last_mut() {
+            Some(last)
+                if (&last.chaincode, last.from, last.limit) == (&next.chaincode, next.from, next.limit) =>
+            {
+                last.more_logs.push(next.log)
+            }
+            _ => requests.push(next),
+        }
+    }
+    Some(requests)
 }
 
-/// The proof that a block is final, as a file for `e2l verify`.
-async fn checkpoint(State(console): State<Console>, Query(query): Query<OfBlock>) -> Response {
-    let file = async {
-        console.session().current_config().await?;
-        let sent = Source::block(client(&console), query.height).await?;
-        let proof = FinalHeaderProof::decode(&sent.finality).map_err(Unproven::from)?;
-        ProofFile::of_final_header(&proof, console.session().anchor())
-    };
-    match file.await {
-        Ok(file) => axum::Json(file).into_response(),
-        Err(error) => (StatusCode::BAD_GATEWAY, error.to_string()).into_response(),
+/// One page for each log of a request. It asks again for the logs that the peer leaves out.
+async fn all_pages(client: &LedgerClient, mut request: GetLogPageRequest) -> CliResult<Vec<Bytes>> {
+    let mut pages = Vec::new();
+    loop {
+        let mut reply = client.log_page(request.clone()).await?;
+        reply.more_proofs.truncate(request.more_logs.len());
+        request.more_logs.drain(..reply.more_proofs.len());
+        pages.push(reply.proof);
+        pages.extend(reply.more_proofs);
+        if request.more_logs.is_empty() {
+            return Ok(pages);
+        }
+        request.log = request.more_logs.remove(0);
     }
 }
 
-#[derive(Deserialize)]
+/// The whole id of the transaction that begins with these digits. The answer has no part if the peer finds none.
+#[utoipa::path(get, path = "/api/v1/proofs/transaction", params(("transaction" = String, Query)), responses(Proofs))]
+async fn transaction(State(console): State<Console>, asked: Asked<OfReceipt>) -> Answer {
+    let Ok(start) = TransactionStart::parse(&question(asked).map_err(wrong)?.transaction) else {
+        return Ok(parts([]));
+    };
+    match start.whole(console.session()).await {
+        // No peer has answered.
+        Err(error) if error.exit() == Exit::Usage => Err(failed(error)),
+        found => Ok(parts(found.map(|id| id.0.to_vec().into()))),
+    }
+}
+
+/// The proof that a block is final, as a file for `e2l verify`.
+#[utoipa::path(get, path = "/api/v1/proofs/checkpoint", params(OfBlock), responses((status = 200, body = Object),
+    (status = 400, body = Problem), (status = 404, body = Problem), (status = 502, body = Problem)))]
+async fn checkpoint(
+    State(console): State<Console>,
+    asked: Asked<OfBlock>,
+) -> Result<Json<ProofFile>, Response> {
+    let height = question(asked).map_err(wrong)?.height;
+    let file = async {
+        console.session().current_config().await?;
+        let sent = Source::block(client(&console), height).await?;
+        let proof = FinalHeaderProof::decode(&sent.finality).map_err(Unproven::from)?;
+        ProofFile::of_final_header(&proof, console.session().anchor())
+    };
+    file.await.map(Json).map_err(failed)
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct OfState {
+    /// A key of the state, in hexadecimal.
+    #[param(pattern = "^([0-9a-fA-F]{2})*$")]
     key: String,
 }
 
-async fn state(State(console): State<Console>, Query(query): Query<OfState>) -> Response {
-    let Ok(key) = hex::decode(&query.key) else {
-        return wrong("the key");
-    };
+/// A value of the state.
+#[utoipa::path(get, path = "/api/v1/proofs/state", params(OfState), responses(Proofs))]
+async fn state(State(console): State<Console>, asked: Asked<OfState>) -> Answer {
+    let key = hex::decode(question(asked).map_err(wrong)?.key).map_err(|_| unreadable("the key"))?;
     let sent = Source::state_value(client(&console), &StateKey::from_bytes(key)).await;
-    answer(sent.map(|sent| vec![sent]))
+    Ok(parts([sent.map_err(failed)?]))
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct OfChanges {
+    /// Only changes that came into force above this height.
     after: u64,
 }
 
-async fn changes(State(console): State<Console>, Query(query): Query<OfChanges>) -> Response {
-    answer(Source::config_changes(client(&console), query.after).await)
+/// Changes of the configuration, one part each.
+#[utoipa::path(get, path = "/api/v1/proofs/changes", params(OfChanges), responses(Proofs))]
+async fn changes(State(console): State<Console>, asked: Asked<OfChanges>) -> Answer {
+    let after = question(asked).map_err(wrong)?.after;
+    Source::config_changes(client(&console), after)
+        .await
+        .map(parts)
+        .map_err(failed)
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct OfAncestry {
+    /// Separated by commas, each as `HEIGHT-COUNT`.
+    #[param(pattern = "^[0-9]{1,18}-[0-9]{1,4}(,[0-9]{1,18}-[0-9]{1,4}){0,3}$")]
     ranges: String,
 }
 
-async fn ancestry(State(console): State<Console>, Query(query): Query<OfAncestry>) -> Response {
+/// The proof that headers lie below the newest one.
+#[utoipa::path(get, path = "/api/v1/proofs/ancestry", params(OfAncestry), responses(Proofs))]
+async fn ancestry(State(console): State<Console>, asked: Asked<OfAncestry>) -> Answer {
     let range = |text: &str| {
         let (from, count) = text.split_once('-')?;
         Some(Heights {
@@ -181,19 +266,30 @@ async fn ancestry(State(console): State<Console>, Query(query): Query<OfAncestry
             count: count.parse().ok()?,
         })
     };
-    let ranges: Option<Vec<Heights>> = query.ranges.split(',').map(range).collect();
-    let Some(ranges) = ranges else {
-        return wrong("the heights");
-    };
-    let sent = Source::ancestry(client(&console), &ranges).await;
-    answer(sent.map(|sent| vec![sent]))
+    let ranges: Option<Vec<Heights>> = question(asked)
+        .map_err(wrong)?
+        .ranges
+        .split(',')
+        .map(range)
+        .collect();
+    let ranges = ranges.ok_or_else(|| unreadable("the heights"))?;
+    Ok(parts([Source::ancestry(client(&console), &ranges)
+        .await
+        .map_err(failed)?]))
 }
 
-async fn evidence(State(console): State<Console>) -> Response {
-    answer(Source::evidence(client(&console)).await)
+/// Proofs that members have contradicted themselves, one part each.
+#[utoipa::path(get, path = "/api/v1/proofs/evidence", responses(Proofs))]
+async fn evidence(State(console): State<Console>) -> Answer {
+    Source::evidence(client(&console))
+        .await
+        .map(parts)
+        .map_err(failed)
 }
 
-async fn pause() -> Response {
-    tokio::time::sleep(PAUSE).await;
-    answer(Ok(Vec::new()))
+/// Answers with no part after a moment, in which a peer that is behind can catch up.
+#[utoipa::path(get, path = "/api/v1/proofs/pause", responses(Proofs))]
+async fn pause(State(console): State<Console>) -> Response {
+    client(&console).pause().await;
+    parts([])
 }

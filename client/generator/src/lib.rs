@@ -64,6 +64,9 @@ impl Interfaces {
         if self.shared_bytes {
             builder = builder.bytes(".");
         }
+        if self.package == "client" {
+            builder = builder.codec_path("crate::codec::BoundedCodec");
+        }
         builder.compile_fds(descriptors).unwrap();
         read_all(out.path())
     }

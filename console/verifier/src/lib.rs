@@ -21,8 +21,8 @@ thread_local! {
 struct Verifier;
 
 impl Guest for Verifier {
-    fn trust(genesis: String) -> String {
-        READINGS.with_borrow_mut(|readings| readings.trust(&genesis).err().unwrap_or_default())
+    fn trust(trusted: String) -> String {
+        READINGS.with_borrow_mut(|readings| readings.trust(&trusted).err().unwrap_or_default())
     }
 
     fn begin(question: String) -> u32 {

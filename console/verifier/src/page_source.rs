@@ -1,8 +1,8 @@
 //! The page as a source of what is verified: it fetches what peers send.
 
 use bytes::Bytes;
-use e2l_ledger::{Digest, Member, StateKey};
-use e2l_reader::{Heights, SentBlock, SentCode, SentHead, Source, Unproven};
+use e2l_ledger::{Digest, StateKey};
+use e2l_reader::{Heights, SentBlock, Source, Unproven};
 use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -139,16 +139,6 @@ impl Source for PageSource {
             .map(|range| format!("{}-{}", range.from, range.count));
         let ranges: Vec<String> = ranges.collect();
         self.one(format!("ancestry?ranges={}", ranges.join(","))).await
-    }
-
-    async fn sender_head(&self, _: &Member) -> Result<SentHead, Failure> {
-        Err(Failure::NoAnswer(
-            "the console asks for no sender's head".to_owned(),
-        ))
-    }
-
-    async fn collector_code(&self, _: Option<&Digest>) -> Result<SentCode, Failure> {
-        Err(Failure::NoAnswer("the console runs no collector".to_owned()))
     }
 
     async fn evidence(&self) -> Result<Vec<Bytes>, Failure> {

@@ -2,9 +2,9 @@
 
 use crate::page_source::{Failure, PageSource};
 use crate::question::Question;
-use e2l_ledger::GenesisFile;
 use e2l_ledger::proof::Anchor;
-use e2l_reader::{EVENTS_CONTRACT, Gatherer, Shelf, Verifier};
+use e2l_ledger::{Digest, GenesisFile};
+use e2l_reader::{Checkpoint, EVENTS_CONTRACT, Gatherer, Shelf, Verifier};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -58,11 +58,16 @@ impl Wake for Woken {
 }
 
 impl Readings {
-    /// Trusts a genesis file.
-    pub fn trust(&mut self, genesis: &str) -> Result<(), String> {
-        let genesis: GenesisFile = serde_json::from_str(genesis).map_err(|error| error.to_string())?;
+    /// Trusts a genesis file and a checkpoint: see the world's `trust`.
+    pub fn trust(&mut self, trusted: &str) -> Result<(), String> {
+        let (genesis, checkpoint): (GenesisFile, Option<(u64, Digest)>) =
+            serde_json::from_str(trusted).map_err(|error| error.to_string())?;
         let anchor = Anchor::new(&genesis).map_err(|error| error.to_string())?;
-        self.trusted = Some(Verifier::new(PageSource::default(), Arc::new(anchor)));
+        let verifier = Verifier::new(PageSource::default(), Arc::new(anchor));
+        self.trusted = Some(match checkpoint {
+            Some((height, header)) => verifier.since(Checkpoint { height, header }),
+            None => verifier,
+        });
         Ok(())
     }
 

@@ -116,9 +116,10 @@ impl Mender {
     /// As for a block.
     pub fn log_page(&self, chaincode: &str, log: &[u8], limit: usize) -> Result<LogPageProof, Status> {
         let (chaincode, log) = (chaincode.to_owned(), log.to_vec());
-        let page = proofs::log_page(&self.node, &self.chain, chaincode, log, 0, limit);
-        let page = self.runtime.block_on(page);
-        page.map_err(|error| unsound(&self.node, Unsound::from(error)))
+        let pages = proofs::log_pages(&self.node, &self.chain, chaincode, [log], 0, limit);
+        let pages = self.runtime.block_on(pages);
+        let mut pages = pages.map_err(|error| unsound(&self.node, Unsound::from(error)))?;
+        pages.pop().ok_or_else(|| Status::internal("the log has no page"))
     }
 
     /// Where a sender stands, likewise.

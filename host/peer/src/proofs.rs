@@ -28,6 +28,10 @@ const FINALITY_WAIT: Duration = Duration::from_secs(10);
 const MAX_CHANGES: usize = 64;
 /// A page ends when its entries have this many bytes.
 const PAGE_BYTES: usize = 2 << 20;
+/// Most entries of a page.
+const PAGE_ENTRIES: usize = 1024;
+/// Most logs of one answer.
+const MAX_LOGS: usize = 64;
 
 /// Why there is no proof.
 #[derive(Debug, thiserror::Error)]
@@ -338,31 +342,57 @@ fn certificate_of(node: &Node, block: &Block, envelope: &Envelope) -> Result<Opt
     Ok(known.map(|certificate| certificate.der().to_vec()))
 }
 
-/// Entries of a chaincode's log from a position on, proven as of the newest height, once that is final.
+/// At most `limit` entries of each of a chaincode's logs from a position on, proven as of the newest height, once that is final. All pages
+/// together are no larger than one may be, so later logs may be left out. The first never is.
 ///
 /// # Errors
 /// See [`NoProof`].
-pub async fn log_page(
+pub async fn log_pages(
     node: &std::sync::Arc<Node>,
     chain: &ChainThread,
     chaincode: String,
-    log: Vec<u8>,
+    logs: impl IntoIterator<Item = Vec<u8>>,
     from: u64,
     limit: usize,
-) -> Result<LogPageProof, NoProof> {
-    let key = StateKey::log(&chaincode, &log);
-    let (at, head_proof) = final_state(node, chain, key.clone()).await?;
+) -> Result<Vec<LogPageProof>, NoProof> {
+    let logs: Vec<Vec<u8>> = logs.into_iter().take(MAX_LOGS).collect();
+    let limit = limit.clamp(1, PAGE_ENTRIES);
+    let heads = chain.ask(move |chain| {
+        let page = |log: Vec<u8>| {
+            let (key, chaincode) = (StateKey::log(&chaincode, &log), chaincode.clone());
+            let (at, head_proof) = chain.prove(&key)?;
+            Ok((
+                at,
+                Page {
+                    chaincode,
+                    log,
+                    key,
+                    head_proof,
+                    from,
+                    limit,
+                },
+            ))
+        };
+        logs.into_iter().map(page).collect::<Result<Vec<_>, ChainError>>()
+    });
+    let heads = heads.await?;
+    // No block is executed in between, so all heads are of one height.
+    let height = heads.first().map_or(0, |(at, _)| at.header.height);
+    until_final(node, height).await?;
     let node = node.clone();
     let made = blocking(move || {
-        let page = Page {
-            chaincode,
-            log,
-            key,
-            head_proof,
-            from,
-            limit,
-        };
-        page.prove(&node, &at)
+        let finality = final_header(&node, height)?;
+        let (mut proofs, mut entries, mut bytes) = (Vec::new(), 0, 0);
+        for (at, page) in heads {
+            let proof = page.prove(&node, &at, finality.clone(), PAGE_BYTES - bytes)?;
+            entries += proof.entries.len();
+            bytes += proof.entries.iter().map(|entry| entry.value.len()).sum::<usize>();
+            proofs.push(proof);
+            if entries + limit > PAGE_ENTRIES || bytes >= PAGE_BYTES / 2 {
+                break;
+            }
+        }
+        Ok(proofs)
     });
     made.await.map_err(|_| ChainError::Stopped)?
 }
@@ -466,7 +496,11 @@ async fn final_state(
     key: StateKey,
 ) -> Result<(Executed, MapProof), NoProof> {
     let (at, proof) = chain.ask(move |chain| chain.prove(&key)).await?;
-    let height = at.header.height;
+    until_final(node, at.header.height).await?;
+    Ok((at, proof))
+}
+
+async fn until_final(node: &Node, height: u64) -> Result<(), NoProof> {
     let mut finalized = node.watch_finalized();
     let is_final = finalized.wait_for(|known| {
         known
@@ -474,7 +508,7 @@ async fn final_state(
             .is_some_and(|known| known.at.header.height >= height)
     });
     match tokio::time::timeout(FINALITY_WAIT, is_final).await {
-        Ok(Ok(_)) => Ok((at, proof)),
+        Ok(Ok(_)) => Ok(()),
         _ => Err(NoProof::NotFinal(height)),
     }
 }
@@ -489,7 +523,13 @@ struct Page {
 }
 
 impl Page {
-    fn prove(self, node: &Node, at: &Executed) -> Result<LogPageProof, NoProof> {
+    fn prove(
+        self,
+        node: &Node,
+        at: &Executed,
+        finality: FinalHeaderProof,
+        bytes: usize,
+    ) -> Result<LogPageProof, NoProof> {
         let head = at.view.log_head(&self.key)?;
         if self.from > head.length {
             return Err(NoProof::BeyondEnd {
@@ -503,7 +543,7 @@ impl Page {
             error if error.is_damage() && error.damaged_height().is_none() => damaged_log(&key, &error),
             error => error.into(),
         };
-        let entries = self.read(&at.view).map_err(failed)?;
+        let entries = self.read(&at.view, bytes).map_err(failed)?;
         let range = self.from..self.from + entries.len() as u64;
         let beside = prove_range_with(head.length, range, |positions| at.view.log_root(&key, positions));
         let proof = LogPageProof {
@@ -514,7 +554,7 @@ impl Page {
             head_proof: self.head_proof,
             from: self.from,
             entries,
-            finality: final_header(node, at.header.height)?,
+            finality,
         };
         // References are under no checksum: what is sent is checked as its receiver will.
         match proof.verify(&node.anchor) {
@@ -524,9 +564,9 @@ impl Page {
         }
     }
 
-    /// The entries of the page.
-    fn read(&self, view: &View) -> Result<Vec<PageEntry>, StoreError> {
-        let read = view.log_read_within(&self.key, self.from, self.limit, PAGE_BYTES)?;
+    /// The entries of the page, as far as their values fit into so many bytes.
+    fn read(&self, view: &View, bytes: usize) -> Result<Vec<PageEntry>, StoreError> {
+        let read = view.log_read_within(&self.key, self.from, self.limit, bytes)?;
         let entries = read.into_iter().map(|entry| PageEntry {
             provenance: entry.provenance,
             value: entry.value,

@@ -17,7 +17,7 @@ pub use own_changes::OwnChanges;
 pub use preparation::{
     KEYS_PER_CLEARING, Preparation, PreparationPhase, Preparations, check_prepared_version, prepared_prefix,
 };
-pub use proposal::{CannotApply, Decision, GovernanceProposal, Proposing, decided_by};
+pub use proposal::{CannotApply, Decision, GovernanceProposal, MAX_NOTE, Proposing, decided_by};
 pub use record::{
     OpenProposal, ProposalIndex, ProposalRecord, ProposalStatus, Verdict, Vote as GovernanceVote, may_decide,
 };

@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize};
 const MAX_CHANGES: usize = 64;
 /// Most contracts that one deploys.
 const MAX_CONTRACTS: usize = 4;
-/// Most bytes of its note.
-const MAX_NOTE: usize = 1024;
+/// Most bytes of a proposal's note.
+pub const MAX_NOTE: usize = 1024;
 
 /// Changes that come into force together or not at all.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]

@@ -3,6 +3,7 @@
 use super::container::Container;
 use super::recorder::Recorder;
 use crate::usage::{Interval, inventory};
+use crate::verify::{Summary, Unproven};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::{Day, Event, EventError, EventKind, Observation, Subject, is_probe};
 use e2l_ledger::proof::PageEntry;
@@ -71,26 +72,23 @@ pub struct DayRecord {
     latest: usize,
 }
 
-impl DayRecord {
-    /// What was written; `None` for something else.
-    pub fn read(bytes: &[u8]) -> Option<Self> {
+impl Summary for DayRecord {
+    const NAME: &str = "day-1";
+
+    fn push(&mut self, entries: Vec<PageEntry>) -> Result<(), Unproven> {
+        Ok(entries.iter().try_for_each(|entry| self.push_one(entry))?)
+    }
+
+    fn read(bytes: &[u8]) -> Option<Self> {
         borsh::from_slice(bytes).ok()
     }
 
-    /// As bytes.
-    pub fn write(&self) -> Vec<u8> {
-        // Writing to memory cannot fail.
-        borsh::to_vec(self).unwrap_or_default()
+    fn write(&self, out: &mut Vec<u8>) -> std::io::Result<()> {
+        borsh::to_writer(out, self)
     }
+}
 
-    /// Takes the next entries of the log.
-    ///
-    /// # Errors
-    /// One is no event.
-    pub fn push(&mut self, entries: &[PageEntry]) -> Result<(), EventError> {
-        entries.iter().try_for_each(|entry| self.push_one(entry))
-    }
-
+impl DayRecord {
     fn push_one(&mut self, entry: &PageEntry) -> Result<(), EventError> {
         let event = credible(Event::decode(&entry.value)?, entry.provenance.block_time_nano);
         let recorder = self.number_of(&entry.provenance.sender);

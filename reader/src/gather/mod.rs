@@ -12,6 +12,7 @@ mod key;
 mod period;
 mod recorder;
 mod running;
+mod search;
 mod seen;
 mod sparse;
 
@@ -21,9 +22,10 @@ pub use day::{DAY, time_of};
 pub use key::{Filter, Key};
 pub use recorder::Recorder;
 pub use running::{Running, RunningNow};
+pub use search::{Object, Objects};
 
 use crate::usage::{Interval, Life, Usage, Watch};
-use crate::verify::{Source, Unproven, Verifier, actors_of};
+use crate::verify::{Shelf, Source, Unproven, Verifier, actors_of};
 use day::is_container;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Index;
@@ -36,14 +38,6 @@ use std::sync::{Arc, PoisonError};
 
 /// The usual name of the contract that keeps events.
 pub const EVENTS_CONTRACT: &str = "eventdb";
-
-/// Keeps what was verified once. Whatever is there may be gone the next time.
-pub trait Shelf: Sync {
-    /// What was kept under a name, unchanged.
-    fn get(&self, name: &str) -> Option<Vec<u8>>;
-    /// Keeps it.
-    fn put(&self, name: &str, content: &[u8]);
-}
 
 /// What is asked.
 #[derive(Debug, Clone, Copy)]
@@ -216,8 +210,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             });
         }
         let (containers, others) = compared::split(containers);
-        let as_of = *self.as_of.lock().unwrap_or_else(PoisonError::into_inner);
-        let as_of = as_of.unwrap_or_default();
+        let as_of = self.as_of();
         Ok(Gathered {
             doubled: seen.doubled + others.len() as u64,
             containers,
@@ -236,6 +229,14 @@ impl<'a, S: Source> Gatherer<'a, S> {
         epochs.iter().all(|epoch| epoch.config.labels.contains(label))
     }
 
+    /// Height and time of the oldest block that an answer was given for. All that was read is complete up to it.
+    pub fn as_of(&self) -> (u64, i64) {
+        self.as_of
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .unwrap_or_default()
+    }
+
     fn saw(&self, block: &FinalHeader) {
         let mut as_of = self.as_of.lock().unwrap_or_else(PoisonError::into_inner);
         let shown = (block.header.height, block.header.time_nano);
@@ -243,7 +244,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
     }
 
     async fn log(&self, log: &[u8]) -> Result<Vec<LogEntry>, S::Error> {
-        let mut read = self.verifier.log(self.chaincode, log).await?;
+        let mut read = self.verifier.cached_log(self.chaincode, log, self.shelf).await?;
         self.check_age(&read.block)?;
         if let Some(height) = self.up_to {
             read.entries.retain(|entry| entry.provenance.height <= height);

@@ -4,7 +4,7 @@ use super::day::{DAY, DayRecord, is_container, time_of};
 use super::fold::{FoldedDay, Sum};
 use super::seen::Seen;
 use super::{Gatherer, Question, Recorder};
-use crate::verify::{Source, Unproven, actors_of};
+use crate::verify::{Source, actors_of};
 use e2l_ledger::event::logs::{DAYS, collectors, of_day};
 use e2l_ledger::event::{Day, Event};
 use e2l_ledger::{Domain, LogHead};
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 /// Part of the names on the shelf. Raise it when what is kept has another form, or when the same events come to something else.
 const VERSION: u32 = 3;
 /// Days that are read at the same time: while one is computed, a peer prepares others.
-const DAYS_AT_ONCE: usize = 3;
+pub(super) const DAYS_AT_ONCE: usize = 3;
 
 impl<S: Source> Gatherer<'_, S> {
     /// Containers that the logs of the period's days mention.
@@ -174,29 +174,13 @@ impl<S: Source> Gatherer<'_, S> {
 
     /// All that a day tells. What the shelf has is not asked for again.
     async fn record(&self, day: Day) -> Result<DayRecord, S::Error> {
-        let name = format!("{VERSION}-{day}");
-        match self.kept(&name).and_then(|bytes| DayRecord::read(&bytes)) {
-            None => self.after(day, DayRecord::default(), &name).await,
-            Some(kept) => match self.after(day, kept, &name).await {
-                // Whatever is wrong may be wrong with what was kept.
-                Err(_) => self.after(day, DayRecord::default(), &name).await,
-                read => read,
-            },
-        }
-    }
-
-    async fn after(&self, day: Day, mut record: DayRecord, name: &str) -> Result<DayRecord, S::Error> {
-        let (log, before) = (of_day(day), record.head.length);
-        let pages = self.verifier.log_pages(self.chaincode, &log);
-        let mut pages = pages.after(record.head.clone());
-        while let Some(page) = pages.next().await? {
-            self.saw(&page.block);
-            record.push(&page.proof.entries).map_err(Unproven::from)?;
-        }
-        if pages.head().length > before {
-            record.head = pages.head().clone();
-            self.keep(name, || record.write());
-        }
+        let log = of_day(day);
+        let (mut record, head, block) = self
+            .verifier
+            .summary::<DayRecord>(self.chaincode, &log, self.shelf)
+            .await?;
+        self.saw(&block);
+        record.head = head;
         Ok(record)
     }
 

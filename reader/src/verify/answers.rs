@@ -32,10 +32,6 @@ impl Answers {
     }
 }
 
-fn missing<T>(what: &str) -> Result<T, Unproven> {
-    Err(Unproven::Missing(what.to_owned()))
-}
-
 impl Source for Answers {
     type Error = Unproven;
 
@@ -43,10 +39,10 @@ impl Source for Answers {
         let name = (chaincode.to_owned(), log.to_vec(), from);
         match self.pages.get(&name) {
             Some(page) => Ok(page.clone().into()),
-            None => missing(&format!(
+            None => Err(Unproven::Missing(format!(
                 "the list `{}` of {chaincode} from {from} on",
                 log.escape_ascii()
-            )),
+            ))),
         }
     }
 
@@ -54,36 +50,6 @@ impl Source for Answers {
         let changes = self.changes.get(&after).into_iter().flatten();
         Ok(changes.cloned().map(Bytes::from).collect())
     }
-
-    async fn block(&self, height: u64) -> Result<SentBlock, Unproven> {
-        missing(&format!("block {height}"))
-    }
-
-    async fn receipt(&self, id: &Digest) -> Result<Bytes, Unproven> {
-        missing(&format!("a receipt of {id}"))
-    }
-
-    async fn state_value(&self, _: &StateKey) -> Result<Bytes, Unproven> {
-        missing("a value of the state")
-    }
-
-    async fn ancestry(&self, _: &[Heights]) -> Result<Bytes, Unproven> {
-        missing("older blocks")
-    }
-
-    async fn sender_head(&self, sender: &Member) -> Result<SentHead, Unproven> {
-        missing(&format!("where {sender} stands"))
-    }
-
-    async fn collector_code(&self, _: Option<&Digest>) -> Result<SentCode, Unproven> {
-        missing("what collectors record by")
-    }
-
-    async fn evidence(&self) -> Result<Vec<Bytes>, Unproven> {
-        missing("evidence")
-    }
-
-    async fn pause(&self) {}
 }
 
 /// Asks a source, and keeps its pages of logs and its changes of the configuration. What it has kept it does not ask for again.

@@ -1,8 +1,34 @@
 //! That final blocks, shown one by one and perhaps by several peers, are of one chain.
 
+use super::source::Source;
 use super::unproven::Unproven;
-use e2l_ledger::{Digest, Header};
-use std::sync::{Mutex, PoisonError};
+use super::verifier::Verifier;
+use e2l_ledger::proof::FinalHeader;
+use e2l_ledger::{Block, Digest, Header};
+use futures::{Stream, StreamExt};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// Blocks that are asked for at the same time.
+const AT_ONCE: usize = 8;
+
+impl<S: Source + Clone> Verifier<S> {
+    /// The final blocks of consecutive heights, upwards or downwards. Each must be linked to the blocks that `chained` has seen.
+    pub fn blocks(
+        self,
+        heights: impl Iterator<Item = u64>,
+        chained: Arc<Chained>,
+    ) -> impl Stream<Item = Result<(Block, FinalHeader), S::Error>> {
+        let blocks = futures::stream::iter(heights).map(move |height| {
+            let verifier = self.clone();
+            async move { verifier.block(height).await }
+        });
+        blocks.buffered(AT_ONCE).map(move |read| {
+            let (block, proven) = read?;
+            chained.check(&block.header)?;
+            Ok((block, proven))
+        })
+    }
+}
 
 /// The run of blocks that were shown.
 #[derive(Debug)]

@@ -24,7 +24,7 @@ pub struct Checkpoint {
 
 /// A checkpoint, and headers that were proven to be of its chain.
 pub struct Chain {
-    checkpoint: Checkpoint,
+    pub checkpoint: Checkpoint,
     known: Mutex<BTreeMap<u64, Digest>>,
 }
 

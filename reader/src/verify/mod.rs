@@ -7,6 +7,7 @@ mod configurations;
 mod log_pages;
 mod log_parts;
 mod source;
+mod summary;
 mod unproven;
 mod verifier;
 
@@ -16,5 +17,7 @@ pub use checkpoint::Checkpoint;
 pub use configurations::{actors_of, learn_changes, learn_changes_from};
 pub use log_pages::{LogPages, Page};
 pub use source::{Heights, SentBlock, SentCode, SentHead, Source};
+pub use summary::Shelf;
+pub(crate) use summary::Summary;
 pub use unproven::Unproven;
 pub use verifier::{LogRead, SenderPlace, Verifier};

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use e2l_ledger::{Digest, Member, StateKey};
 
 /// Answers questions about the ledger with proofs, in their canonical encodings. Nothing it says is believed, so it may be anybody: a peer,
-/// a file, or somebody who lies.
+/// a file, or somebody who lies. A source must have logs and changes of the configuration. By default it has nothing else.
 pub trait Source: Sync {
     /// Why there is no answer, or why it is not believed.
     type Error: From<Unproven> + Send;
@@ -14,10 +14,14 @@ pub trait Source: Sync {
     const SMALL_PAGES_AT_ONCE: usize = 8;
 
     /// A final block.
-    fn block(&self, height: u64) -> impl Future<Output = Result<SentBlock, Self::Error>> + Send;
+    fn block(&self, height: u64) -> impl Future<Output = Result<SentBlock, Self::Error>> + Send {
+        missing(format!("block {height}"))
+    }
 
     /// The receipt of a transaction.
-    fn receipt(&self, id: &Digest) -> impl Future<Output = Result<Bytes, Self::Error>> + Send;
+    fn receipt(&self, id: &Digest) -> impl Future<Output = Result<Bytes, Self::Error>> + Send {
+        missing(format!("a receipt of {id}"))
+    }
 
     /// At most `limit` entries of a chaincode's log from a position on.
     fn log_page(
@@ -29,28 +33,44 @@ pub trait Source: Sync {
     ) -> impl Future<Output = Result<Bytes, Self::Error>> + Send;
 
     /// What the state holds under a key.
-    fn state_value(&self, key: &StateKey) -> impl Future<Output = Result<Bytes, Self::Error>> + Send;
+    fn state_value(&self, _key: &StateKey) -> impl Future<Output = Result<Bytes, Self::Error>> + Send {
+        missing("a value of the state")
+    }
 
     /// Changes of the configuration that are in force from heights above `after`.
     fn config_changes(&self, after: u64) -> impl Future<Output = Result<Vec<Bytes>, Self::Error>> + Send;
 
     /// Headers below the newest.
-    fn ancestry(&self, heights: &[Heights]) -> impl Future<Output = Result<Bytes, Self::Error>> + Send;
+    fn ancestry(&self, _heights: &[Heights]) -> impl Future<Output = Result<Bytes, Self::Error>> + Send {
+        missing("older blocks")
+    }
 
     /// Where a sender of batches stands.
-    fn sender_head(&self, sender: &Member) -> impl Future<Output = Result<SentHead, Self::Error>> + Send;
+    fn sender_head(&self, sender: &Member) -> impl Future<Output = Result<SentHead, Self::Error>> + Send {
+        missing(format!("where {sender} stands"))
+    }
 
     /// What collectors record by. A component that is `known` may be left out.
     fn collector_code(
         &self,
-        known: Option<&Digest>,
-    ) -> impl Future<Output = Result<SentCode, Self::Error>> + Send;
+        _known: Option<&Digest>,
+    ) -> impl Future<Output = Result<SentCode, Self::Error>> + Send {
+        missing("what collectors record by")
+    }
 
     /// Contradictions that were found.
-    fn evidence(&self) -> impl Future<Output = Result<Vec<Bytes>, Self::Error>> + Send;
+    fn evidence(&self) -> impl Future<Output = Result<Vec<Bytes>, Self::Error>> + Send {
+        missing("evidence")
+    }
 
     /// Lets a moment pass, so that who is behind may catch up.
-    fn pause(&self) -> impl Future<Output = ()> + Send;
+    fn pause(&self) -> impl Future<Output = ()> + Send {
+        async {}
+    }
+}
+
+async fn missing<T, E: From<Unproven>>(what: impl Into<String>) -> Result<T, E> {
+    Err(Unproven::Missing(what.into()).into())
 }
 
 /// Heights one after another.

@@ -122,11 +122,15 @@ impl<S: Source> Verifier<S> {
     }
 
     /// The same for another source.
-    pub fn of(&self, source: S) -> Self {
-        Self {
+    pub fn of<T>(&self, source: T) -> Verifier<T> {
+        Verifier {
             source,
             anchor: Arc::clone(&self.anchor),
-            chain: self.chain.clone(),
+            // Not shared: a reading must not wait for what another source is asked.
+            chain: self
+                .chain
+                .as_ref()
+                .map(|chain| Arc::new(Chain::of(chain.checkpoint))),
             believes: self.believes,
             oldest: Arc::default(),
         }

@@ -239,3 +239,33 @@ async fn numbers_at_their_ends_harm_nobody() {
     stage.is_unmoved("numbers").await;
     stage.goes_on(0).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lists_of_empty_elements_fill_no_memory() {
+    let stage = Stage::set().await;
+    let peer = stage.members.identity("provider", Role::Peer, "peer").unwrap();
+    let caller = stage.caller(&peer, "user").await;
+    for (ids, code, words) in [
+        (1_000_000, Code::OutOfRange, "too large"),
+        (5000, Code::InvalidArgument, "at most 4096 ids"),
+    ] {
+        let filter = wire::EventFilter {
+            container_ids: vec![String::new(); ids],
+            ..Default::default()
+        };
+        let events = wire::EventsRequest {
+            filter: Some(filter),
+            ..Default::default()
+        };
+        ask(&caller, "Ledger/Events", &events)
+            .await
+            .is("a long filter", code, words);
+    }
+    let raft = wire::RaftRequest {
+        election: vec![Bytes::new(); 2_000_000],
+        ..Default::default()
+    };
+    ask(&caller, "Peering/Raft", &raft)
+        .await
+        .is("a long list", Code::OutOfRange, "too many fields");
+}

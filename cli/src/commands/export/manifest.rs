@@ -1,21 +1,26 @@
 //! The manifest of an export: its files with their digests, and the newest block that they rest on.
 
 use super::columns::{FileFormat, What};
+use super::proofs::{ENDING, PROOFS, verify_day};
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::output::quoted;
+use crate::progress::Progress;
 use crate::proof_file::{FileError, ProofFile, ProofKind};
 use crate::replace_file::replace_file;
 use crate::strict_json;
 use e2l_ledger::Digest;
+use e2l_ledger::event::Day;
 use e2l_ledger::proof::Anchor;
+use e2l_reader::time_of;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 /// Name of the file.
 pub const MANIFEST: &str = "manifest.json";
-const VERSION: u32 = 1;
+/// Version 2 added `proofs`.
+const VERSION: u32 = 2;
 
 /// The one word that tells a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,6 +46,9 @@ pub struct Manifest {
     pub rows_of: What,
     /// Form of the files.
     pub format: FileFormat,
+    /// Whether the export has the proofs of its rows.
+    #[serde(default)]
+    pub proofs: bool,
     /// One for each day, in order.
     pub files: Vec<DayFile>,
     /// The block as of which they are all that there was, with proof that it is final.
@@ -78,9 +86,42 @@ impl Manifest {
             chaincode: chaincode.to_owned(),
             rows_of,
             format,
+            proofs: false,
             files: Vec::new(),
             as_of: None,
         }
+    }
+
+    /// Path of a day's file, as data lakes have it: `year=2026/month=12/day=20/events.parquet`.
+    pub fn path(&self, day: Day) -> String {
+        let day = day
+            .to_string()
+            .replacen('-', "/month=", 1)
+            .replacen('-', "/day=", 1);
+        format!("year={day}/{}.{}", self.rows_of.as_str(), self.format.extension())
+    }
+
+    /// The height up to which the files are complete.
+    pub fn height(&self) -> u64 {
+        self.as_of
+            .as_ref()
+            .and_then(|proof| proof.claim["height"].as_u64())
+            .unwrap_or_default()
+    }
+
+    /// The days that have files. Consecutive days are written as `FIRST to LAST`.
+    pub fn days(&self) -> Vec<String> {
+        let days: Vec<Day> = self
+            .files
+            .iter()
+            .filter_map(|file| Day::parse(&file.day))
+            .collect();
+        let stretches = days.chunk_by(|day, next| time_of(*day).to == time_of(*next).from);
+        let words = |stretch: &[Day]| match stretch {
+            [first, .., last] => format!("{first} to {last}"),
+            one => one.iter().map(Day::to_string).collect(),
+        };
+        stretches.map(words).collect()
     }
 
     /// Whether two are of the same rows in the same form.
@@ -124,8 +165,11 @@ impl Manifest {
                 "name another directory with --out, or remove what is there",
             )
         })?;
-        if manifest.version == VERSION {
-            return Ok(manifest);
+        if (1..=VERSION).contains(&manifest.version) {
+            return Ok(Self {
+                version: VERSION,
+                ..manifest
+            });
         }
         Err(CliError::usage(
             format!(
@@ -147,8 +191,8 @@ impl Manifest {
         replace_file(&directory.join(MANIFEST), text.as_bytes())
     }
 
-    /// Checks that every file is unchanged, and that the block is final. It does not check that the rows are those of the ledger: for that,
-    /// export again from a peer and compare the files.
+    /// Checks that every file is unchanged, and that the block is final. If the export has proofs, it also checks that the rows are
+    /// those of the ledger.
     ///
     /// # Errors
     /// The first thing that does not hold.
@@ -173,6 +217,7 @@ impl Manifest {
                 other.display()
             )));
         }
+        let mut progress = Progress::new("verifying", "day", self.files.len() as u64);
         for file in &self.files {
             // Nothing outside of the export is read, whatever the manifest says.
             let path = Path::new(&file.path);
@@ -192,12 +237,16 @@ impl Manifest {
                     path.display()
                 )));
             }
+            if self.proofs {
+                futures::executor::block_on(verify_day(directory, self, file, genesis))?;
+            }
+            progress.advance();
         }
         Ok(())
     }
 }
 
-/// Every file below a directory but the manifest: whoever reads all of them reads the export.
+/// Every file below a directory except the manifest and the proofs.
 fn data_files(directory: &Path) -> CliResult<BTreeSet<PathBuf>> {
     let (mut found, mut left) = (BTreeSet::new(), vec![directory.to_owned()]);
     while let Some(place) = left.pop() {
@@ -207,9 +256,18 @@ fn data_files(directory: &Path) -> CliResult<BTreeSet<PathBuf>> {
             let kind = entry
                 .file_type()
                 .map_err(|error| CliError::file("read", &place, &error))?;
-            match kind.is_dir() {
-                true => left.push(entry.path()),
-                false => drop(found.insert(entry.path())),
+            let path = entry.path();
+            if kind.is_dir() {
+                left.push(path);
+            } else if !kind.is_file() {
+                // Reading a pipe, or a link to a device, would never end.
+                return Err(CliError::refused(
+                    format!("{} is not a regular file", path.display()),
+                    "do not rely on the export: ask whoever sent it",
+                ));
+            } else if !(path.starts_with(directory.join(PROOFS)) && path.extension() == Some(ENDING.as_ref()))
+            {
+                found.insert(path);
             }
         }
     }

@@ -6,12 +6,10 @@ use crate::error::{CliError, CliResult};
 use crate::gaps::Gaps;
 use crate::history_read::Reader;
 use crate::output::{sanitise, short_id, stamp};
-use e2l_client::wire;
-use e2l_ledger::attributes::SHORTENED;
-use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::Recording;
-use e2l_reader::EventRecord;
-use futures::StreamExt;
+use e2l_ledger::event::{Event, Subject};
+use e2l_ledger::proof::PageEntry;
+use e2l_reader::{Endorsers, EventRecord, Object, Place, Unproven};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Containers and services that a text may stand for: by id, time of the last event and name.
@@ -22,7 +20,7 @@ pub struct Search {
     /// What the text may stand for.
     pub found: Candidates,
     gaps: Gaps,
-    /// Whether every block up to this height was verified: then nothing that is there was left out.
+    /// Whether every event up to this height was verified: then nothing that is there was left out.
     verified: bool,
     height: u64,
     time_nano: i64,
@@ -41,69 +39,40 @@ impl Search {
 /// peer must not choose whose life it proves. Only what the collector that is `wanted` has recorded counts, if one is.
 ///
 /// # Errors
-/// No peer answers, or a block is not proven.
+/// No peer answers, or an answer is not proven.
 pub async fn search(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliResult<Search> {
-    let mut search = Search {
-        found: Candidates::new(),
-        gaps: Gaps::default(),
-        verified: reader.verifies(),
-        height: 0,
-        time_nano: 0,
-        nameless: BTreeSet::new(),
-    };
-    // Verified blocks come whole, so that one pass does for both. A peer's word is filtered where it is.
-    let of = |container: &str, service: &str, kind: &str| wire::EventFilter {
-        container: container.to_owned(),
-        service: service.to_owned(),
-        r#type: kind.to_owned(),
-        ..wire::EventFilter::default()
-    };
-    let filters = match reader.verifies() {
-        true => vec![wire::EventFilter::default()],
-        false => vec![of(text, "", "container"), of("", text, "service")],
-    };
-    for filter in filters {
-        let request = wire::EventsRequest {
-            filter: Some(filter),
-            ..wire::EventsRequest::default()
-        };
-        let mut stream = reader.session().events(request, reader.verifies()).await?;
-        let mut complete = false;
-        while let Some(reply) = stream.next().await {
-            let reply = reply?;
-            complete = reply.caught_up;
-            (search.height, search.time_nano) = (reply.as_of_height, reply.as_of_time_nano);
-            for event in reply.gaps.into_iter().chain(reply.events) {
-                let event = EventRecord::try_from(event)
-                    .map_err(|error| CliError::usage(error, "run the release of e2l that the peer runs"))?;
-                search.gaps.note(&event);
-                if event.attributes.contains_key(SHORTENED) && !event.attributes.contains_key("name") {
-                    search.nameless.insert(event.actor_id.clone());
-                }
-                note_candidate(&mut search.found, event, (text, wanted));
-            }
-        }
-        search.verified &= complete;
+    let read = reader.gather(async |gatherer| Ok((gatherer.search(text).await?, gatherer.as_of())));
+    let (objects, (height, time_nano)) = read.await?;
+    let mut gaps = Gaps::default();
+    for PageEntry { provenance, value } in objects.gaps {
+        let gap = Event::decode(&value).map_err(Unproven::from)?;
+        gaps.note(&EventRecord::new(
+            gap,
+            &Place::from(&provenance),
+            Default::default(),
+            Endorsers::default(),
+        ));
     }
-    Ok(search)
+    let mut found: Vec<(Object, i64)> = objects.found.into_iter().collect();
+    found.retain(|(object, _)| wanted.is_none_or(|wanted| is_recorded_by(object, wanted)));
+    // The last entry of an id wins: the newest that has a name.
+    found.sort_by_key(|(object, time)| (!object.name.is_empty(), *time));
+    Ok(Search {
+        found: found
+            .into_iter()
+            .map(|(object, time)| (object.id, (time, object.name)))
+            .collect(),
+        gaps,
+        verified: reader.verifies(),
+        height,
+        time_nano,
+        nameless: objects.nameless,
+    })
 }
 
-fn note_candidate(found: &mut Candidates, event: EventRecord, (text, wanted): (&str, Option<&str>)) {
-    let name = event.attributes.get("name").cloned().unwrap_or_default();
-    let Some(subject) = Subject::of(&event.actor_id).filter(|subject| subject.local_id().is_some()) else {
-        return;
-    };
-    let by = Recording::by(&event.actor, &event.sender, subject).recorder();
-    let is_named = event.actor_id.starts_with(text) || name == text;
-    if !is_named || wanted.is_some_and(|wanted| !is_by(wanted, &by)) {
-        return;
-    }
-    if event.r#type != "collector" {
-        found.insert(event.actor_id, (event.time_nano, name));
-    } else if event.observed == "gap" {
-        // It may be all that is known of one.
-        found.entry(event.actor_id).or_insert((event.time_nano, name));
-    }
+fn is_recorded_by(Object { id, recorder, .. }: &Object, wanted: &str) -> bool {
+    let recording = Subject::of(id).map(|subject| Recording::by(&recorder.actor, &recorder.name, subject));
+    recording.is_some_and(|recording| is_by(wanted, &recording.recorder()))
 }
 
 /// The only one that was found.
@@ -130,14 +99,14 @@ pub fn choose(text: &str, found: &Candidates) -> CliResult<Option<String>> {
     ))
 }
 
-/// Nothing begins so: proven when every block was verified, else as good as the peer's word.
+/// Nothing begins so: proven when every event was verified, else as good as the peer's word.
 pub fn absent(text: &str, wanted: Option<&str>, search: &Search) -> CliError {
     let of = wanted.map_or_else(String::new, |wanted| format!(" that {wanted} has recorded"));
     let what =
         format!("no container or service{of} has `{text}` as its id, the start of its id, or its name");
     let what = match search.verified {
         true => format!(
-            "{what}, as of height {}, {} UTC (proven: every block up to there was verified)",
+            "{what}, as of height {}, {} UTC (proven: every event up to there was verified)",
             search.height,
             stamp(search.time_nano)
         ),

@@ -6,6 +6,7 @@ use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::limits::{parse_setting, with_settings};
 use crate::session::Session;
+use e2l_ledger::governance::MAX_NOTE;
 use e2l_ledger::governance::{Change, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function};
 use e2l_ledger::{Call, Canonical, Certificate, Digest, EngineProfile, Policy, StateKey};
 use std::collections::BTreeSet;
@@ -154,9 +155,7 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
     let config = session.current_config().await?;
     let (change, life) = match command {
         CreateCommand::Limits { set, life } => (Change::Limits(with_settings(&config.limits, set)?), life),
-        CreateCommand::Revoke { certificates, life } => {
-            (Change::Revoke(keys(session, certificates).await?), life)
-        }
+        CreateCommand::Revoke { certificates, life } => return revoke(session, certificates, life).await,
         CreateCommand::Authorities { of, files, life } => {
             let authorities = files
                 .iter()
@@ -228,16 +227,23 @@ pub(crate) async fn propose(
     conclude(session, &id, call, ("proposed", true)).await
 }
 
-async fn keys(session: &Session, named: &[String]) -> CliResult<BTreeSet<Digest>> {
-    let mut keys = BTreeSet::new();
+/// The ledger knows the holder of a key only once the key has signed something there. So the note names the holders, as far as it has room.
+async fn revoke(session: &Session, named: &[String], life: &Lifetime) -> CliResult<()> {
+    let (mut keys, mut life) = (BTreeSet::new(), life.clone());
     for text in named {
-        keys.insert(key(session, text).await?);
+        let (key, certificate) = key(session, text).await?;
+        keys.insert(key);
+        let note =
+            certificate.map(|known| format!("{} ({} is of {})", life.note, key.short(), known.member()));
+        if let Some(note) = note.filter(|note| note.len() <= MAX_NOTE) {
+            note.trim_start().clone_into(&mut life.note);
+        }
     }
-    Ok(keys)
+    propose(session, vec![Change::Revoke(keys)], Vec::new(), &life).await
 }
 
-/// Digest of the key that is meant.
-async fn key(session: &Session, text: &str) -> CliResult<Digest> {
+/// Digest of the key that is meant, and its certificate if that is known.
+async fn key(session: &Session, text: &str) -> CliResult<(Digest, Option<Certificate>)> {
     let der = match text.parse() {
         Err(_) => authority(Path::new(text))?,
         Ok(digest) => {
@@ -247,7 +253,7 @@ async fn key(session: &Session, text: &str) -> CliResult<Digest> {
                 .await?;
             match known.0 {
                 Some(der) => der,
-                None => return Ok(digest),
+                None => return Ok((digest, None)),
             }
         }
     };
@@ -257,7 +263,7 @@ async fn key(session: &Session, text: &str) -> CliResult<Digest> {
             "name a certificate file (PEM), its digest, or the digest of a key",
         )
     })?;
-    Ok(certificate.key_digest())
+    Ok((certificate.key_digest(), Some(certificate)))
 }
 
 /// A program's digest, as `b3sum` prints it.

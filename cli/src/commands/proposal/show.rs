@@ -116,7 +116,9 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
             )
         }));
         if holders.is_empty() {
-            lines.push("  which has signed nothing on the ledger: ask the proposer whose it is".to_owned());
+            lines.push(
+                "  which has signed nothing on the ledger: only the proposer says whose it is".to_owned(),
+            );
         }
     }
     Ok(lines)

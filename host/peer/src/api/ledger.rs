@@ -37,8 +37,8 @@ use tonic::{Request, Response, Status, Streaming};
 /// Most ranges, and headers in each, in a proof of ancestry.
 const MAX_RANGES: usize = 4;
 const MAX_HEADERS: u32 = 4096;
-/// Most entries in a proven page.
-const MAX_PAGE: u32 = 1024;
+/// Most ids in a filter of events.
+const MAX_IDS: usize = 4096;
 /// How long a query waits for the height that it is to be answered as of.
 const HEIGHT_WAIT: Duration = Duration::from_secs(5);
 /// Bytes of a transaction's id that are enough to ask for it.
@@ -263,6 +263,12 @@ impl Ledger for LedgerApi {
     async fn events(&self, request: Request<EventsRequest>) -> Result<Response<Self::EventsStream>, Status> {
         authorize(&self.node, &request, Action::Read)?;
         self.finalized()?;
+        let filter = request.get_ref().filter.as_ref();
+        if filter.is_some_and(|filter| filter.container_ids.len() + filter.service_ids.len() > MAX_IDS) {
+            return Err(Status::invalid_argument(format!(
+                "a filter may name at most {MAX_IDS} ids"
+            )));
+        }
         Ok(Response::new(events::stream(
             self.node.clone(),
             request.into_inner(),
@@ -345,17 +351,18 @@ impl Ledger for LedgerApi {
             log,
             from,
             limit,
+            more_logs,
         } = request.into_inner();
         if self.node.config().chaincode(&chaincode).is_none() {
             return Err(Status::not_found(format!("no chaincode `{chaincode}` is active")));
         }
-        let limit = limit.clamp(1, MAX_PAGE) as usize;
-        let page = proofs::log_page(&self.node, &self.chain, chaincode, log.to_vec(), from, limit).await;
+        let logs = std::iter::once(log).chain(more_logs).map(Vec::from);
+        let pages = proofs::log_pages(&self.node, &self.chain, chaincode, logs, from, limit as usize).await;
+        let pages = pages.map_err(|error| unsound(&self.node, error.into()))?;
+        let mut proofs = pages.iter().map(|page| Bytes::from(page.encode()));
         Ok(Response::new(GetLogPageReply {
-            proof: page
-                .map_err(|error| unsound(&self.node, error.into()))?
-                .encode()
-                .into(),
+            proof: proofs.next().unwrap_or_default(),
+            more_proofs: proofs.collect(),
         }))
     }
 

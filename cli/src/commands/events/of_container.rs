@@ -1,0 +1,89 @@
+//! Reads one container's events from its histories, which costs far less than reading every block.
+
+use super::EventsArgs;
+use crate::commands::history::search::{choose, search};
+use crate::error::CliResult;
+use crate::history_read::Reader;
+use crate::session::Session;
+use e2l_client::{log_events, wire};
+use e2l_ledger::COLLECTOR;
+use e2l_ledger::event::Subject;
+use e2l_reader::{EVENTS_CONTRACT, Endorsers, Recorder};
+use futures::StreamExt;
+use futures::stream::BoxStream;
+
+/// The height up to which histories can answer the question; `None` if blocks must be read. Ask before names are resolved, so that the
+/// ids are complete up to this height.
+///
+/// # Errors
+/// No peer answers.
+pub async fn height(session: &Session, args: &EventsArgs) -> CliResult<Option<u64>> {
+    // Histories lack rejected events, and those that went to another contract. With `--since`, only that time's blocks are read.
+    let known = [EVENTS_CONTRACT, COLLECTOR, e2l_billing::CHAINCODE];
+    let epochs = session.anchor().epochs();
+    let mut contracts = epochs.iter().flat_map(|epoch| &epoch.config.chaincodes);
+    let is_listed = contracts.all(|contract| known.contains(&contract.name.as_str()))
+        && session.config().chaincode(EVENTS_CONTRACT).is_some();
+    let needs_blocks = args.any_code || args.no_verify || args.since.is_some() || args.limit == Some(0);
+    if needs_blocks || !is_listed || args.container.as_deref().is_none_or(str::is_empty) {
+        return Ok(None);
+    }
+    Ok(Some(session.status().await?.final_height).filter(|height| *height > 0))
+}
+
+/// As [`Session::events`]. The events up to `height` come from histories, later ones from blocks.
+///
+/// # Errors
+/// No peer answers, or an answer is not proven; the text is the start of several ids.
+pub async fn events(
+    session: &Session,
+    request: wire::EventsRequest,
+    height: u64,
+) -> CliResult<BoxStream<'static, CliResult<wire::EventsReply>>> {
+    let mut past = past(session, &request.filter.clone().unwrap_or_default(), height).await?;
+    if let Ok(limit @ 1..) = usize::try_from(request.limit) {
+        past.events.drain(..past.events.len().saturating_sub(limit));
+    }
+    let past = futures::stream::iter([Ok(past)]);
+    if !request.follow {
+        return Ok(past.boxed());
+    }
+    let later = wire::EventsRequest {
+        from_height: height + 1,
+        limit: 0,
+        newest: false,
+        ..request
+    };
+    Ok(past.chain(session.events(later, true).await?).boxed())
+}
+
+async fn past(session: &Session, filter: &wire::EventFilter, height: u64) -> CliResult<wire::EventsReply> {
+    let verifier = session.verifier()?;
+    verifier.may_be_newest(height)?;
+    let (_, block) = verifier.block(height).await?;
+    let reader = Reader::new(session, EVENTS_CONTRACT, true);
+    let (wanted, mut ids) = (filter.collector.as_str(), filter.container_ids.clone());
+    if ids.is_empty() {
+        let mut found = search(
+            &reader,
+            &filter.container,
+            Some(wanted).filter(|name| name.contains('/')),
+        )
+        .await?
+        .found;
+        found.retain(|id, _| matches!(Subject::of(id), Some(Subject::Container(_))));
+        ids.extend(choose(&filter.container, &found)?);
+    }
+    let counts = |one: &Recorder| wanted.is_empty() || one.name == wanted || one.is(wanted);
+    let entries = reader
+        .gather(async |gatherer| gatherer.up_to(height).events_of(&ids, counts).await)
+        .await?;
+    let found = log_events(entries, filter, session.anchor(), &Endorsers::from(&block));
+    Ok(wire::EventsReply {
+        events: found.events,
+        gaps: found.gaps,
+        as_of_height: height,
+        as_of_time_nano: block.header.time_nano,
+        caught_up: true,
+    })
+}

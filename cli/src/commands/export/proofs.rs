@@ -1,0 +1,206 @@
+//! The proofs of an export. They are the peers' answers, one file each, from which anybody can compute the rows again.
+
+use super::columns::What;
+use super::manifest::{DayFile, Manifest};
+use super::rows::write_day;
+use crate::error::{CliError, CliResult};
+use crate::file_digest::file_digest;
+use crate::output::quoted;
+use bytes::Bytes;
+use e2l_client::{LedgerClient, MAX_MESSAGE_BYTES};
+use e2l_ledger::Domain;
+use e2l_ledger::event::Day;
+use e2l_ledger::event::logs::of_day;
+use e2l_ledger::proof::Anchor;
+use e2l_reader::{Heights, Source, Unproven, Verifier, learn_changes};
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// Name of the directory of proofs within an export. Spark and Trino skip names that begin with an underscore.
+pub const PROOFS: &str = "_proofs";
+/// The ending of its files.
+pub const ENDING: &str = "proof";
+/// A day's directory for the answers that give its rows.
+pub const ROWS: &str = "rows";
+/// A day's directory for the number of its events and the changes of the configuration. Every update of the export renews it.
+pub const HEAD: &str = "head";
+
+/// Where one part of a day's proofs is.
+pub fn place(export: &Path, day: Day, part: &str) -> PathBuf {
+    export.join(PROOFS).join(day.to_string()).join(part)
+}
+
+/// Answers from a directory, from peers, or from both. With both, the peers' answers are written to the directory.
+pub struct ExportSource {
+    directory: Option<PathBuf>,
+    peers: Option<LedgerClient>,
+}
+
+impl ExportSource {
+    /// Asks the peers. If a directory is given, their answers replace its content.
+    ///
+    /// # Errors
+    /// The directory cannot be emptied or created.
+    pub fn of_peers(peers: LedgerClient, directory: Option<PathBuf>) -> CliResult<Self> {
+        if let Some(path) = &directory {
+            if path.exists() {
+                std::fs::remove_dir_all(path).map_err(|error| CliError::file("remove", path, &error))?;
+            }
+            std::fs::create_dir_all(path).map_err(|error| CliError::file("create", path, &error))?;
+        }
+        Ok(Self {
+            directory,
+            peers: Some(peers),
+        })
+    }
+
+    fn path(&self, question: &str) -> Option<PathBuf> {
+        Some(
+            self.directory
+                .as_ref()?
+                .join(format!("{}.{ENDING}", Domain::Value.hash(question.as_bytes()))),
+        )
+    }
+
+    fn read(&self, question: &str) -> CliResult<Option<Bytes>> {
+        let Some(path) = self.path(question) else {
+            return Ok(None);
+        };
+        let failed = |error| CliError::file("read", &path, &error);
+        match std::fs::metadata(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(failed(error)),
+            Ok(file) if file.len() > MAX_MESSAGE_BYTES as u64 => Err(failed(ErrorKind::FileTooLarge.into())),
+            Ok(_) => Ok(Some(std::fs::read(&path).map_err(failed)?.into())),
+        }
+    }
+
+    /// Keeps the first answer to each question and returns it. The ledger grows meanwhile, and the rows must follow from what is kept.
+    fn keep(&self, question: &str, answer: Bytes) -> CliResult<Bytes> {
+        if let Some(first) = self.read(question)? {
+            return Ok(first);
+        }
+        if let Some(path) = self.path(question) {
+            std::fs::write(&path, &answer).map_err(|error| CliError::file("write", &path, &error))?;
+        }
+        Ok(answer)
+    }
+
+    fn peers(&self, question: &str) -> Result<&LedgerClient, Unproven> {
+        self.peers
+            .as_ref()
+            .ok_or_else(|| Unproven::Missing(question.to_owned()))
+    }
+}
+
+impl Source for ExportSource {
+    type Error = CliError;
+
+    async fn log_page(&self, chaincode: &str, log: &[u8], from: u64, limit: u32) -> CliResult<Bytes> {
+        let question = format!("page {from}+{limit} of {chaincode}/{}", log.escape_ascii());
+        match self.read(&question)? {
+            Some(page) => Ok(page),
+            None => self.keep(
+                &question,
+                Source::log_page(self.peers(&question)?, chaincode, log, from, limit).await?,
+            ),
+        }
+    }
+
+    async fn config_changes(&self, after: u64) -> CliResult<Vec<Bytes>> {
+        let questions = (0_u64..).map(|number| format!("change {number} after {after}"));
+        let Some(peers) = &self.peers else {
+            return questions
+                .map_while(|question| self.read(&question).transpose())
+                .collect();
+        };
+        let changes = Source::config_changes(peers, after).await?;
+        questions
+            .zip(changes)
+            .map(|(question, change)| self.keep(&question, change))
+            .collect()
+    }
+
+    async fn ancestry(&self, heights: &[Heights]) -> CliResult<Bytes> {
+        Ok(Source::ancestry(self.peers("older blocks")?, heights).await?)
+    }
+
+    async fn pause(&self) {
+        if let Some(peers) = &self.peers {
+            peers.pause().await;
+        }
+    }
+}
+
+/// How many events a day has.
+///
+/// # Errors
+/// There is no answer, or it is not proven.
+pub async fn events_on(verifier: &Verifier<ExportSource>, chaincode: &str, day: Day) -> CliResult<u64> {
+    Ok(verifier
+        .first_of_log(chaincode, &of_day(day), 1)
+        .await?
+        .proof
+        .head
+        .length)
+}
+
+/// Checks that all answers so far were given as of `height` or later.
+///
+/// # Errors
+/// One is older, and may lack events.
+pub fn check_age(verifier: &Verifier<ExportSource>, height: u64) -> Result<(), Unproven> {
+    match verifier.oldest_answer().map(|block| block.header.height) {
+        Some(shown) if shown < height => Err(Unproven::Older {
+            shown,
+            newest: height,
+        }),
+        _ => Ok(()),
+    }
+}
+
+/// Computes a file again from the export's proofs, and compares it with the manifest.
+///
+/// # Errors
+/// A proof is missing, false or older than the manifest's block; the rows differ.
+pub async fn verify_day(
+    export: &Path,
+    manifest: &Manifest,
+    file: &DayFile,
+    genesis: &Anchor,
+) -> CliResult<()> {
+    let refused = |why: String| {
+        CliError::refused(
+            format!("{} is NOT proven: {why}", quoted(&file.path)),
+            "do not rely on it. If another release of e2l has written it, verify it with that release",
+        )
+    };
+    let day = Day::parse(&file.day).filter(|day| manifest.path(*day) == file.path);
+    let day = day.ok_or_else(|| refused("its path is not that of its day".to_owned()))?;
+    let anchor = Arc::new(genesis.afresh());
+    let [head, rows] = [HEAD, ROWS].map(|part| {
+        let source = ExportSource {
+            directory: Some(place(export, day, part)),
+            peers: None,
+        };
+        Verifier::new(source, Arc::clone(&anchor))
+    });
+    let again = tempfile::NamedTempFile::new()?;
+    let is_same = async {
+        learn_changes(head.source(), &anchor).await?;
+        let events = events_on(&head, &manifest.chaincode, day).await?;
+        let count = write_day(&rows, None, manifest, day, again.reopen()?).await?;
+        // Old pages of events stay good while the day has no new events. Runs and usage also depend on other days.
+        let is_events = manifest.rows_of == What::Events;
+        check_age(if is_events { &head } else { &rows }, manifest.height())?;
+        let is_whole = !is_events || count >= events;
+        CliResult::Ok(is_whole && count == file.rows && file_digest(again.path())? == file.blake3)
+    };
+    match is_same.await {
+        Ok(true) => Ok(()),
+        Ok(false) => Err(refused("the ledger gives other rows".to_owned())),
+        Err(error) if error.exit() == crate::Exit::Usage => Err(error),
+        Err(error) => Err(refused(quoted(error))),
+    }
+}

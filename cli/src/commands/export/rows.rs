@@ -1,0 +1,100 @@
+//! Computes the rows of one day. Exporting and verifying an export both use this.
+
+use super::columns::What;
+use super::files::RowFile;
+use super::manifest::Manifest;
+use crate::commands::usage::reasons;
+use crate::error::{CliError, CliResult};
+use e2l_ledger::event::Day;
+use e2l_ledger::event::logs::of_day;
+use e2l_reader::{
+    Endorsers, EventRecord, Gathered, Gatherer, Key, Question, Shelf, Source, Unproven, Usage, Verifier,
+    container_fields, measured_fields, run_object, time_of,
+};
+use serde_json::Value;
+use std::fs::File;
+
+/// Writes a day's rows in the manifest's format, and returns how many there are.
+///
+/// # Errors
+/// An answer is missing or not proven, or the file cannot be written.
+pub async fn write_day<S: Source<Error = CliError>>(
+    verifier: &Verifier<S>,
+    shelf: Option<&dyn Shelf>,
+    manifest: &Manifest,
+    day: Day,
+    file: File,
+) -> CliResult<u64> {
+    let columns = manifest.rows_of.columns();
+    let mut rows = RowFile::new(file, manifest.format, &columns)?;
+    let gatherer = Gatherer::new(verifier, &manifest.chaincode, shelf, &|_, _, _| {});
+    let question = Question {
+        period: time_of(day),
+        of: None,
+        recorded_by: None,
+        sum_by: None,
+    };
+    match manifest.rows_of {
+        What::Events => events(verifier, &manifest.chaincode, day, &mut rows).await?,
+        What::Runs => runs(&gatherer.gather(question).await?, day, &mut rows)?,
+        What::Usage => usage(&gatherer.gather(question).await?, day, &mut rows)?,
+    }
+    let count = rows.rows;
+    rows.finish()?;
+    Ok(count)
+}
+
+async fn events<S: Source<Error = CliError>>(
+    verifier: &Verifier<S>,
+    chaincode: &str,
+    day: Day,
+    rows: &mut RowFile<'_>,
+) -> CliResult<()> {
+    let log = of_day(day);
+    let mut pages = verifier.log_pages(chaincode, &log);
+    while let Some(page) = pages.next().await? {
+        for entry in page.proof.log_entries() {
+            let limits = &verifier.anchor().config_at(entry.provenance.height).limits;
+            let record =
+                EventRecord::of_entry(&entry, limits, Endorsers::default()).map_err(Unproven::from)?;
+            rows.push(
+                serde_json::to_value(record)
+                    .map_err(|error| CliError::usage(error, "report this as a defect"))?,
+            )?;
+        }
+    }
+    Ok(())
+}
+
+/// The runs that began on the day.
+fn runs(gathered: &Gathered, day: Day, rows: &mut RowFile<'_>) -> CliResult<()> {
+    let (period, mut found) = (time_of(day), Vec::new());
+    for container in &gathered.containers {
+        let runs = gathered.life(container).runs.into_iter();
+        found.extend(
+            runs.filter(|run| period.contains(run.time.from))
+                .map(|run| (run, container)),
+        );
+    }
+    found.sort_by_key(|&(ref run, container)| (run.time, &container.id));
+    found
+        .iter()
+        .try_for_each(|(run, container)| rows.push(run_object(container, gathered.watch(container), run)))
+}
+
+/// Each container's usage on the day.
+fn usage(gathered: &Gathered, day: Day, rows: &mut RowFile<'_>) -> CliResult<()> {
+    let period = time_of(day);
+    for container in &gathered.containers {
+        let mut usage = Usage::within(period);
+        gathered.add_to(&mut usage, &Key::Container, container);
+        for line in usage.lines() {
+            let mut row = container_fields(container, gathered.watch(container));
+            row.insert("date".to_owned(), day.to_string().into());
+            row.extend(measured_fields(&line.measured));
+            row.insert("reasons".to_owned(), reasons(&line).into());
+            rows.push(Value::Object(row))?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,155 @@
+//! Finds containers and services that no list leads to, and the events of known ids.
+
+use super::period::DAYS_AT_ONCE;
+use super::{Gatherer, Recorder};
+use crate::verify::{Source, Summary, Unproven};
+use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::LogEntry;
+use e2l_ledger::attributes::SHORTENED;
+use e2l_ledger::event::logs::{of_day, recorded};
+use e2l_ledger::event::{Event, EventKind, Glance, Observation};
+use e2l_ledger::proof::PageEntry;
+use futures::{StreamExt, TryStreamExt};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A container or service, as one collector has named it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
+pub struct Object {
+    /// Its whole id.
+    pub id: String,
+    /// Its name; empty if the event had none.
+    pub name: String,
+    /// The collector.
+    pub recorder: Recorder,
+}
+
+/// The containers and services that events mention.
+#[derive(Debug, Default, BorshSerialize, BorshDeserialize)]
+pub struct Objects {
+    /// Each with the time of its last event.
+    pub found: BTreeMap<Object, i64>,
+    /// Ids of objects whose name was lost when an event was shortened.
+    pub nameless: BTreeSet<String>,
+    /// Events that say that others may be missing.
+    pub gaps: Vec<PageEntry>,
+}
+
+impl Objects {
+    fn note(&mut self, entry: PageEntry) -> Result<(), Unproven> {
+        let Some(Ok(event)) = Glance::of(&entry.value) else {
+            return Ok(Event::decode(&entry.value).map(drop)?);
+        };
+        let attribute = |wanted: &str| {
+            event
+                .attributes()
+                .find_map(|(key, value)| (key == wanted).then_some(value))
+        };
+        let (name, is_gap) = (attribute("name"), event.observation == Observation::Gap);
+        if name.is_none() && attribute(SHORTENED).is_some() {
+            self.nameless.insert(event.actor_id.to_owned());
+        }
+        // A gap may be all that is known of a container.
+        if event.subject.local_id().is_some() && (event.kind != EventKind::Collector || is_gap) {
+            let object = Object {
+                id: event.actor_id.to_owned(),
+                name: name.unwrap_or_default().to_owned(),
+                recorder: Recorder::from(&*entry.provenance.sender),
+            };
+            self.found.insert(object, event.time_nano);
+        }
+        if is_gap {
+            self.gaps.push(entry);
+        }
+        Ok(())
+    }
+
+    /// Adds a later day's objects that match the text.
+    fn add_matches(&mut self, day: Self, text: &str) {
+        let found = day.found.into_iter();
+        self.found
+            .extend(found.filter(|(object, _)| object.id.starts_with(text) || object.name == text));
+        self.nameless.extend(day.nameless);
+        self.gaps.extend(day.gaps);
+    }
+}
+
+impl Summary for Objects {
+    const NAME: &str = "objects-1";
+
+    fn push(&mut self, entries: Vec<PageEntry>) -> Result<(), Unproven> {
+        entries.into_iter().try_for_each(|entry| self.note(entry))
+    }
+
+    fn read(bytes: &[u8]) -> Option<Self> {
+        borsh::from_slice(bytes).ok()
+    }
+
+    fn write(&self, out: &mut Vec<u8>) -> std::io::Result<()> {
+        borsh::to_writer(out, self)
+    }
+}
+
+impl<S: Source> Gatherer<'_, S> {
+    /// All objects whose id begins with the text, or that had it as their name. The first search reads every event. Later searches, for any
+    /// text, read only what the shelf lacks.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn search(&self, text: &str) -> Result<Objects, S::Error> {
+        let logs: Vec<_> = self.days_with_events().await?.into_iter().map(of_day).collect();
+        let days =
+            futures::stream::iter(&logs).map(|log| self.verifier.summary(self.chaincode, log, self.shelf));
+        let mut days = std::pin::pin!(days.buffered(DAYS_AT_ONCE));
+        let (mut objects, mut done) = (Objects::default(), 0);
+        while let Some((day, _, block)) = days.try_next().await? {
+            self.check_age(&block)?;
+            objects.add_matches(day, text);
+            done += 1;
+            (self.progress)("day", done, logs.len() as u64);
+        }
+        Ok(objects)
+    }
+
+    /// All events of some containers and the gaps of whole hosts, in the order of the ledger. Only collectors that `counts` accepts are read.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn events_of(
+        &self,
+        ids: &[String],
+        counts: impl Fn(&Recorder) -> bool,
+    ) -> Result<Vec<LogEntry>, S::Error> {
+        let of_containers = futures::stream::iter(ids).map(async |id| {
+            let mut entries = Vec::new();
+            let listed = self.log(&recorded(id)).await?;
+            let recorders = listed
+                .iter()
+                .map(|entry| Recorder::from(&*entry.provenance.sender));
+            for recorder in recorders.filter(&counts) {
+                entries.extend(self.log(&recorder.recording(id).log()).await?);
+            }
+            Ok::<_, S::Error>(entries)
+        });
+        let mut entries = of_containers
+            .buffered(S::SMALL_PAGES_AT_ONCE)
+            .try_concat()
+            .await?;
+        let collectors = self.collectors().await?.into_iter().filter(&counts);
+        let gaps = futures::stream::iter(collectors).map(|collector| self.gaps_of(collector));
+        entries.extend(gaps.buffered(S::SMALL_PAGES_AT_ONCE).try_concat().await?);
+        entries.sort_by_key(|entry| (entry.provenance.height, entry.provenance.index));
+        Ok(entries)
+    }
+
+    async fn gaps_of(&self, collector: Recorder) -> Result<Vec<LogEntry>, S::Error> {
+        let mut gaps = Vec::new();
+        let keep = |entry: LogEntry| {
+            if Event::decode(&entry.value)?.observation == Observation::Gap {
+                gaps.push(entry);
+            }
+            Ok(())
+        };
+        self.sparse_history(&collector.own_log(), &[], keep).await?;
+        Ok(gaps)
+    }
+}

@@ -1,0 +1,84 @@
+//! An export with proofs convinces somebody who has only the genesis and does not trust the exporter.
+
+use super::Scene;
+use e2l_tests::{Network, said};
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+
+fn export(scene: &Scene, name: &str, what: &str, format: &str) -> PathBuf {
+    let out = scene.network.root().join(name);
+    scene.network.run(
+        "user",
+        &[
+            "export",
+            what,
+            "--proofs",
+            "--format",
+            format,
+            "--out",
+            out.to_str().unwrap(),
+        ],
+    );
+    out.join(what)
+}
+
+fn verify(network: &Network, export: &Path, code: i32, words: &str) {
+    let genesis = network.root().join("genesis.json");
+    let mut command = network.e2l_command(
+        "user",
+        &["verify", "manifest.json", "--genesis", genesis.to_str().unwrap()],
+    );
+    let output = command.current_dir(export).output().unwrap();
+    assert!(
+        output.status.code() == Some(code) && said(&output).contains(words),
+        "{export:?}: {}",
+        said(&output)
+    );
+}
+
+fn manifest(export: &Path) -> Value {
+    serde_json::from_slice(&std::fs::read(export.join("manifest.json")).unwrap()).unwrap()
+}
+
+fn forge(export: &Path, change: impl FnOnce(&mut Value)) {
+    let mut forged = manifest(export);
+    change(&mut forged);
+    std::fs::write(export.join("manifest.json"), forged.to_string()).unwrap();
+}
+
+#[test]
+fn rows_are_computed_again_without_a_peer() {
+    let mut scene = Scene::set();
+    scene.record(&scene.life("web", 300_000, 100, &[]));
+    let kinds = [("events", "csv"), ("runs", "jsonl"), ("usage", "parquet")];
+    let old = kinds.map(|(what, format)| export(&scene, "old", what, format));
+    let updated = export(&scene, "updated", "events", "parquet");
+    scene.network.decide(&["proposal", "create", "labels", "team"]);
+    scene.record(&scene.life("late", 300_000, 299_999, &[]));
+    let new = kinds.map(|(what, format)| export(&scene, "new", what, format));
+    export(&scene, "updated", "events", "parquet");
+    for actor in Network::actors() {
+        scene.network.stop_peer(actor);
+    }
+    let network = &scene.network;
+    for export in old.iter().chain(&new).chain([&updated]) {
+        verify(network, export, 0, "the ledger gives exactly these rows");
+    }
+    for (old, new) in old.iter().zip(&new) {
+        // The exporter hides the late container behind old proofs, and then behind an old file.
+        forge(old, |forged| forged["as_of"] = manifest(new)["as_of"].clone());
+        verify(network, old, 1, "would be missing");
+        let file = manifest(old)["files"][0].clone();
+        let path = file["path"].as_str().unwrap();
+        std::fs::copy(old.join(path), new.join(path)).unwrap();
+        forge(new, |forged| forged["files"][0] = file);
+        verify(network, new, 1, "the ledger gives other rows");
+    }
+    std::fs::remove_dir_all(updated.join("_proofs")).unwrap();
+    verify(network, &updated, 1, "does not hold page");
+    forge(&updated, |forged| {
+        forged["version"] = 1.into();
+        forged.as_object_mut().unwrap().remove("proofs");
+    });
+    verify(network, &updated, 0, "The rows are NOT proven");
+}
