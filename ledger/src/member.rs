@@ -85,6 +85,9 @@ pub struct InvalidName {
     pub why: &'static str,
 }
 
+/// Most bytes of a name.
+pub(crate) const MAX_NAME: usize = 63;
+
 /// Checks a network's, actor's or member's name: it must be one path segment or trust domain of a SPIFFE id,
 /// a file name and a host name alike.
 ///
@@ -97,7 +100,7 @@ pub fn validate_name(name: &str) -> Result<(), InvalidName> {
             why,
         })
     };
-    if name.is_empty() || name.len() > 63 {
+    if name.is_empty() || name.len() > MAX_NAME {
         return fail("has the wrong length");
     }
     if !name

@@ -304,6 +304,21 @@ impl SignedProposal {
             self.certificates.len(),
             self.envelopes.len() as u64 + 1,
         )?;
+        // Neither counts towards a block's size, and a block that is too large for a message could never be read.
+        for der in &self.certificates {
+            over(
+                "bytes in one certificate",
+                der.len(),
+                crate::x509::MAX_BYTES as u64,
+            )?;
+        }
+        for Member { actor, name, .. } in self.envelopes.iter().map(|envelope| envelope.sender()) {
+            over(
+                "bytes in a sender's name",
+                actor.len().max(name.len()),
+                crate::member::MAX_NAME as u64,
+            )?;
+        }
         if self.header.certificates_root != Self::certificates_root(&self.certificates) {
             return Err(ProposalError::Root("certificates"));
         }

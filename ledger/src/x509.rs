@@ -9,7 +9,7 @@ use crate::signature::Algorithm;
 use p256::ecdsa::signature::Verifier;
 
 /// Largest certificate, in bytes.
-const MAX_BYTES: usize = 8 * 1024;
+pub(crate) const MAX_BYTES: usize = 8 * 1024;
 
 /// Context tag 0, explicit: the version.
 const VERSION: u8 = 0xa0;

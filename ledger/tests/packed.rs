@@ -340,3 +340,31 @@ fn what_cannot_be_compressed_is_packed_all_the_same() {
     assert_eq!(packed.unpack(&Limits::default()).as_ref(), Ok(&envelope));
     assert!(packed.encode().len() < envelope.encode().len() * 65 / 64);
 }
+
+#[test]
+fn neither_a_name_nor_a_certificate_makes_a_block_too_large_to_send() {
+    for (name, certificate, words) in [(64, 8192, "sender's name"), (63, 8193, "one certificate")] {
+        let mut envelope = request(Vec::new());
+        if let Envelope::Request(request) = &mut envelope {
+            request.header.sender.name = "x".repeat(name);
+        }
+        let proposal = SignedProposal {
+            header: ProposalHeader {
+                network: Digest::ZERO,
+                leader: member(),
+                term: 1,
+                height: 1,
+                previous: Digest::ZERO,
+                time_nano: 0,
+                certificates_root: Digest::ZERO,
+                envelopes_root: Digest::ZERO,
+                envelopes: 1,
+            },
+            certificates: vec![vec![0; certificate]],
+            envelopes: vec![Arc::new(envelope)],
+            signature: signature(),
+        };
+        let error = proposal.check(&Digest::ZERO, &Limits::default()).unwrap_err();
+        assert!(error.to_string().contains(words), "{error}");
+    }
+}

@@ -1,6 +1,7 @@
 //! A malicious peer, built from our own code and with the good certificate of an actor, leads two honest ones: they
 //! make no conflicting blocks final while they hear each other, sealed ones never, and prove who lied.
 
+mod aftermath;
 mod claims;
 mod equivocation;
 mod malicious_peer;

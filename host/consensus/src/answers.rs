@@ -1,7 +1,7 @@
 //! Judges the answers of other nodes before openraft sees them, as [`Guard`](crate::guard::Guard) judges their messages: it
 //! believes them, and ends, or leads by a vote that nobody gave, when one of them lies.
 
-use crate::guard::MAX_TERM_STEP;
+use crate::guard::highest_term;
 use crate::types::TypeConfig;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteResponse};
 use openraft::{LogId, Vote};
@@ -24,7 +24,7 @@ pub(crate) enum FalseAnswer {
 /// The vote of another node, which was asked by a vote of this one.
 pub(crate) fn check_vote(asked: &Vote<u64>, found: &Vote<u64>) -> Result<(), FalseAnswer> {
     let (asked_id, found_id) = (&asked.leader_id, &found.leader_id);
-    if found_id.term > asked_id.term.saturating_add(MAX_TERM_STEP) {
+    if found_id.term > highest_term() {
         return Err(FalseAnswer::Term {
             found: found_id.term,
             asked: asked_id.term,
@@ -95,8 +95,8 @@ mod tests {
     fn a_later_vote_is_near_and_not_for_the_node_that_asks() {
         let check = |vote| check_append(&sent(), &AppendEntriesResponse::HigherVote(vote));
         assert_eq!(check(Vote::new(8, OTHER)), Ok(()));
-        assert_eq!(check(Vote::new_committed(7 + MAX_TERM_STEP, OTHER)), Ok(()));
-        for term in [8 + MAX_TERM_STEP, u64::MAX] {
+        assert_eq!(check(Vote::new_committed(highest_term(), OTHER)), Ok(()));
+        for term in [2 * highest_term(), u64::MAX] {
             let far = FalseAnswer::Term {
                 found: term,
                 asked: 7,

@@ -34,6 +34,8 @@ pub enum Committed {
         index: u64,
         /// Term in which it was appended.
         term: u64,
+        /// Raft id of the leader that the entry names.
+        leader: u64,
         /// Its canonical bytes.
         bytes: Bytes,
         /// Where Raft stands after it; to be stored in one write with its effects.
@@ -55,6 +57,8 @@ pub struct Incoming<'a> {
     pub index: u64,
     /// Its canonical bytes.
     pub payload: &'a Bytes,
+    /// Whether the sender passes it on from an earlier leader.
+    pub is_inherited: bool,
 }
 
 /// A proposal must not be appended.

@@ -5,6 +5,9 @@ use openraft::Membership;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+/// Most bytes of a node's description or a snapshot's id. The membership is stored with every block.
+pub(crate) const MAX_TEXT: usize = 1024;
+
 /// What may be said of a membership that somebody names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sanction {
@@ -23,7 +26,9 @@ impl Electorates {
     pub(crate) fn judge(&self, membership: &Membership<u64, NodeInfo>, floor: u64) -> Sanction {
         let sets = membership.get_joint_config();
         let known = sets.iter().all(|ids| self.of(ids).is_some());
-        let nodes = membership.nodes().all(|(id, _)| self.has(*id));
+        let nodes = membership
+            .nodes()
+            .all(|(id, node)| self.has(*id) && node.actor.len() + node.address.len() <= MAX_TEXT);
         // openraft ends where a voter has no description.
         let described = sets.iter().flatten().all(|id| membership.get_node(id).is_some());
         let nodes = nodes && described;
@@ -32,6 +37,25 @@ impl Electorates {
             Some(from) => Sanction::Decided(from),
             None => Sanction::Unknown,
         }
+    }
+
+    /// Whether a membership needs a majority of voters that the `applied` one has left behind. They may be gone for good.
+    pub(crate) fn goes_back(
+        &self,
+        membership: &Membership<u64, NodeInfo>,
+        applied: &Membership<u64, NodeInfo>,
+    ) -> bool {
+        let is_applied = |known: &&Electorate| {
+            applied
+                .get_joint_config()
+                .iter()
+                .any(|ids| known.voters.keys().eq(ids))
+        };
+        let oldest = self.0.iter().find(is_applied).map(|known| known.from);
+        membership
+            .get_joint_config()
+            .iter()
+            .any(|ids| self.of(ids) < oldest)
     }
 
     /// Whether a majority has elected a leader, of those who vote from a height on or later. Those who voted before count too: the change may
@@ -114,6 +138,19 @@ mod tests {
         );
         let undescribed: Membership<u64, NodeInfo> = decode(&encode(&raw).unwrap()).unwrap();
         assert_eq!(known.judge(&undescribed, 0), Sanction::Unknown);
+        let new = membership(&[&[1, 2, 3, 4]], &[1, 2, 3, 4]);
+        assert!(known.goes_back(&joint, &new));
+        assert!(
+            !known.goes_back(&joint, &one)
+                && !known.goes_back(&joint, &joint)
+                && !known.goes_back(&new, &joint)
+        );
+        let long = NodeInfo {
+            actor: "a".to_owned(),
+            address: "x".repeat(MAX_TEXT),
+        };
+        let fat = Membership::new(raw.0, BTreeMap::from([1, 2, 3].map(|id| (id, long.clone()))));
+        assert_eq!(known.judge(&fat, 0), Sanction::Unknown);
         let stranger = membership(&[&[1, 2, 3]], &[1, 2, 3, 9]);
         assert_eq!(known.judge(&stranger, 0), Sanction::Unknown);
     }

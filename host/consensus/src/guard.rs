@@ -1,151 +1,36 @@
 //! Judges a message before Raft sees it. openraft trusts its leader: it compares log ids only, takes membership
 //! from entries and truncates without asking (DESIGN section 3).
 
-use crate::application::{Application, Incoming, NodeInfo, Refusal};
+mod error;
+
+pub use error::HandleError;
+
+use crate::application::{Application, Incoming, NodeInfo};
 use crate::elections::Poll;
-use crate::electorates::{Electorates, Sanction};
+use crate::electorates::{Electorates, MAX_TEXT, Sanction};
 use crate::network::SnapshotMessage;
 use crate::participation::{Participation, SharedParticipation};
 use crate::recent_entries::RecentEntries;
 use crate::refused_leaders::RefusedLeaders;
 use crate::types::{Marker, TypeConfig, decode, encode_entry, log_id};
-use e2l_store::{RaftLog, StoreError};
+use e2l_store::RaftLog;
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use openraft::{Entry, EntryPayload, LeaderId, LogId, Membership, Vote};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use std::time::{Instant, UNIX_EPOCH};
 
-/// How far a term may lie ahead of the highest one known: a huge one would end all elections.
-pub(crate) const MAX_TERM_STEP: u64 = 1_000_000;
 /// Largest message, bytes.
 pub const MAX_BODY: usize = 64 << 20;
+/// Largest proposal, bytes. Whoever takes one must be able to pass it on in a message of its own.
+const MAX_PROPOSAL: usize = MAX_BODY - (4 << 20);
 
-/// Why a message is refused.
-#[derive(Debug, thiserror::Error)]
-pub enum HandleError {
-    /// This node has just been started.
-    #[error("this node is finding out where it stands: ask again in a moment")]
-    NotReady,
-    /// This node may not vote.
-    #[error("this node is on its way back into the group and does not vote")]
-    Rejoining,
-    /// The certificate is another node's.
-    #[error("the message claims to be from node {claimed}, the certificate is that of node {authenticated}")]
-    OtherSender {
-        /// Id in the message.
-        claimed: u64,
-        /// Id of the certificate.
-        authenticated: u64,
-    },
-    /// The content speaks for another node.
-    #[error("node {sender} speaks for node {named}: a node leads and stands for election only for itself")]
-    OtherCandidate {
-        /// Who sent it.
-        sender: u64,
-        /// Whom it names.
-        named: u64,
-    },
-    /// Not a message.
-    #[error("the message cannot be decoded: {0}")]
-    Malformed(String),
-    /// Too long.
-    #[error("the message has {0} bytes, at most {MAX_BODY} are accepted")]
-    TooLarge(usize),
-    /// A term far ahead.
-    #[error("term {found} is too far ahead of term {known}")]
-    Term {
-        /// Term in the message.
-        found: u64,
-        /// Highest term known here.
-        known: u64,
-    },
-    /// Entries with gaps or out of order.
-    #[error("entry {index} of term {term} does not follow: {why}")]
-    Order {
-        /// Its index.
-        index: u64,
-        /// Its term.
-        term: u64,
-        /// What is wrong.
-        why: &'static str,
-    },
-    /// An entry would replace one that is applied here.
-    #[error("entry {index} would replace one that is applied here (up to {applied})")]
-    Applied {
-        /// Its index.
-        index: u64,
-        /// Last index applied.
-        applied: u64,
-    },
-    /// An entry, or the place that it is to follow, would cut off entries that the same leader has sent.
-    #[error(
-        "at entry {index} the leader of term {term} would cut off entries that it has sent in this term: it tells two stories"
-    )]
-    Cut {
-        /// Index of the entry.
-        index: u64,
-        /// The leader's term.
-        term: u64,
-    },
-    /// Nobody has voted for the sender, as far as it shows.
-    #[error("node {leader} does not show that a majority has voted for it in term {term}")]
-    NotElected {
-        /// The sender.
-        leader: u64,
-        /// The term.
-        term: u64,
-    },
-    /// Two contents for one place in the log.
-    #[error("entry {index} of term {term} is held here with another content: its leader tells two stories")]
-    TwoStories {
-        /// Its index.
-        index: u64,
-        /// Its term.
-        term: u64,
-    },
-    /// A membership that governance has not decided on.
-    #[error("entry {0} names a membership that governance has not decided on")]
-    Membership(u64),
-    /// Not a voter.
-    #[error("node {0} does not vote under the configuration that this node has come to")]
-    NotAVoter(u64),
-    /// A pointer to another place in the log than that of its height.
-    #[error("the snapshot's place in the log is {named}, and its height was ordered at {ordered}")]
-    Place {
-        /// The place that it names.
-        named: String,
-        /// The place that the block says.
-        ordered: String,
-    },
-    /// A pointer that nobody proves.
-    #[error("the snapshot's pointer to height {height} is not acceptable: {why}")]
-    Pointer {
-        /// The height it names.
-        height: u64,
-        /// What is wrong.
-        why: String,
-    },
-    /// A proposal that must not be appended.
-    #[error("a proposal is not acceptable: {0}")]
-    Proposal(#[from] Refusal),
-    /// Earlier entries of the same leader were refused.
-    #[error(
-        "node {leader} sent entries in term {term} that were refused: it is not heard now, another must lead"
-    )]
-    RefusedLeader {
-        /// The leader.
-        leader: u64,
-        /// Its term.
-        term: u64,
-    },
-    /// The log cannot be read.
-    #[error(transparent)]
-    Store(#[from] StoreError),
-    /// Raft has stopped.
-    #[error("ordering has stopped on this peer: {0}")]
-    Stopped(String),
+/// The highest term that is accepted: the milliseconds since the Unix epoch. A huge term would end all elections. The bound must not depend on a
+/// node's own term, or a liar could lift one honest node out of the others' reach step by step.
+pub(crate) fn highest_term() -> u64 {
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+    u64::try_from(now.as_millis()).unwrap_or(u64::MAX / 2)
 }
 
 /// The guard.
@@ -153,7 +38,6 @@ pub struct Guard {
     application: Arc<dyn Application>,
     log: RaftLog,
     applied: Arc<AtomicU64>,
-    known_term: AtomicU64,
     refused: RefusedLeaders,
     participation: Arc<SharedParticipation>,
     /// Height from which on those vote that the last membership led to.
@@ -214,7 +98,6 @@ impl Guard {
             application,
             log,
             applied,
-            known_term: AtomicU64::new(0),
             refused: RefusedLeaders::default(),
         }
     }
@@ -247,11 +130,6 @@ impl Guard {
         Electorates(self.application.electorates())
     }
 
-    /// Tells the guard the term that Raft is in.
-    pub fn saw_term(&self, term: u64) {
-        self.known_term.fetch_max(term, Ordering::AcqRel);
-    }
-
     fn check_vote(&self, sender: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
         if self.participation() == Participation::Waiting {
             return Err(HandleError::NotReady);
@@ -263,9 +141,9 @@ impl Guard {
         if !self.electorates().votes(sender) {
             return Err(HandleError::NotAVoter(sender));
         }
-        let (found, known) = (vote.leader_id.term, self.known_term.load(Ordering::Acquire));
-        if found > known.saturating_add(MAX_TERM_STEP) {
-            return Err(HandleError::Term { found, known });
+        let (found, highest) = (vote.leader_id.term, highest_term());
+        if found > highest {
+            return Err(HandleError::Term { found, highest });
         }
         Ok(())
     }
@@ -320,7 +198,7 @@ impl Guard {
         let same =
             marker.last == message.meta.last_log_id && marker.membership == message.meta.last_membership;
         let index = marker.last.map_or(0, |last| last.index);
-        if same {
+        if same && message.meta.snapshot_id.len() <= MAX_TEXT {
             return Ok(message);
         }
         Err(HandleError::Membership(index))
@@ -356,7 +234,7 @@ impl Guard {
         self.check_elected(&request.vote)?;
         let term = request.vote.leader_id.term;
         self.check_heard(sender, term)?;
-        let mut checked = self.check_entries(sender, &request);
+        let mut checked = self.check_entries(&request);
         let mut is_cut = false;
         if let Err(HandleError::Proposal(refusal)) = &checked
             && refusal.is_early
@@ -366,7 +244,7 @@ impl Guard {
             let first_early = refusal.index;
             request.entries.retain(|entry| entry.log_id.index < first_early);
             is_cut = true;
-            checked = self.check_entries(sender, &request);
+            checked = self.check_entries(&request);
         }
         match checked {
             Err(error) if !matches!(error, HandleError::Store(_)) => {
@@ -431,11 +309,7 @@ impl Guard {
         Ok(())
     }
 
-    fn check_entries(
-        &self,
-        sender: u64,
-        request: &AppendEntriesRequest<TypeConfig>,
-    ) -> Result<(usize, u64), HandleError> {
+    fn check_entries(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(usize, u64), HandleError> {
         if let Some(previous) = &request.prev_log_id
             && self
                 .held(previous.index)?
@@ -452,6 +326,7 @@ impl Guard {
                 why: "there is no index after it",
             })?;
         let mut below = request.prev_log_id.map(|previous| previous.leader_id);
+        let committed = self.committed_id()?;
         let (mut fresh, mut retold) = (Vec::new(), Vec::new());
         let mut electorate = self.electorate.load(Ordering::Acquire);
         for (place, entry) in request.entries.iter().enumerate() {
@@ -467,6 +342,12 @@ impl Guard {
                 return order("the index before it is missing");
             }
             let (leader, present) = (entry.log_id.leader_id, request.vote.leader_id);
+            // Raft accepts any id for a committed entry, so the message may have lied about the entry below.
+            let held_below = committed.filter(|id| id.index.saturating_add(1) == found);
+            below = below.max(held_below.map(|id| id.leader_id));
+            if proposal(entry).is_some_and(|bytes| bytes.len() > MAX_PROPOSAL) {
+                return order("it is too large to be passed on");
+            }
             if below.is_some_and(|below| found_term < below.term) || found_term > present.term {
                 return order("its term lies before that of the entry below, or after the leader's");
             }
@@ -484,7 +365,7 @@ impl Guard {
                 match self.led_to(entry, electorate)? {
                     Some(from) => electorate = from,
                     None => {
-                        self.check_fresh(sender, &fresh)?;
+                        self.check_fresh(request.vote.leader_id, &fresh)?;
                         self.retell(&retold)?;
                         return Ok((place, electorate));
                     }
@@ -492,7 +373,7 @@ impl Guard {
                 fresh.push(entry);
             }
         }
-        self.check_fresh(sender, &fresh)?;
+        self.check_fresh(request.vote.leader_id, &fresh)?;
         self.retell(&retold)?;
         Ok((request.entries.len(), electorate))
     }
@@ -513,12 +394,24 @@ impl Guard {
 
     /// Up to where the log is committed, as far as this node knows.
     fn known_committed(&self) -> Result<u64, HandleError> {
-        let noted: Option<LogId<u64>> = match self.log.committed()? {
-            Some(bytes) => parse(&bytes)?,
-            None => None,
-        };
-        let noted = noted.map_or(0, |noted| noted.index);
+        let noted = self.noted_commit()?.map_or(0, |noted| noted.index);
         Ok(noted.max(self.applied.load(Ordering::Acquire)))
+    }
+
+    fn noted_commit(&self) -> Result<Option<LogId<u64>>, HandleError> {
+        self.log.committed()?.map_or(Ok(None), |bytes| parse(&bytes))
+    }
+
+    /// Id of the last entry that is known to be committed.
+    fn committed_id(&self) -> Result<Option<LogId<u64>>, HandleError> {
+        let applied = self.applied.load(Ordering::Acquire);
+        if let Some(noted) = self.noted_commit()?.filter(|noted| noted.index >= applied) {
+            return Ok(Some(noted));
+        }
+        match self.held(applied)? {
+            Some(entry) => Ok(Some(entry.log_id)),
+            None => self.log.purged()?.map(|(_, id)| parse(&id)).transpose(),
+        }
     }
 
     /// From which height on those vote that the membership leads to after an entry; `None` if that cannot be judged now. A
@@ -541,10 +434,26 @@ impl Guard {
     /// From which height on those vote that a membership leads to, which governance has decided on and which is no older than this
     /// electorate; `None` if it has not, as far as is known.
     fn sanction(&self, membership: &Membership<u64, NodeInfo>, electorate: u64) -> Option<u64> {
-        match self.electorates().judge(membership, electorate) {
+        let electorates = self.electorates();
+        if self
+            .applied_membership()
+            .is_some_and(|applied| electorates.goes_back(membership, &applied))
+        {
+            return None;
+        }
+        match electorates.judge(membership, electorate) {
             Sanction::Decided(from) => Some(from),
             Sanction::Unknown => None,
         }
+    }
+
+    /// The last membership that was applied from the log. A restored ledger's membership has no entry, and may be newer than the log.
+    fn applied_membership(&self) -> Option<Membership<u64, NodeInfo>> {
+        let Marker { membership, .. } = parse(&self.application.applied().ok()??).ok()?;
+        membership
+            .log_id()
+            .filter(|id| id.index > 0)
+            .map(|_| membership.membership().clone())
     }
 
     /// Raft cuts off all entries from one on that the leader's log does not have. What a leader has sent in its term is in its log, so that
@@ -623,7 +532,7 @@ impl Guard {
         })
     }
 
-    fn check_fresh(&self, sender: u64, fresh: &[&Entry<TypeConfig>]) -> Result<(), HandleError> {
+    fn check_fresh(&self, leader: LeaderId<u64>, fresh: &[&Entry<TypeConfig>]) -> Result<(), HandleError> {
         let mut proposals = Vec::new();
         for entry in fresh {
             match &entry.payload {
@@ -632,13 +541,14 @@ impl Guard {
                     term: entry.log_id.leader_id.term,
                     index: entry.log_id.index,
                     payload: &payload.0,
+                    is_inherited: entry.log_id.leader_id != leader,
                 }),
             }
         }
         if proposals.is_empty() {
             return Ok(());
         }
-        Ok(self.application.validate(sender, &proposals)?)
+        Ok(self.application.validate(leader.node_id, &proposals)?)
     }
 }
 

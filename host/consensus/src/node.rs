@@ -143,7 +143,7 @@ impl RaftNode {
             transport,
         };
         work.spawn(candidate.run());
-        let fatal = follow(&raft, guard.clone(), elections.leaderless(), known, work);
+        let fatal = follow(&raft, elections.leaderless(), known, work);
         Ok(Self {
             raft,
             guard,
@@ -188,7 +188,8 @@ impl RaftNode {
         let membership = stored.membership();
         let nodes: BTreeSet<u64> = membership.nodes().map(|(id, _)| *id).collect();
         let uniform = membership.get_joint_config().len() == 1;
-        if uniform && nodes == wanted && membership.voter_ids().eq(wanted.iter().copied()) {
+        let has_voters = uniform && membership.voter_ids().eq(wanted.iter().copied());
+        if has_voters && nodes == wanted {
             return Ok(false);
         }
         let failed = |error: &dyn fmt::Display| ConsensusError::Membership(error.to_string());
@@ -196,7 +197,11 @@ impl RaftNode {
             let added = self.raft.add_learner(*id, node.clone(), false).await;
             added.map_err(|error| failed(&error))?;
         }
-        let change = ChangeMembers::ReplaceAllVoters(wanted);
+        let change = match has_voters {
+            // Replacing the voters would leave these learners, and would be repeated for ever.
+            true => ChangeMembers::RemoveNodes(&nodes - &wanted),
+            false => ChangeMembers::ReplaceAllVoters(wanted),
+        };
         let changed = self.raft.change_membership(change, false).await;
         let changed = changed.map_err(|error| failed(&error))?;
         if let Some(membership) = changed.membership {

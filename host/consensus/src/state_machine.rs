@@ -112,6 +112,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             let encoded = encode(&marker).map_err(|error| failed(&error, ErrorVerb::Write))?;
             committed.push(match entry.payload {
                 EntryPayload::Normal(payload) => Committed::Proposal {
+                    leader: entry.log_id.leader_id.node_id,
                     index: entry.log_id.index,
                     term: entry.log_id.leader_id.term,
                     bytes: payload.0,

@@ -1,7 +1,6 @@
 //! What runs beside openraft for as long as it does.
 
 use crate::error::ProposeError;
-use crate::guard::Guard;
 use crate::leadership::Leadership;
 use crate::recent_entries::RecentEntries;
 use crate::types::{Payload, TypeConfig};
@@ -60,7 +59,6 @@ pub(crate) async fn hand_over(raft: Raft<TypeConfig>, mut queue: mpsc::Receiver<
 /// has: because Raft has, or a part of the work beside it has panicked. That work ends with it.
 pub(crate) fn follow(
     raft: &Raft<TypeConfig>,
-    guard: Arc<Guard>,
     mut leaderless: watch::Receiver<bool>,
     leadership: watch::Sender<Leadership>,
     mut work: JoinSet<()>,
@@ -82,7 +80,6 @@ pub(crate) fn follow(
                 }
                 (now, metrics.running_state.as_ref().err().map(ToString::to_string))
             };
-            guard.saw_term(now.term);
             leadership.send_if_modified(|known| {
                 let changed = *known != now;
                 *known = now;

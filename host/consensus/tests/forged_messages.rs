@@ -775,3 +775,23 @@ async fn what_is_committed_does_not_go_back() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn terms_do_not_go_back_behind_an_invented_committed_entry() {
+    let follower = Follower::new().await;
+    let request = append(
+        3,
+        Some(log_id(0, 0, 2)),
+        vec![entry(0, 3, EntryPayload::Blank)],
+        None,
+    );
+    let error = follower.refused(&request).await;
+    assert!(matches!(error, HandleError::Order { index: 3, .. }), "{error}");
+}
+
+#[tokio::test]
+async fn a_node_follows_a_leader_whose_term_a_liar_has_raised() {
+    let mut heartbeat = Follower::heartbeat(3);
+    heartbeat.vote = Vote::new_committed(5_000_000_000, 3);
+    Follower::new().await.append(&heartbeat).await.unwrap();
+}

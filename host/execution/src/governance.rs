@@ -175,6 +175,13 @@ impl Governance<'_> {
                 format!("there is no proposal {id} on the ledger"),
             );
         };
+        // An approved proposal's record stays open until the end of its block.
+        if record.is_open(self.caller.height) && !self.index()?.open.contains_key(&id) {
+            return refused(
+                ValidationCode::ProposalClosed,
+                "this block has approved it already",
+            );
+        }
         if !approves && self.is_revoked_by(&record.proposal)? {
             return refused(
                 ValidationCode::RoleNotAllowed,

@@ -103,6 +103,12 @@ pub fn check(node: &Node, brought: &Brought, certificate: Certificate) -> Result
         check_code_at_door(node, &batch.header, &config)?;
     }
     if let Envelope::Request(request) = &envelope {
+        if node.is_left_out(&request.header.sender.actor) {
+            return Err(refusal(
+                Reason::Unavailable,
+                "this peer's operator has left your actor out",
+            ));
+        }
         let height = node.newest().header.height;
         let latest = height + limits.request_lifetime_blocks;
         if request.header.expires_at <= height || request.header.expires_at > latest {

@@ -8,7 +8,7 @@ use crate::election::supporters;
 use crate::evidence::check_proposals;
 use crate::links::Links;
 use crate::node::Node;
-use crate::out_of_turn::{OutOfTurn, check_signed};
+use crate::out_of_turn::{Account, OutOfTurn, check_signed};
 use crate::proposal_cache::Kept;
 use crate::votes_in::now_nano;
 use e2l_consensus::{
@@ -102,9 +102,35 @@ impl LedgerApplication {
             let judged = self.judge_under(&config, entry);
             // A block that was executed meanwhile may have changed the rules, also so that nothing is wrong any more.
             if judged.is_ok() || Arc::ptr_eq(&config, &self.node.config()) {
-                return self.check_room(leader, &judged?, entry.payload.len());
+                let checked = judged.and_then(|header| self.check_room(leader, &header, entry.payload.len()));
+                return match checked {
+                    Err(_) if entry.is_inherited => self.leave_to_chain(leader, entry, &config),
+                    checked => checked,
+                };
             }
         }
+    }
+
+    /// Takes a bad proposal that a leader has inherited. The leader may have taken it before it could judge it, and cannot drop it: refusing
+    /// would end every term of that leader. The chain checks all rules again, except for the time.
+    fn leave_to_chain(
+        &self,
+        leader: u64,
+        entry: &Incoming<'_>,
+        config: &NetworkConfig,
+    ) -> Result<(), Objection> {
+        let packed = PackedProposal::decode(entry.payload).map_err(|error| error.to_string())?;
+        self.check_time(packed.header.time_nano, config)?;
+        if self.out_of_turn.has_room(
+            self.node.newest().header.height,
+            Account::PassedOnBy(leader),
+            entry.payload.len(),
+        ) {
+            return Ok(());
+        }
+        Err(early(
+            "its sender has passed on too many bad proposals".to_owned(),
+        ))
     }
 
     /// Whether there is room for a proposal that does not come next.
@@ -118,7 +144,11 @@ impl LedgerApplication {
             let peer = epoch.config.peer_of(signer);
             peer.is_some_and(|(_, peer)| peer.raft_id == leader)
         });
-        if self.out_of_turn.has_room(newest, signer, is_own, bytes) {
+        let account = match is_own {
+            true => Account::Own(signer.clone()),
+            false => Account::SignedBy(signer.clone()),
+        };
+        if self.out_of_turn.has_room(newest, account, bytes) {
             return Ok(());
         }
         Err(early(format!(
@@ -153,6 +183,12 @@ impl LedgerApplication {
                 return self.unless_out_of_turn(entry.payload, error.to_string());
             }
             Err(error) => return Err(error.to_string().into()),
+        }
+        // The leader's signature does not cover such calls, so it could give each peer other ones and leave no evidence.
+        if inspected.inspections.iter().any(|envelope| !envelope.described) {
+            return Err("an envelope has other calls than its sender has signed"
+                .to_owned()
+                .into());
         }
         self.check_not_idle(proposal)?;
         self.check_quota(proposal, config)?;
@@ -222,6 +258,8 @@ impl LedgerApplication {
         }
         let statement = packed.into_statement();
         check_signed(&self.node, &statement).map_err(early)?;
+        // The chain has no clock.
+        self.check_time(statement.header.time_nano, &self.node.config())?;
         tracing::debug!(%why, "a proposal is judged by the chain, when its turn comes");
         Ok(statement.header)
     }

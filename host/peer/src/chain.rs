@@ -68,6 +68,8 @@ enum Void {
     Rule(#[from] VoidProposal),
     #[error("it was signed for term {signed} and appended in term {appended}")]
     Term { signed: u64, appended: u64 },
+    #[error("its entry names node {0} as leader, which has not signed it")]
+    Leader(u64),
 }
 
 /// The chain.
@@ -114,11 +116,12 @@ impl Chain {
                 Committed::Proposal {
                     index,
                     term,
+                    leader,
                     bytes,
                     marker,
                 } => {
                     self.marker = marker;
-                    saved = match self.judge(&bytes, term) {
+                    saved = match self.judge(&bytes, term, leader) {
                         Ok(inspected) => {
                             self.acknowledge_and_execute(inspected, index)?;
                             true
@@ -149,7 +152,7 @@ impl Chain {
         PackedProposal::decode(bytes).is_ok_and(|packed| packed.header.height <= self.tip.height)
     }
 
-    fn judge(&self, bytes: &[u8], term: u64) -> Result<InspectedProposal, Judged> {
+    fn judge(&self, bytes: &[u8], term: u64, leader: u64) -> Result<InspectedProposal, Judged> {
         // What was inspected under other limits is inspected again: every peer must come to the same end.
         let inspected = match self.node.proposals.take(bytes) {
             Some(kept) if kept.limits == self.config.limits => kept.inspected,
@@ -164,6 +167,14 @@ impl Chain {
             .into());
         }
         self.check(proposal)?;
+        // Snapshots name the entry by the block's signer.
+        if self
+            .config
+            .peer_of(&proposal.header.leader)
+            .is_none_or(|(_, peer)| peer.raft_id != leader)
+        {
+            return Err(Void::Leader(leader).into());
+        }
         Ok(inspected)
     }
 

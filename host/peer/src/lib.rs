@@ -53,6 +53,7 @@ mod inquiry;
 #[doc(hidden)]
 pub mod inside;
 mod join;
+mod left_out;
 mod link;
 mod links;
 mod lone_dispute;

@@ -54,7 +54,7 @@ impl Links {
         let old = self.peers.read().links.clone();
         let configs = self.node.deciding();
         for (actor, peer) in configs.iter().flat_map(|config| config.voters()) {
-            if actor.name == self.node.me.member().actor {
+            if actor.name == self.node.me.member().actor || self.node.is_left_out(&actor.name) {
                 continue;
             }
             let kept = old.get(&peer.raft_id).filter(|link| link.is_to(actor, peer));

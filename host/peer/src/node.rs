@@ -88,6 +88,8 @@ pub struct Node {
     pub endorsers: Endorsers,
     /// Heights that became final by votes that prove too little.
     pub missed_proofs: MissedProofs,
+    /// See [`Node::leave_out`].
+    pub left_out: std::sync::OnceLock<std::collections::BTreeSet<String>>,
     /// Held while a vote is compared with what is kept of its signer, and until it is kept itself.
     pub keeping_votes: Mutex<()>,
     /// What convicts others.

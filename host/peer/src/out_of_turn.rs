@@ -15,6 +15,17 @@ const FIRST_HAND: usize = 64 << 20;
 /// Most bytes that later leaders may send of them. It is more than an honest one can have taken first hand, or its log would not get through.
 const SECOND_HAND: usize = 8 * FIRST_HAND;
 
+/// Whom bytes are counted against.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub enum Account {
+    /// A leader's own proposals.
+    Own(Member),
+    /// A signer's proposals that later leaders send.
+    SignedBy(Member),
+    /// Bad proposals that the leader with this Raft id has inherited.
+    PassedOnBy(u64),
+}
+
 /// How much was taken of whom since the newest block.
 #[derive(Default)]
 pub struct OutOfTurn(Mutex<Counted>);
@@ -23,13 +34,12 @@ pub struct OutOfTurn(Mutex<Counted>);
 struct Counted {
     /// The newest height.
     newest: u64,
-    /// By signer, and whether the signer itself has sent it.
-    bytes: BTreeMap<(Member, bool), usize>,
+    bytes: BTreeMap<Account, usize>,
 }
 
 impl OutOfTurn {
-    /// Whether there is room for so many bytes more of a signer, whose own message it is or not. If so they are counted.
-    pub fn has_room(&self, newest: u64, signer: &Member, is_own: bool, bytes: usize) -> bool {
+    /// Whether an account has room for so many more bytes. If so they are counted.
+    pub fn has_room(&self, newest: u64, account: Account, bytes: usize) -> bool {
         let mut counted = self.0.lock();
         if counted.newest != newest {
             *counted = Counted {
@@ -37,8 +47,11 @@ impl OutOfTurn {
                 bytes: BTreeMap::new(),
             };
         }
-        let taken = counted.bytes.entry((signer.clone(), is_own)).or_default();
-        let limit = if is_own { FIRST_HAND } else { SECOND_HAND };
+        let limit = match account {
+            Account::Own(_) => FIRST_HAND,
+            Account::SignedBy(_) | Account::PassedOnBy(_) => SECOND_HAND,
+        };
+        let taken = counted.bytes.entry(account).or_default();
         // One proposal always goes.
         if *taken > 0 && taken.saturating_add(bytes) > limit {
             return false;
@@ -74,16 +87,19 @@ mod tests {
     fn one_signer_fills_no_log_and_a_new_block_gives_room_again() {
         let (taken, liar) = (OutOfTurn::default(), Member::peer("a", "peer"));
         let other = Member::peer("b", "peer");
-        assert!(taken.has_room(5, &liar, true, FIRST_HAND * 2), "one always goes");
-        assert!(!taken.has_room(5, &liar, true, 1));
         assert!(
-            taken.has_room(5, &other, true, FIRST_HAND),
+            taken.has_room(5, Account::Own(liar.clone()), FIRST_HAND * 2),
+            "one always goes"
+        );
+        assert!(!taken.has_room(5, Account::Own(liar.clone()), 1));
+        assert!(
+            taken.has_room(5, Account::Own(other), FIRST_HAND),
             "others are not held to it"
         );
         assert!(
-            taken.has_room(5, &liar, false, FIRST_HAND * 2),
+            taken.has_room(5, Account::SignedBy(liar.clone()), FIRST_HAND * 2),
             "the next leader gets its log through"
         );
-        assert!(taken.has_room(6, &liar, true, 1));
+        assert!(taken.has_room(6, Account::Own(liar.clone()), 1));
     }
 }

@@ -49,12 +49,14 @@ const GRACE: Duration = Duration::from_secs(2);
 const FINALITY_TICK: Duration = Duration::from_millis(100);
 
 /// What an operator has decided, and no peer decides by itself.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Decisions {
     /// Give up the Raft log, and vote when this peer has caught up with the others.
     pub rejoin: bool,
     /// Go on on this peer's own chain, whatever the others said about this height.
     pub accept_dispute: Option<u64>,
+    /// Actors whose peers are treated as if they were down, and are not waited for.
+    pub without: std::collections::BTreeSet<String>,
 }
 
 /// A peer that is ready to serve.
@@ -95,6 +97,9 @@ impl Peer {
             components: components.clone(),
         };
         let mut ledger = opening.open()?;
+        ledger
+            .node
+            .leave_out(decisions.without, ledger.restoring.is_some())?;
         let log = ledger.compare_log(options, decisions.rejoin)?;
         if let Some(height) = decisions.accept_dispute {
             ledger.node.accept_dispute(height)?;

@@ -39,6 +39,10 @@ struct Arguments {
     /// have decided that this peer's chain goes on. Recorded as an incident.
     #[arg(long, value_name = "HEIGHT")]
     accept_dispute: Option<u64>,
+    /// Refuse this actor's peer and administrators, and do not wait for its peer when rejoining. For the time in which the other actors
+    /// remove one that attacks them: see docs/operations/recovery.md.
+    #[arg(long, value_name = "ACTOR")]
+    without: Vec<String>,
 }
 
 /// What it does besides.
@@ -105,6 +109,7 @@ pub fn program(engine: Engine) -> Result<()> {
     let decisions = Decisions {
         rejoin: arguments.rejoin,
         accept_dispute: arguments.accept_dispute,
+        without: arguments.without.into_iter().collect(),
     };
     let served = serve(&options, arguments.exit_with_parent, decisions);
     let Some(demanded) = engine.demanded() else {

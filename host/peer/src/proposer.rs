@@ -221,7 +221,8 @@ fn cut(node: &Node, term: u64, in_flight: usize, head: &Head, oldest: &mut Optio
     };
     let unfinal = head.height.saturating_sub(final_height);
     if let Some(surplus) = unfinal.checked_sub(limits.max_unfinal_blocks) {
-        let pace = governance_pace(surplus);
+        // An actor that is left out may have piled up these blocks to delay its removal.
+        let pace = governance_pace(if node.left_out_voters() > 0 { 0 } else { surplus });
         return cut_governance(node, (term, limit), in_flight, head, pace);
     }
     let full = waiting.transactions >= limit.transactions || waiting.bytes >= limit.bytes;

@@ -167,6 +167,9 @@ async fn follow_until_whole(node: &Node, raft: &RaftNode, links: &Links) -> Resu
         if others.len() < links.count() {
             continue;
         }
+        if needs_every_vote(node) {
+            break;
+        }
         let newest_term = others.iter().map(|answer| answer.term).max().unwrap_or(0);
         let leader = others
             .iter()
@@ -188,6 +191,13 @@ async fn follow_until_whole(node: &Node, raft: &RaftNode, links: &Links) -> Resu
     node.alarms.end(NOT_VOTING);
     tracing::warn!("this peer has caught up and votes again");
     close_notes(node)
+}
+
+/// Whether so many voters are left out that a leader needs the votes of all others. Waiting for a leader would never end then. It is not needed
+/// either: whoever all others vote for has every entry that one of them has committed.
+fn needs_every_vote(node: &Node) -> bool {
+    let left_out = node.left_out_voters();
+    left_out > 0 && node.config().voters().count() - left_out == majority_of_others(node) + 1
 }
 
 /// Whatever was lost of the log is here again.

@@ -1,6 +1,7 @@
 //! What a component must be before it is compiled.
 
 use crate::limits::StaticLimits;
+use crate::wiring::Wiring;
 use crate::work::Work;
 use crate::world;
 use wasmparser::{
@@ -105,10 +106,14 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
     }
     let mut validator = Validator::new_with_features(features());
     let mut counts = Counts::default();
+    let mut wiring = Wiring::default();
     // 0 outside core modules: the component's own imports are those at depth 0.
     let mut depth = 0u32;
     for payload in Parser::new(0).parse_all(bytes) {
         let payload = payload.map_err(|error| AdmissionError::NotAComponent(error.message().to_owned()))?;
+        if depth == 0 {
+            wiring.check(&payload, bytes)?;
+        }
         match &payload {
             Payload::Version { encoding, .. } if depth == 0 && *encoding != Encoding::Component => {
                 return Err(AdmissionError::NotAComponent("it is a core module".to_owned()));
@@ -212,7 +217,7 @@ fn count(payload: &Payload<'_>, counts: &mut Counts, limits: &StaticLimits) -> R
     limit("globals", counts.globals, u64::from(limits.globals))
 }
 
-fn limit(what: &'static str, found: u64, limit: u64) -> Result<(), AdmissionError> {
+pub(crate) fn limit(what: &'static str, found: u64, limit: u64) -> Result<(), AdmissionError> {
     if found <= limit {
         Ok(())
     } else {

@@ -25,6 +25,7 @@ mod profile;
 mod runtime;
 mod session;
 mod trial;
+mod wiring;
 mod work;
 mod world;
 

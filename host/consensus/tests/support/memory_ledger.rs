@@ -77,9 +77,9 @@ impl Application for MemoryLedger {
                     marker,
                     index,
                     term,
+                    leader,
                 } => {
                     state.proposals.push(bytes);
-                    let leader = decode::<Marker>(&marker).unwrap().last.unwrap().leader_id.node_id;
                     state.ordered.push(OrderedAt { index, term, leader });
                     marker
                 }

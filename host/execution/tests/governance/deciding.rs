@@ -288,3 +288,30 @@ fn an_actor_does_not_lose_its_say_by_authorities_that_are_not_its_own() {
         assert_eq!(held.len(), 2);
     });
 }
+
+#[test]
+fn a_proposal_is_decided_once_also_within_a_block() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        let [developer, user] = &members.others;
+        let proposal = stage.proposal([limits(|limits| limits.block_max_transactions = 7)], 40);
+        let id = proposal.id();
+        stage.propose(&proposal, Vec::new());
+        stage.call(developer, approve(id));
+        let calls = [approve(id), approve(id), reject(id)].into_iter().zip(200..);
+        let requests = calls
+            .map(|(call, nonce)| stage.orderer.request_by(user, nonce, 30, call))
+            .collect();
+        let codes: Vec<_> = stage.block(requests).into_iter().map(|(code, _)| code).collect();
+        assert_eq!(
+            codes,
+            [
+                ValidationCode::Valid,
+                ValidationCode::ProposalClosed,
+                ValidationCode::ProposalClosed
+            ]
+        );
+        assert!(matches!(stage.record(&id).outcome, ProposalStatus::Active { .. }));
+    });
+}

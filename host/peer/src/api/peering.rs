@@ -58,6 +58,11 @@ impl PeeringApi {
     fn caller<T>(&self, request: &Request<T>) -> Result<(String, u64), Status> {
         let certificate = authorize(&self.node, request, Action::Peer)?;
         let member = certificate.member();
+        if self.node.is_left_out(&member.actor) {
+            return Err(Status::unavailable(
+                "this peer's operator has left your actor out",
+            ));
+        }
         let config = self.node.config();
         let configured = config.actor(&member.actor).and_then(|actor| actor.peer.as_ref());
         match configured.filter(|peer| peer.name == member.name) {

@@ -79,6 +79,7 @@ impl Node {
             callers: Callers::default(),
             standing: ToldStanding::default(),
             missed_proofs: MissedProofs::default(),
+            left_out: Default::default(),
             keeping_votes: Mutex::default(),
             headers: HeaderTree::default(),
             scrub: ScrubProgress::default(),

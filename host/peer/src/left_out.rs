@@ -1,0 +1,43 @@
+//! `e2l-peer --without ACTOR`: an operator treats another actor's peer as if it were down.
+//!
+//! A peer that lies can take the lead again and again, or keep a rejoining peer waiting. The others could then never remove its actor. No quorum
+//! changes by this: it only helps where the others are a majority.
+
+use crate::node::Node;
+use anyhow::{Result, ensure};
+use std::collections::BTreeSet;
+
+impl Node {
+    /// Leaves these actors out until the process ends. Call it once, before links are made.
+    ///
+    /// # Errors
+    /// One is this peer's own actor, or was never an actor. A ledger that is being restored does not know all actors yet.
+    pub fn leave_out(&self, actors: BTreeSet<String>, is_restoring: bool) -> Result<()> {
+        for actor in &actors {
+            let is_known = is_restoring || e2l_reader::actors_of(&self.anchor).contains(actor);
+            ensure!(
+                is_known && *actor != self.me.member().actor,
+                "--without: `{actor}` is not another actor of this network; `e2l peer status --all` lists them"
+            );
+        }
+        if !actors.is_empty() {
+            let names = Vec::from_iter(actors.iter().map(String::as_str)).join(", ");
+            self.alarms.tell("left out", format!("the operator has left out {names}: drop the option --without when the actors have settled the matter"));
+        }
+        self.left_out.get_or_init(|| actors);
+        Ok(())
+    }
+
+    /// How many of the present voters are left out.
+    pub fn left_out_voters(&self) -> usize {
+        self.config()
+            .voters()
+            .filter(|(actor, _)| self.is_left_out(&actor.name))
+            .count()
+    }
+
+    /// Whether this peer refuses an actor's peer and its requests. Its collectors and readers are still served.
+    pub fn is_left_out(&self, actor: &str) -> bool {
+        self.left_out.get().is_some_and(|actors| actors.contains(actor))
+    }
+}

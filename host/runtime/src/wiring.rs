@@ -1,0 +1,114 @@
+//! Bounds what a component has around its core modules: types, imports, aliases and exports.
+//!
+//! wasmparser reads nested types by recursion, and copies types with resources at each use. A small component can thus overflow the stack or
+//! take gigabytes. A contract needs neither, so they are refused before wasmparser reads them.
+
+use crate::admission::{AdmissionError, invalid, limit};
+use wasmparser::{
+    BinaryReader, ComponentType, ComponentTypeRef, InstanceTypeDeclaration, Payload, TypeBounds,
+};
+
+/// Most bytes of all such sections. A contract that uses every interface has about 2,000.
+const MAX_BYTES: u64 = 16 << 10;
+/// Most types and component instances. It also bounds how deeply they can refer to each other.
+const MAX_TYPES: u64 = 256;
+
+// First bytes of types and of declarations, from the component model's Binary.md.
+const RESOURCE: u8 = 0x3f;
+const COMPONENT: u8 = 0x41;
+const INSTANCE: u8 = 0x42;
+const DECLARES_CORE_TYPE: u8 = 0;
+const DECLARES_TYPE: u8 = 1;
+
+/// Counts so far.
+#[derive(Default)]
+pub(crate) struct Wiring {
+    bytes: u64,
+    types: u64,
+}
+
+impl Wiring {
+    /// Checks a section of the component itself, not one of a core module.
+    pub(crate) fn check(&mut self, section: &Payload<'_>, component: &[u8]) -> Result<(), AdmissionError> {
+        let range = match (section, section.as_section()) {
+            (
+                Payload::ModuleSection { .. } | Payload::ComponentSection { .. } | Payload::CustomSection(_),
+                _,
+            )
+            | (_, None) => return Ok(()),
+            (_, Some((_, range))) => range,
+        };
+        self.bytes += range.len() as u64;
+        limit("bytes of types, imports and exports", self.bytes, MAX_BYTES)?;
+        match section {
+            Payload::ComponentTypeSection(_) => {
+                let content = component.get(range.clone()).unwrap_or_default();
+                self.type_section(&mut BinaryReader::new(content, range.start))
+            }
+            Payload::ComponentInstanceSection(instances) => self.count(instances.count()),
+            Payload::CoreTypeSection(_) => needless(),
+            _ => Ok(()),
+        }
+    }
+
+    fn type_section(&mut self, reader: &mut BinaryReader<'_>) -> Result<(), AdmissionError> {
+        for _ in 0..reader.read_var_u32().map_err(invalid)? {
+            if !skip(reader, INSTANCE) {
+                self.flat_type(reader)?;
+                continue;
+            }
+            self.count(1)?;
+            for _ in 0..reader.read_var_u32().map_err(invalid)? {
+                self.declaration(reader)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn declaration(&mut self, reader: &mut BinaryReader<'_>) -> Result<(), AdmissionError> {
+        if skip(reader, DECLARES_TYPE) {
+            return self.flat_type(reader);
+        }
+        if skip(reader, DECLARES_CORE_TYPE) {
+            return needless();
+        }
+        match reader.read().map_err(invalid)? {
+            InstanceTypeDeclaration::Export {
+                ty: ComponentTypeRef::Func(_) | ComponentTypeRef::Type(TypeBounds::Eq(_)),
+                ..
+            }
+            | InstanceTypeDeclaration::Alias(_) => Ok(()),
+            _ => needless(),
+        }
+    }
+
+    /// Reads the type of a value or of a function.
+    fn flat_type(&mut self, reader: &mut BinaryReader<'_>) -> Result<(), AdmissionError> {
+        if [RESOURCE, COMPONENT, INSTANCE]
+            .into_iter()
+            .any(|kind| skip(reader, kind))
+        {
+            return needless();
+        }
+        reader.read::<ComponentType<'_>>().map_err(invalid)?;
+        self.count(1)
+    }
+
+    fn count(&mut self, types: u32) -> Result<(), AdmissionError> {
+        self.types += u64::from(types);
+        limit("types and component instances", self.types, MAX_TYPES)
+    }
+}
+
+/// Skips the next byte if it is this one.
+fn skip(reader: &mut BinaryReader<'_>, byte: u8) -> bool {
+    reader.clone().read_u8().is_ok_and(|next| next == byte) && reader.read_u8().is_ok()
+}
+
+fn needless() -> Result<(), AdmissionError> {
+    limit(
+        "types of resources, modules, components or nested instances",
+        1,
+        0,
+    )
+}
