@@ -59,7 +59,7 @@ const network = ({ actors, contracts, proposals, hash }) => [
     ], contracts, "No contract is deployed.")),
   h("h3", {}, "Open and recent proposals"),
   table([
-    ["Change", (one) => [...one.changes, one.note].filter(Boolean).map((text) => h("div", {}, quote(text))), "wraps"],
+    ["Change", (one) => [...one.changes, one.note && `The proposer says: ${one.note}`].filter(Boolean).map((text) => h("div", {}, quote(text))), "wraps"],
     ["Proposed by", (one) => name(one.proposer)],
     ["Votes", (one) => one.votes.map((vote) => h("div", {}, `${vote.actor} ${vote.approves ? "approves" : "rejects"}`))],
     ["State", (one) => [quote(one.status), one.is_open && command(`e2l proposal show ${one.id.slice(0, 16)}`)], "wraps"],

@@ -27,7 +27,9 @@ export function dayOf(moment, later = 0) {
 export const offsetAt = (moment) => shown(moment) - new Date(moment);
 
 // `2 d 3 h`, `5 min 7 s`: the two largest units.
-export function span(length) {
+export function span(exact) {
+  // Rounded to seconds, as `e2l usage` does.
+  const length = exact < SECOND ? exact : Math.round(exact / SECOND) * SECOND;
   const units = [["d", DAY], ["h", HOUR], ["min", MINUTE], ["s", SECOND]];
   const first = units.findIndex(([, size]) => length >= size);
   if (first < 0) return `${Math.max(0, Math.round(length))} ms`;

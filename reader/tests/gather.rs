@@ -405,3 +405,63 @@ fn asked(from: i64, sum_by: Option<&Key>) -> Question<'_> {
         sum_by,
     }
 }
+
+/// Answers about collectors from the newer ledger, and about everything else from the older one.
+struct Mixed(Ledger, Ledger);
+
+impl Source for Mixed {
+    type Error = Unproven;
+
+    async fn log_page(&self, chaincode: &str, log: &[u8], from: u64, limit: u32) -> Result<Bytes, Unproven> {
+        let ledger = if log.starts_with(b"collector/") {
+            &self.1
+        } else {
+            &self.0
+        };
+        ledger.log_page(chaincode, log, from, limit).await
+    }
+
+    async fn config_changes(&self, _: u64) -> Result<Vec<Bytes>, Unproven> {
+        Ok(Vec::new())
+    }
+}
+
+#[test]
+fn a_newer_heartbeat_does_not_prolong_a_run_whose_end_is_withheld() {
+    let mut events = vec![statement("one", BEGINNING)];
+    events.extend(minute(1, BEGINNING + DAY / 4));
+    events.push(statement("one", BEGINNING + DAY / 2));
+    let end = events.iter().position(|event| event.action == "die").unwrap();
+    let [old, new] = [end, events.len()].map(|count| {
+        let mut ledger = Ledger::default();
+        events[..count]
+            .iter()
+            .for_each(|event| ledger.record("one", event));
+        ledger
+    });
+    let (truth, _) = lines(&old, None, asked(BEGINNING, None));
+    let mixed = verifier(&Ledger::default()).of(Mixed(old, new));
+    let gatherer = Gatherer::new(&mixed, "eventdb", None, &|_, _, _| {});
+    let gathered = futures::executor::block_on(gatherer.gather(asked(BEGINNING, None))).unwrap();
+    assert_eq!((truth.len(), gathered.usage(&Key::Service).lines()), (1, truth));
+}
+
+#[test]
+fn a_search_finds_a_name_that_only_a_rename_mentions() {
+    let mut renamed = minute(1, BEGINNING).remove(0);
+    renamed.action = "rename".to_owned();
+    renamed
+        .attributes
+        .insert("oldName".to_owned(), "/unseen".to_owned());
+    let mut ledger = Ledger::default();
+    ledger.record("one", &renamed);
+    let verifier = verifier(&ledger);
+    let gatherer = Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {});
+    assert_eq!(
+        futures::executor::block_on(gatherer.search("unseen"))
+            .unwrap()
+            .found
+            .len(),
+        1
+    );
+}

@@ -87,6 +87,9 @@ fn nothing_older_and_no_other_chain_than_the_checkpoint_is_believed() {
         let (code, said) = reader.with(reading);
         assert_eq!(code, Some(0), "{reading:?}: {said}");
     }
+    let out = network.root().join("export");
+    let export = ["export", "events", "--proofs", "--out", out.to_str().unwrap()];
+    assert_eq!(reader.with(&export).0, Some(0));
     overview_says(&network, &checkpoint, "verified · block 8");
     let (code, said) = reader.with(&["history", "nobody"]);
     assert!(code == Some(1) && said.contains("(proven: "), "{said}");
@@ -101,6 +104,7 @@ fn nothing_older_and_no_other_chain_than_the_checkpoint_is_believed() {
         network: &network,
         checkpoint: &checkpoint,
     };
+    assert_eq!(reader.run(&export).0, Some(3), "an export is its own checkpoint");
     for reading in [&["events"][..], &["history", "web"]] {
         let (code, said) = reader.run(reading);
         assert_eq!(code, Some(0), "the genesis alone does not tell: {said}");

@@ -18,12 +18,14 @@ use crate::session::Session;
 use crate::shelf::CacheShelf;
 use columns::{FileFormat, What};
 use e2l_client::Verifier;
+use e2l_ledger::StateKey;
 use e2l_ledger::event::Day;
-use e2l_reader::{DAY, EVENTS_CONTRACT, Gatherer, Shelf, learn_changes};
+use e2l_ledger::proof::FinalHeaderProof;
+use e2l_reader::{Checkpoint, DAY, EVENTS_CONTRACT, Gatherer, Shelf, learn_changes};
 use manifest::{DayFile, MANIFEST};
 use proofs::{ExportSource, HEAD, ROWS, check_age, events_on};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
+use std::fs::{File, TryLockError};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
@@ -39,7 +41,7 @@ pub struct ExportArgs {
     /// Directory for the files; an export that is there is brought up to date
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
-    /// From this day on [default: the first day that there is]
+    /// From this day on, such as 2026-11-01 or today [default: the first day that there is]
     #[arg(long, value_name = "DAY", value_parser = day)]
     since: Option<Day>,
     /// Up to this day, which is the last [default: the newest day that there is]
@@ -55,7 +57,10 @@ pub struct ExportArgs {
 
 /// The day of a moment.
 fn day(text: &str) -> Result<Day, String> {
-    moment(text).map(Day::of)
+    match text {
+        "today" => Ok(Day::of(crate::unix_now_nano())),
+        _ => moment(text).map(Day::of),
+    }
 }
 
 /// Runs the command.
@@ -73,6 +78,7 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     session.current_config().await?;
     let directory = args.out.join(args.what.as_str());
     std::fs::create_dir_all(&directory).map_err(|error| CliError::file("create", &directory, &error))?;
+    let _lock = lock(&directory)?;
     let mut manifest = Manifest::new(session.network(), &args.chaincode, args.what, args.format);
     manifest.proofs = args.proofs;
     match Manifest::read(&directory.join(MANIFEST))? {
@@ -94,6 +100,7 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
         }
         None => {}
     }
+    check_continues(session, &manifest).await?;
     let export = Export {
         session,
         verifier: &session.verifier()?,
@@ -111,6 +118,40 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
         manifest.files.len(),
         scope.unwrap_or_default()
     ));
+    Ok(())
+}
+
+/// Keeps a second export out of the directory until the result is dropped.
+fn lock(directory: &Path) -> CliResult<File> {
+    let file = File::open(directory).map_err(|error| CliError::file("open", directory, &error))?;
+    match file.try_lock() {
+        Err(TryLockError::WouldBlock) => Err(CliError::usage(
+            format!("another export is writing to {}", directory.display()),
+            "wait until it has ended",
+        )),
+        // Some network file systems have no locks.
+        _ => Ok(file),
+    }
+}
+
+/// Checks that the peer's ledger continues the one that was exported before. An older one would overwrite good files.
+async fn check_continues(session: &Session, manifest: &Manifest) -> CliResult<()> {
+    let Some(proof) = manifest
+        .as_of
+        .as_ref()
+        .and_then(|file| file.only::<FinalHeaderProof>().ok())
+    else {
+        return Ok(());
+    };
+    let exported = Checkpoint {
+        height: proof.header.height,
+        header: proof.header.digest(),
+    };
+    session
+        .verifier()?
+        .since(exported)
+        .state_value(&StateKey::headers())
+        .await?;
     Ok(())
 }
 

@@ -5,7 +5,7 @@ use crate::commands::statement::{difference_objects, show_differences, statement
 use crate::error::{CliError, CliResult};
 use crate::event_view::{event_table, life_table};
 use crate::network_dir::read_genesis;
-use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json};
+use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, stamp};
 use crate::proof_file::{FileError, ProofFile, ProofKind};
 use crate::settings::Global;
 use crate::strict_json;
@@ -26,6 +26,9 @@ pub struct VerifyArgs {
     /// The network's genesis: all that is trusted
     #[arg(long, value_name = "FILE")]
     pub genesis: PathBuf,
+    /// Exit with 3 if an export has no proofs of its rows
+    #[arg(long)]
+    pub require_proofs: bool,
 }
 
 /// Runs the command.
@@ -39,6 +42,12 @@ pub fn run(args: &VerifyArgs, global: &Global, format: Format) -> CliResult<()> 
             "`e2l verify` takes no --checkpoint: a proof file does not say which blocks lie below its own, so that without a peer \
              nobody can tell whether they are the checkpoint's",
             "leave it out, or ask a peer anew: `e2l history` and `e2l receipt` take it",
+        ));
+    }
+    if args.file.is_dir() {
+        return Err(CliError::usage(
+            format!("{} is a directory", args.file.display()),
+            "name an export's manifest, such as DIR/usage/manifest.json",
         ));
     }
     if let Some(manifest) = export_at(&args.file)? {
@@ -150,6 +159,12 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
         .filter(|parent| *parent != Path::new(""))
         .unwrap_or(Path::new("."));
     manifest.verify(directory, &trusted(&args.genesis)?)?;
+    if args.require_proofs && !manifest.proofs {
+        return Err(CliError::not_proven(
+            "the export has no proofs of its rows",
+            "ask for an export made with --proofs",
+        ));
+    }
     let mut out = std::io::stdout().lock();
     let claim = manifest.as_of.as_ref().map(|proof| &proof.claim);
     if format != Format::Table {
@@ -160,28 +175,32 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
     }
-    let (what, height) = (manifest.rows_of.as_str(), manifest.height());
+    let what = manifest.rows_of.as_str();
     if manifest.proofs {
-        writeln!(
-            out,
-            "valid: the ledger gives exactly these rows of {what}, complete up to block {height}."
-        )?;
+        writeln!(out, "valid: the ledger gives exactly these rows of {what}")?;
     } else {
-        writeln!(
-            out,
-            "valid: the files of {what} match the manifest, and block {height} is final."
-        )?;
+        writeln!(out, "intact: the files of {what} match the manifest")?;
         writeln!(
             out,
             "The rows are NOT proven. For that, ask for an export made with --proofs."
         )?;
     }
-    writeln!(out, "Contract: {}", quoted(&manifest.chaincode))?;
+    let time = claim
+        .and_then(|claim| claim["block_time_nano"].as_i64())
+        .unwrap_or_default();
     writeln!(
         out,
-        "Days: {}. It says nothing about other days.",
+        "\ndays      {}; it says nothing about others",
         manifest.days().join(", ")
     )?;
+    writeln!(
+        out,
+        "complete  up to block {}, {} UTC",
+        manifest.height(),
+        stamp(time)
+    )?;
+    writeln!(out, "contract  {}", quoted(&manifest.chaincode))?;
+    writeln!(out, "genesis   {}", manifest.network)?;
     Ok(())
 }
 
@@ -337,6 +356,7 @@ mod tests {
         VerifyArgs {
             file,
             genesis: place("genesis.json"),
+            require_proofs: false,
         }
     }
 
@@ -413,6 +433,7 @@ mod tests {
         let args = VerifyArgs {
             file: place("nothing-by-a-member.json"),
             genesis: path,
+            require_proofs: false,
         };
         let error = check(&args).map(drop).unwrap_err();
         assert!(error.to_string().contains("cannot be trusted"), "{error}");

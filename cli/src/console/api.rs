@@ -85,6 +85,11 @@ pub(super) fn failed(error: impl Into<CliError>) -> Response {
     (status, Json(problem)).into_response()
 }
 
+/// A failure of a question that always has an answer: the peer is away, or lies.
+fn no_answer(error: CliError) -> Response {
+    (StatusCode::BAD_GATEWAY, failed(error)).into_response()
+}
+
 pub(super) fn wrong(error: String) -> Response {
     Problem {
         error,
@@ -114,7 +119,7 @@ async fn status(State(console): State<Console>) -> Json<Vec<Value>> {
     responses((status = 200, body = [Value]), (status = 502, body = Problem)))]
 async fn collectors_(State(console): State<Console>) -> Answer<Vec<Value>> {
     let found = collectors::objects(console.session()).await;
-    found.map(Json).map_err(failed)
+    found.map(Json).map_err(no_answer)
 }
 
 /// Damage that the caller's peer has found in its own database.
@@ -122,7 +127,7 @@ async fn collectors_(State(console): State<Console>) -> Answer<Vec<Value>> {
     responses((status = 200, body = [Value]), (status = 502, body = Problem)))]
 async fn incidents_(State(console): State<Console>) -> Answer<Vec<Value>> {
     let found = incidents::objects(console.session(), INCIDENTS).await;
-    found.map(Json).map_err(failed)
+    found.map(Json).map_err(no_answer)
 }
 
 /// What is asked of usage and runs. Moments are those that `e2l usage` takes.
@@ -167,7 +172,7 @@ impl Period {
         }
         let period = Interval::new(since, until);
         let found = usage::objects(console.session(), period, (&by, of.as_ref(), runs)).await;
-        found.map(Json).map_err(failed)
+        found.map(Json).map_err(no_answer)
     }
 }
 
@@ -271,21 +276,21 @@ async fn events(State(console): State<Console>, asked: Asked<After>) -> Answer<P
         ..EventsRequest::default()
     };
     let replies = console.session().events(request, true).await;
-    let mut replies = replies.map_err(failed)?;
+    let mut replies = replies.map_err(no_answer)?;
     let mut page = Page {
         events: Vec::new(),
         next: after.to_owned(),
         height,
     };
     while let Some(reply) = replies.next().await {
-        let reply = reply.map_err(failed)?;
+        let reply = reply.map_err(no_answer)?;
         page.height = page.height.max(reply.as_of_height);
         for event in reply.events {
             if event.height == height && index.is_some_and(|index| event.index <= index) {
                 continue;
             }
             page.next = format!("{}-{}", event.height, event.index);
-            page.events.push(read(event).map_err(failed)?.into());
+            page.events.push(read(event).map_err(no_answer)?.into());
             if page.events.len() == limit as usize {
                 return Ok(Json(page));
             }
@@ -303,13 +308,13 @@ async fn events(State(console): State<Console>, asked: Asked<After>) -> Answer<P
 async fn live(
     State(console): State<Console>,
 ) -> Result<Sse<impl Stream<Item = Result<Event, Infallible>>>, Response> {
-    let tip = console.session().status().await.map_err(failed)?.final_height;
+    let tip = console.session().status().await.map_err(no_answer)?.final_height;
     let request = EventsRequest {
         from_height: tip.saturating_add(1),
         follow: true,
         ..EventsRequest::default()
     };
-    let replies = console.session().events(request, true).await.map_err(failed)?;
+    let replies = console.session().events(request, true).await.map_err(no_answer)?;
     let first = futures::stream::once(async move { vec![named("height", &json!(tip))] });
     let later = replies.map(|reply| match reply {
         Ok(reply) => {

@@ -207,9 +207,12 @@ async fn checkpoint(
 ) -> Result<Json<ProofFile>, Response> {
     let height = question(asked).map_err(wrong)?.height;
     let file = async {
-        console.session().current_config().await?;
+        let (_, trusted) = console.session().verifier()?.block(height).await?;
         let sent = Source::block(client(&console), height).await?;
         let proof = FinalHeaderProof::decode(&sent.finality).map_err(Unproven::from)?;
+        if proof.header != trusted.header {
+            return Err(Unproven::Unlinked(height).into());
+        }
         ProofFile::of_final_header(&proof, console.session().anchor())
     };
     file.await.map(Json).map_err(failed)
@@ -235,13 +238,15 @@ async fn state(State(console): State<Console>, asked: Asked<OfState>) -> Answer 
 #[into_params(parameter_in = Query)]
 struct OfChanges {
     /// Only changes that came into force above this height.
-    after: u64,
+    #[param(minimum = 0)]
+    after: i64,
 }
 
 /// Changes of the configuration, one part each.
 #[utoipa::path(get, path = "/api/v1/proofs/changes", params(OfChanges), responses(Proofs))]
 async fn changes(State(console): State<Console>, asked: Asked<OfChanges>) -> Answer {
     let after = question(asked).map_err(wrong)?.after;
+    let after = u64::try_from(after).map_err(|_| unreadable("the height"))?;
     Source::config_changes(client(&console), after)
         .await
         .map(parts)

@@ -45,13 +45,11 @@ impl Electorates {
         membership: &Membership<u64, NodeInfo>,
         applied: &Membership<u64, NodeInfo>,
     ) -> bool {
-        let is_applied = |known: &&Electorate| {
-            applied
-                .get_joint_config()
-                .iter()
-                .any(|ids| known.voters.keys().eq(ids))
-        };
-        let oldest = self.0.iter().find(is_applied).map(|known| known.from);
+        let oldest = applied
+            .get_joint_config()
+            .iter()
+            .filter_map(|ids| self.of(ids))
+            .min();
         membership
             .get_joint_config()
             .iter()
@@ -145,6 +143,15 @@ mod tests {
                 && !known.goes_back(&joint, &joint)
                 && !known.goes_back(&new, &joint)
         );
+        let again = Electorates(
+            [
+                electorate(0, &[1, 2, 3]),
+                electorate(5, &[1, 2, 3, 4]),
+                electorate(9, &[1, 2, 3]),
+            ]
+            .into(),
+        );
+        assert!(again.goes_back(&joint, &one), "4 has joined and left");
         let long = NodeInfo {
             actor: "a".to_owned(),
             address: "x".repeat(MAX_TEXT),

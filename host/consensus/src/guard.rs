@@ -38,6 +38,8 @@ pub struct Guard {
     application: Arc<dyn Application>,
     log: RaftLog,
     applied: Arc<AtomicU64>,
+    /// Index up to which Raft was told to commit. It notes that in the log only after it has answered.
+    told_committed: AtomicU64,
     refused: RefusedLeaders,
     participation: Arc<SharedParticipation>,
     /// Height from which on those vote that the last membership led to.
@@ -98,6 +100,7 @@ impl Guard {
             application,
             log,
             applied,
+            told_committed: AtomicU64::new(0),
             refused: RefusedLeaders::default(),
         }
     }
@@ -116,6 +119,12 @@ impl Guard {
     /// sends later entries first, which Raft does not take.
     pub fn taken(&self, electorate: u64) {
         self.electorate.fetch_max(electorate, Ordering::AcqRel);
+    }
+
+    /// Raft has taken a message that commits the log up to this entry.
+    pub fn saw_commit(&self, commit: Option<LogId<u64>>) {
+        self.told_committed
+            .fetch_max(commit.map_or(0, |id| id.index), Ordering::AcqRel);
     }
 
     /// Tells the guard the membership that Raft has.
@@ -277,7 +286,7 @@ impl Guard {
         let Some((claimed, reach)) = request.leader_commit.zip(last.or(request.prev_log_id)) else {
             return Ok(None);
         };
-        if claimed.index.min(reach.index) <= self.applied.load(Ordering::Acquire) {
+        if claimed.index.min(reach.index) <= self.known_committed()? {
             // It says nothing new. openraft would go back to it if its term is a later one, and end.
             return Ok(None);
         }
@@ -395,7 +404,9 @@ impl Guard {
     /// Up to where the log is committed, as far as this node knows.
     fn known_committed(&self) -> Result<u64, HandleError> {
         let noted = self.noted_commit()?.map_or(0, |noted| noted.index);
-        Ok(noted.max(self.applied.load(Ordering::Acquire)))
+        Ok(noted
+            .max(self.applied.load(Ordering::Acquire))
+            .max(self.told_committed.load(Ordering::Acquire)))
     }
 
     fn noted_commit(&self) -> Result<Option<LogId<u64>>, HandleError> {
@@ -404,11 +415,11 @@ impl Guard {
 
     /// Id of the last entry that is known to be committed.
     fn committed_id(&self) -> Result<Option<LogId<u64>>, HandleError> {
-        let applied = self.applied.load(Ordering::Acquire);
-        if let Some(noted) = self.noted_commit()?.filter(|noted| noted.index >= applied) {
+        let index = self.known_committed()?;
+        if let Some(noted) = self.noted_commit()?.filter(|noted| noted.index >= index) {
             return Ok(Some(noted));
         }
-        match self.held(applied)? {
+        match self.held(index)? {
             Some(entry) => Ok(Some(entry.log_id)),
             None => self.log.purged()?.map(|(_, id)| parse(&id)).transpose(),
         }

@@ -16,10 +16,10 @@ use crate::reached::{Place, Reached};
 use crate::state_machine::StateMachine;
 use crate::tasks::{Proposed, bound_log, follow, hand_over};
 use crate::transport::{MessageKind, Transport};
-use crate::types::{Payload, TypeConfig, encode};
+use crate::types::{Payload, TypeConfig, decode, encode};
 use bytes::Bytes;
 use e2l_store::RaftLog;
-use openraft::raft::{AppendEntriesResponse, VoteRequest, VoteResponse};
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use openraft::{
     ChangeMembers, CommittedLeaderId, Config, LeaderId, LogId, Raft, Snapshot, SnapshotPolicy, Vote,
 };
@@ -63,6 +63,8 @@ pub struct Reach {
 pub struct RaftNode {
     raft: Raft<TypeConfig>,
     guard: Arc<Guard>,
+    /// Held while a message with entries is judged and appended.
+    appending: Arc<tokio::sync::Mutex<()>>,
     log: RaftLog,
     reached: Arc<Reached>,
     application: Arc<dyn Application>,
@@ -147,6 +149,7 @@ impl RaftNode {
         Ok(Self {
             raft,
             guard,
+            appending: Arc::default(),
             log,
             reached: options.reached,
             application,
@@ -318,33 +321,8 @@ impl RaftNode {
         if body.len() > MAX_BODY {
             return Err(HandleError::TooLarge(body.len()));
         }
-        let stopped = |error: &dyn fmt::Display| HandleError::Stopped(error.to_string());
         let answer = match kind {
-            MessageKind::AppendEntries => {
-                let judged = if body.len() <= JUDGED_AT_ONCE {
-                    self.guard.append(authenticated, &body)?
-                } else {
-                    let guard = self.guard.clone();
-                    let judged = tokio::task::spawn_blocking(move || guard.append(authenticated, &body));
-                    judged.await.map_err(|error| stopped(&error))??
-                };
-                self.heard(&judged.request.vote);
-                let (partial, reaches, electorate) =
-                    (judged.is_partial, judged.reaches(), judged.electorate());
-                let vote = judged.request.vote;
-                let answer = self.raft.append_entries(judged.request).await;
-                let mut answer = answer.map_err(|error| stopped(&error))?;
-                if answer == AppendEntriesResponse::Success {
-                    self.guard.taken(electorate);
-                    self.reached.note(&vote, reaches);
-                }
-                if partial && answer == AppendEntriesResponse::Success {
-                    answer = AppendEntriesResponse::PartialSuccess(reaches);
-                    // The leader sends the rest at once, and it takes a moment to execute what comes before.
-                    tokio::time::sleep(NOT_YET).await;
-                }
-                encode(&answer)
-            }
+            MessageKind::AppendEntries => encode(&self.append(authenticated, body).await?),
             MessageKind::Vote => {
                 let request = self.guard.vote(authenticated, &body)?;
                 // Who stands has asked before, and a majority has answered that it hears no leader. Who stands all the same would only end a
@@ -357,7 +335,7 @@ impl RaftNode {
                     encode(&VoteResponse::new(vote, last, false))
                 } else {
                     let vote = request.vote;
-                    let answer = self.raft.vote(request).await.map_err(|error| stopped(&error))?;
+                    let answer = self.raft.vote(request).await.map_err(stopped)?;
                     if answer.vote_granted {
                         self.reached.note(&vote, None);
                         self.elections.voted();
@@ -378,12 +356,51 @@ impl RaftNode {
                     snapshot: Box::new(message.pointer),
                 };
                 let installed = self.raft.install_full_snapshot(message.vote, snapshot).await;
-                let installed = installed.map_err(|error| stopped(&error))?;
+                let installed = installed.map_err(stopped)?;
                 self.guard.taken(electorate);
                 encode(&installed)
             }
         };
-        answer.map(Bytes::from).map_err(|error| stopped(&error))
+        answer.map(Bytes::from).map_err(stopped)
+    }
+
+    /// Judges entries and gives them to Raft, one message at a time: the log must not change between the two steps.
+    async fn append(&self, sender: u64, body: Bytes) -> Result<AppendEntriesResponse<u64>, HandleError> {
+        let is_small = body.len() <= JUDGED_AT_ONCE;
+        let turn = match is_small && is_bare_heartbeat(&body) {
+            true => None,
+            false => Some(self.appending.clone().lock_owned().await),
+        };
+        // The turn goes with the work, which a sender cannot end by hanging up.
+        let guard = self.guard.clone();
+        let judge = move || guard.append(sender, &body).map(|judged| (judged, turn));
+        let (judged, turn) = match is_small {
+            true => judge()?,
+            false => tokio::task::spawn_blocking(judge).await.map_err(stopped)??,
+        };
+        let (vote, partial, reaches) = (judged.request.vote, judged.is_partial, judged.reaches());
+        self.heard(&vote);
+        let (raft, guard) = (self.raft.clone(), self.guard.clone());
+        let answer = tokio::spawn(async move {
+            let (electorate, commit) = (judged.electorate(), judged.request.leader_commit);
+            let answer = raft.append_entries(judged.request).await.map_err(stopped);
+            if matches!(answer, Ok(AppendEntriesResponse::Success)) {
+                guard.taken(electorate);
+                guard.saw_commit(commit);
+            }
+            drop(turn);
+            answer
+        });
+        let answer = answer.await.map_err(stopped)??;
+        if answer == AppendEntriesResponse::Success {
+            self.reached.note(&vote, reaches);
+            if partial {
+                // The leader sends the rest at once, and it takes a moment to execute what comes before.
+                tokio::time::sleep(NOT_YET).await;
+                return Ok(AppendEntriesResponse::PartialSuccess(reaches));
+            }
+        }
+        Ok(answer)
     }
 
     /// Whether this node leads and is followed, or has heard a leader lately. One that leads nobody must not keep another from being elected.
@@ -445,4 +462,14 @@ impl RaftNode {
             tracing::warn!(%error, "ordering did not stop cleanly");
         }
     }
+}
+
+fn stopped(error: impl fmt::Display) -> HandleError {
+    HandleError::Stopped(error.to_string())
+}
+
+/// Whether a message says nothing about the log. Leaders send these beside slow messages, so they must not wait.
+fn is_bare_heartbeat(body: &[u8]) -> bool {
+    decode::<AppendEntriesRequest<TypeConfig>>(body)
+        .is_ok_and(|request| request.prev_log_id.is_none() && request.entries.is_empty())
 }

@@ -795,3 +795,35 @@ async fn a_node_follows_a_leader_whose_term_a_liar_has_raised() {
     heartbeat.vote = Vote::new_committed(5_000_000_000, 3);
     Follower::new().await.append(&heartbeat).await.unwrap();
 }
+
+#[tokio::test]
+async fn messages_that_come_together_are_judged_one_after_the_other() {
+    let (last, invented) = (Some(log_id(1, 1, 3)), Some(log_id(u64::MAX, 1, 3)));
+    let lies = [
+        append(
+            1,
+            Some(log_id(0, 0, 4)),
+            vec![entry(0, 5, EntryPayload::Blank)],
+            None,
+        ),
+        append(2, invented, Vec::new(), invented),
+    ];
+    for lie in lies {
+        let follower = Follower::new().await;
+        let blank = Some(log_id(1, 1, 4));
+        let commit = append(1, last, vec![entry(1, 4, EntryPayload::Blank)], blank);
+        let (committed, _) = tokio::join!(follower.append(&commit), follower.append(&lie));
+        committed.unwrap();
+        let absent = append(3, Some(log_id(0, 0, 5)), Vec::new(), None);
+        assert_eq!(
+            follower.append(&absent).await.unwrap(),
+            AppendEntriesResponse::Conflict
+        );
+        let next = append(3, blank, vec![proposal(3, 5, "third")], Some(log_id(3, 3, 5)));
+        follower.append(&next).await.unwrap();
+        eventually("ordering goes on", || async {
+            follower.ledger.proposals().len() == 3
+        })
+        .await;
+    }
+}

@@ -2,7 +2,7 @@
 
 use crate::admission::inspect;
 use crate::catch_up::{catch_up, check_point, ordered_at};
-use crate::chain::{ChainError, leader_certificate};
+use crate::chain::{ChainError, check_calls, leader_certificate};
 use crate::chain_thread::ChainThread;
 use crate::election::supporters;
 use crate::evidence::check_proposals;
@@ -184,12 +184,7 @@ impl LedgerApplication {
             }
             Err(error) => return Err(error.to_string().into()),
         }
-        // The leader's signature does not cover such calls, so it could give each peer other ones and leave no evidence.
-        if inspected.inspections.iter().any(|envelope| !envelope.described) {
-            return Err("an envelope has other calls than its sender has signed"
-                .to_owned()
-                .into());
-        }
+        check_calls(&inspected).map_err(|void| void.to_string())?;
         self.check_not_idle(proposal)?;
         self.check_quota(proposal, config)?;
         self.check_time(header.time_nano, config)?;

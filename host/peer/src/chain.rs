@@ -61,7 +61,7 @@ impl ChainError {
 
 /// Why a committed proposal is void.
 #[derive(Debug, thiserror::Error)]
-enum Void {
+pub(crate) enum Void {
     #[error(transparent)]
     Encoding(#[from] PackedProposalError),
     #[error(transparent)]
@@ -70,6 +70,17 @@ enum Void {
     Term { signed: u64, appended: u64 },
     #[error("its entry names node {0} as leader, which has not signed it")]
     Leader(u64),
+    #[error("an envelope has other calls than its sender has signed")]
+    Calls,
+}
+
+/// Checks that each envelope has the calls that its header names. No signature covers other calls. With them a leader could give each peer
+/// another block, or have an honest sender's batch refused.
+pub(crate) fn check_calls(inspected: &InspectedProposal) -> Result<(), Void> {
+    match inspected.inspections.iter().all(|envelope| envelope.described) {
+        true => Ok(()),
+        false => Err(Void::Calls),
+    }
 }
 
 /// The chain.
@@ -167,6 +178,7 @@ impl Chain {
             .into());
         }
         self.check(proposal)?;
+        check_calls(&inspected)?;
         // Snapshots name the entry by the block's signer.
         if self
             .config

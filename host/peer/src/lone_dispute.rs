@@ -83,7 +83,10 @@ async fn is_alone(node: &Arc<Node>, links: &Links, dispute: &Divergence) -> bool
         let only_here = agree
             .iter()
             .filter(|actor| !two_faced.contains(actor) && !shared.evidence.convicts_peer_of(actor));
-        only_here.count() >= shared.with_finality(|finality| finality.required(height))
+        // Where all must endorse, all the others are enough to end the dispute. They can then remove the actor.
+        let voters = shared.anchor.config_at(height).voters().count();
+        let all_others = voters.saturating_sub(1).max(voters / 2 + 1);
+        only_here.count() >= all_others.min(shared.with_finality(|finality| finality.required(height)))
     });
     // The process ends.
     judged.await.unwrap_or(false)

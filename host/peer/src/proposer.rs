@@ -284,7 +284,7 @@ fn without_outgrown(node: &Node, limits: &Limits, mut cut: Vec<Pooled>) -> Vec<P
     cut
 }
 
-/// Why a request would only be refused by now. What is refused stays on the ledger, and counts towards nobody's quota.
+/// Why a request would only be refused by now. What is refused stays on the ledger, and counts against the leader's quota.
 fn is_over(node: &Node, envelope: &Envelope) -> Option<&'static str> {
     let Envelope::Request(request) = envelope else {
         return None;

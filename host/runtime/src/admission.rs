@@ -154,6 +154,9 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
             counts.work += work.total();
             limit("units of work for the compiler", counts.work, limits.work)?;
         }
+        if let (Payload::ComponentTypeSection(_), Some(types)) = (&payload, validator.types(0)) {
+            wiring.check_sizes(types)?;
+        }
     }
     Ok(())
 }

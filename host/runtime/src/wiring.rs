@@ -4,6 +4,10 @@
 //! take gigabytes. A contract needs neither, so they are refused before wasmparser reads them.
 
 use crate::admission::{AdmissionError, invalid, limit};
+use wasmparser::component_types::{
+    ComponentAnyTypeId, ComponentDefinedType, ComponentEntityType, ComponentValType,
+};
+use wasmparser::types::TypesRef;
 use wasmparser::{
     BinaryReader, ComponentType, ComponentTypeRef, InstanceTypeDeclaration, Payload, TypeBounds,
 };
@@ -12,6 +16,9 @@ use wasmparser::{
 const MAX_BYTES: u64 = 16 << 10;
 /// Most types and component instances. It also bounds how deeply they can refer to each other.
 const MAX_TYPES: u64 = 256;
+
+/// Most parts of one type when all that it refers to is written out.
+const MAX_PARTS: u64 = 1000;
 
 // First bytes of types and of declarations, from the component model's Binary.md.
 const RESOURCE: u8 = 0x3f;
@@ -25,6 +32,8 @@ const DECLARES_TYPE: u8 = 1;
 pub(crate) struct Wiring {
     bytes: u64,
     types: u64,
+    /// Types whose size is checked.
+    measured: u32,
 }
 
 impl Wiring {
@@ -49,6 +58,21 @@ impl Wiring {
             Payload::CoreTypeSection(_) => needless(),
             _ => Ok(()),
         }
+    }
+
+    /// Checks the types that were validated since the last call. A few bytes can describe a million parts, which wasmparser walks at each use.
+    pub(crate) fn check_sizes(&mut self, types: TypesRef<'_>) -> Result<(), AdmissionError> {
+        for index in self.measured..types.component_type_count() {
+            let (mut left, mut count) = (vec![types.component_any_type_at(index)], 1);
+            while let Some(next) = left.pop() {
+                let parts = parts(types, next);
+                count += parts.len() as u64;
+                limit("or more parts in one of its types", count, MAX_PARTS)?;
+                left.extend(parts.into_iter().flatten());
+            }
+        }
+        self.measured = types.component_type_count();
+        Ok(())
     }
 
     fn type_section(&mut self, reader: &mut BinaryReader<'_>) -> Result<(), AdmissionError> {
@@ -97,6 +121,51 @@ impl Wiring {
     fn count(&mut self, types: u32) -> Result<(), AdmissionError> {
         self.types += u64::from(types);
         limit("types and component instances", self.types, MAX_TYPES)
+    }
+}
+
+/// The direct parts of a type; `None` for a primitive one.
+fn parts(types: TypesRef<'_>, of: ComponentAnyTypeId) -> Vec<Option<ComponentAnyTypeId>> {
+    let values = match of {
+        ComponentAnyTypeId::Defined(id) => values(&types[id]),
+        ComponentAnyTypeId::Func(id) => types[id]
+            .params
+            .iter()
+            .map(|(_, ty)| Some(*ty))
+            .chain([types[id].result])
+            .collect(),
+        ComponentAnyTypeId::Instance(id) => {
+            let exports = types[id].exports.values().map(|export| match export.ty {
+                ComponentEntityType::Func(id) => Some(id.into()),
+                ComponentEntityType::Type { referenced, .. } => Some(referenced),
+                _ => None,
+            });
+            return exports.collect();
+        }
+        ComponentAnyTypeId::Resource(_) | ComponentAnyTypeId::Component(_) => Vec::new(),
+    };
+    let defined = |value| match value {
+        Some(ComponentValType::Type(id)) => Some(id.into()),
+        _ => None,
+    };
+    values.into_iter().map(defined).collect()
+}
+
+/// The fields or cases of a value's type; `None` for a case without a value.
+fn values(of: &ComponentDefinedType) -> Vec<Option<ComponentValType>> {
+    use ComponentDefinedType as Type;
+    match of {
+        Type::Record(record) => record.fields.values().copied().map(Some).collect(),
+        Type::Variant(variant) => variant.cases.values().map(|case| case.ty).collect(),
+        Type::Tuple(tuple) => tuple.types.iter().copied().map(Some).collect(),
+        Type::List { element: ty, .. }
+        | Type::FixedLengthList { element: ty, .. }
+        | Type::Option { ty, .. } => vec![Some(*ty)],
+        Type::Map { key, value, .. } => vec![Some(*key), Some(*value)],
+        Type::Result { ok, err, .. } => vec![*ok, *err],
+        Type::Future { ty, .. } | Type::Stream { ty, .. } => vec![*ty],
+        Type::Flags(names) | Type::Enum(names) => vec![None; names.len()],
+        Type::Primitive(_) | Type::Own(_) | Type::Borrow(_) => Vec::new(),
     }
 }
 

@@ -314,7 +314,17 @@ fn the_worst_that_passes_is_compiled_in_bounded_memory_and_time() {
 fn types_that_would_overflow_the_stack_or_multiply_are_not_read() {
     let nested = |depth| [&[1][..], &[0x42, 1, 1].repeat(depth), &[0x42, 0]].concat();
     let exports_a_resource = vec![1, 0x42, 1, 4, 0, 1, b'r', 3, 1];
-    for data in [nested(1), nested(5000), nested(1_000_000), exports_a_resource] {
+    // Each is a pair of the one before.
+    let pairs = [17, 0x7d]
+        .into_iter()
+        .chain((0..16).flat_map(|before| [0x6f, 2, before, before]));
+    for data in [
+        pairs.collect(),
+        nested(1),
+        nested(5000),
+        nested(1_000_000),
+        exports_a_resource,
+    ] {
         let mut component = wasm_encoder::Component::new();
         component.section(&wasm_encoder::RawSection { id: 7, data: &data });
         let refused = check(&component.finish()).unwrap_err();

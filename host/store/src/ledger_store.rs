@@ -9,7 +9,8 @@ use crate::options::StoreOptions;
 use crate::records::Skeleton;
 use crate::seal::seal;
 use crate::sign_once::{SignOnce, SignRecord, Signed, Statement};
-use crate::view::{SkeletonCache, View};
+use crate::skeleton_cache::SkeletonCache;
+use crate::view::View;
 use crate::votes::{ActorVote, NewestVotes, votes_at};
 use crate::write::BlockWrite;
 use e2l_ledger::{Canonical, Digest, Genesis, Header, StateKey, Vote};
@@ -78,7 +79,7 @@ impl LedgerStore {
     /// Does not open on corruption, naming record and remedy.
     pub fn open(dir: &Path, options: &StoreOptions) -> Result<Self, StoreError> {
         let database = Arc::new(Database::open(dir, &options.database(), options.columns())?);
-        let skeletons = Arc::new(SkeletonCache::new(options.cached_skeletons));
+        let skeletons = Arc::new(SkeletonCache::new(options.skeleton_cache_bytes));
         let genesis = database
             .get_named(META, GENESIS)?
             .map(|content| Genesis::decode(&content).map_err(|error| database.corrupt(META, GENESIS, error)))

@@ -32,6 +32,7 @@ mod repair;
 mod seal;
 mod set_aside;
 mod sign_once;
+mod skeleton_cache;
 mod snapshot;
 mod syncs;
 mod transactions;

@@ -14,9 +14,9 @@ pub struct StoreOptions {
     pub write_buffer_bytes: usize,
     /// Threads for writing and compacting files. Default 2.
     pub background_jobs: u16,
-    /// Block skeletons (envelope headers) kept for reading logs. A skeleton of one batch takes 1 KB, of a
-    /// thousand requests 500 KB. Default 16, at least 1.
-    pub cached_skeletons: usize,
+    /// Bytes of block skeletons (envelope headers) kept for reading logs. A skeleton of one batch takes 1 KB, of a
+    /// thousand requests 500 KB. Default 8 MiB.
+    pub skeleton_cache_bytes: usize,
 }
 
 impl Default for StoreOptions {
@@ -25,7 +25,7 @@ impl Default for StoreOptions {
             block_cache_bytes: 16 << 20,
             write_buffer_bytes: 12 << 20,
             background_jobs: 2,
-            cached_skeletons: 16,
+            skeleton_cache_bytes: 8 << 20,
         }
     }
 }

@@ -9,14 +9,12 @@ use crate::error::StoreError;
 use crate::ledger_store::Tip;
 use crate::records::Skeleton;
 use crate::seal::unseal;
+use crate::skeleton_cache::SkeletonCache;
 use crate::snapshot::OwnedSnapshot;
 use crate::transactions::{StoredTransaction, TransactionChunk, read_transactions};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::{Block, Canonical, Digest, Header, LogHead, Member, StateKey};
-use lru::LruCache;
-use parking_lot::Mutex;
 use rocksdb::{DBPinnableSlice, DBRawIterator, ReadOptions};
-use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 /// Where a batch stands on the ledger.
@@ -39,20 +37,6 @@ struct Inner {
     snapshot: OwnedSnapshot,
     tip: Option<Arc<Tip>>,
     skeletons: Arc<SkeletonCache>,
-}
-
-/// Skeletons read last; blocks never change, so all views share them.
-pub(crate) struct SkeletonCache(Mutex<LruCache<u64, Arc<Skeleton>>>);
-
-impl SkeletonCache {
-    pub(crate) fn new(capacity: usize) -> Self {
-        let capacity = NonZeroUsize::new(capacity).unwrap_or(NonZeroUsize::MIN);
-        Self(Mutex::new(LruCache::new(capacity)))
-    }
-
-    pub(crate) fn forget(&self, height: u64) {
-        self.0.lock().pop(&height);
-    }
 }
 
 impl View {
@@ -273,14 +257,14 @@ impl View {
 
     /// The skeleton of a block, checked against its header.
     pub(crate) fn skeleton(&self, height: u64) -> Result<Arc<Skeleton>, StoreError> {
-        if let Some(skeleton) = self.0.skeletons.0.lock().get(&height) {
-            return Ok(Arc::clone(skeleton));
+        if let Some(skeleton) = self.0.skeletons.get(height) {
+            return Ok(skeleton);
         }
         let header = self
             .header(height)?
             .ok_or_else(|| self.missing(HEADERS, height))?;
         let skeleton = Arc::new(self.read_skeleton(&header)?);
-        self.0.skeletons.0.lock().put(height, Arc::clone(&skeleton));
+        self.0.skeletons.put(height, Arc::clone(&skeleton));
         Ok(skeleton)
     }
 

@@ -6,7 +6,7 @@ use crate::usage::{Interval, Watch, merged};
 use crate::verify::{Source, Unproven};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Index;
-use e2l_ledger::event::{Day, Event};
+use e2l_ledger::event::{Day, Event, Observation};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -90,7 +90,7 @@ impl<S: Source> Gatherer<'_, S> {
             .filter(|one| !known.contains_key(one))
             .cloned()
             .collect();
-        let read = futures::stream::iter(missing).map(|recorder| self.watch(recorder, &[]));
+        let read = futures::stream::iter(missing).map(|recorder| self.watch(recorder, &[], u64::MAX));
         let mut read = std::pin::pin!(read.buffer_unordered(AT_ONCE));
         while let Some((recorder, watch)) = read.try_next().await? {
             known.insert(recorder, watch);
@@ -101,17 +101,22 @@ impl<S: Source> Gatherer<'_, S> {
             .collect())
     }
 
-    /// A collector's own history. Of its inventories only these containers are kept.
+    /// A collector's own history. Of its inventories only these containers are kept, whose events are complete up to `height`.
     async fn watch(
         &self,
         recorder: Recorder,
         containers: &[&Container],
+        height: u64,
     ) -> Result<(Recorder, Arc<Watch>), S::Error> {
         let ids: BTreeSet<&str> = containers.iter().map(|one| one.id.as_str()).collect();
         let needed = merged(containers.iter().flat_map(|one| one.doubtful_times()).collect());
         let mut watch = Watch::default();
         let note = |entry: LogEntry| {
             let mut event = Event::decode(&entry.value)?;
+            // A later sign of life would prolong a run whose end an older answer has left out.
+            if entry.provenance.height > height && event.observation != Observation::Gap {
+                return Ok(());
+            }
             // A collector whose clock is ahead has not watched the time to come.
             event.time_nano = event.time_nano.min(entry.provenance.block_time_nano);
             watch.note(&event, |id| ids.contains(id));
@@ -134,9 +139,10 @@ impl<S: Source> Gatherer<'_, S> {
                 .or_default()
                 .push(container);
         }
+        let (height, _) = self.as_of();
         let read: Vec<_> = wanted
             .iter()
-            .map(|(recorder, own)| self.watch(recorder.clone(), own))
+            .map(|(recorder, own)| self.watch(recorder.clone(), own, height))
             .collect();
         let read = futures::stream::iter(read).buffer_unordered(AT_ONCE);
         let mut watches: BTreeMap<_, _> = read.try_collect().await?;

@@ -50,12 +50,19 @@ impl Objects {
         }
         // A gap may be all that is known of a container.
         if event.subject.local_id().is_some() && (event.kind != EventKind::Collector || is_gap) {
-            let object = Object {
-                id: event.actor_id.to_owned(),
-                name: name.unwrap_or_default().to_owned(),
-                recorder: Recorder::from(&*entry.provenance.sender),
-            };
-            self.found.insert(object, event.time_nano);
+            let old_name = attribute("oldName").filter(|_| event.action == "rename");
+            for name in old_name
+                .map(|old| old.trim_start_matches('/'))
+                .into_iter()
+                .chain([name.unwrap_or_default()])
+            {
+                let object = Object {
+                    id: event.actor_id.to_owned(),
+                    name: name.to_owned(),
+                    recorder: Recorder::from(&*entry.provenance.sender),
+                };
+                self.found.insert(object, event.time_nano);
+            }
         }
         if is_gap {
             self.gaps.push(entry);

@@ -49,16 +49,7 @@ async fn the_time_of_a_proposal_is_checked_although_the_rest_cannot_be_yet() {
     stage
         .liar
         .propose(PackedProposal::pack(&late).encode().into(), None);
-    for actor in HONEST {
-        wait_until("it is refused", PATIENCE, || {
-            stage
-                .network
-                .peer_log(actor)
-                .contains("ahead of this peer's clock")
-                .then_some(())
-        });
-    }
-    stage.the_honest_go_on(1).await;
+    is_refused(&mut stage, "ahead of this peer's clock").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -103,4 +94,28 @@ async fn two_peers_go_on_without_a_leader_that_has_split_them() {
         .unwrap()
         .unwrap();
     stage.the_honest_go_on(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_block_comes_of_a_batch_whose_calls_the_leader_has_changed() {
+    let mut stage = Stage::set("majority").await;
+    let mut batch = stage.batch(0);
+    if let e2l_ledger::Envelope::Batch(batch) = &mut batch.0 {
+        batch.calls[0].argument.push(0);
+    }
+    let payload = stage
+        .liar
+        .continue_story(&mut stage.liar.beginning.clone(), batch);
+    stage.liar.propose(payload, None);
+    is_refused(&mut stage, "other calls than its sender has signed").await;
+}
+
+async fn is_refused(stage: &mut Stage, words: &str) {
+    for actor in HONEST {
+        wait_until("it is refused", PATIENCE, || {
+            stage.network.peer_log(actor).contains(words).then_some(())
+        });
+    }
+    stage.the_honest_go_on(1).await;
+    assert_eq!(stage.outcome().await.finals, [1, 1]);
 }

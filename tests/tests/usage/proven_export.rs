@@ -81,4 +81,13 @@ fn rows_are_computed_again_without_a_peer() {
         forged.as_object_mut().unwrap().remove("proofs");
     });
     verify(network, &updated, 0, "The rows are NOT proven");
+    let (manifest, genesis) = (updated.join("manifest.json"), network.root().join("genesis.json"));
+    let strict = [
+        "verify",
+        manifest.to_str().unwrap(),
+        "--genesis",
+        genesis.to_str().unwrap(),
+        "--require-proofs",
+    ];
+    assert_eq!(network.e2l("user", &strict).status.code(), Some(3));
 }

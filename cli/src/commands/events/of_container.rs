@@ -1,7 +1,7 @@
 //! Reads one container's events from its histories, which costs far less than reading every block.
 
 use super::EventsArgs;
-use crate::commands::history::search::{choose, search};
+use crate::commands::history::search::choose;
 use crate::error::CliResult;
 use crate::history_read::Reader;
 use crate::session::Session;
@@ -63,18 +63,10 @@ async fn past(session: &Session, filter: &wire::EventFilter, height: u64) -> Cli
     let (_, block) = verifier.block(height).await?;
     let reader = Reader::new(session, EVENTS_CONTRACT, true);
     let (wanted, mut ids) = (filter.collector.as_str(), filter.container_ids.clone());
-    if ids.is_empty() {
-        let mut found = search(
-            &reader,
-            &filter.container,
-            Some(wanted).filter(|name| name.contains('/')),
-        )
-        .await?
-        .found;
-        found.retain(|id, _| matches!(Subject::of(id), Some(Subject::Container(_))));
-        ids.extend(choose(&filter.container, &found)?);
-    }
     let counts = |one: &Recorder| wanted.is_empty() || one.name == wanted || one.is(wanted);
+    if ids.is_empty() {
+        ids = unlisted(&reader, &filter.container, counts).await?;
+    }
     let entries = reader
         .gather(async |gatherer| gatherer.up_to(height).events_of(&ids, counts).await)
         .await?;
@@ -86,4 +78,35 @@ async fn past(session: &Session, filter: &wire::EventFilter, height: u64) -> Cli
         as_of_time_nano: block.header.time_nano,
         caught_up: true,
     })
+}
+
+/// The containers that had a name which no list has, or else the one whose id begins with the text.
+async fn unlisted(
+    reader: &Reader<'_>,
+    text: &str,
+    counts: impl Fn(&Recorder) -> bool,
+) -> CliResult<Vec<String>> {
+    let mut found = reader
+        .gather(async |gatherer| gatherer.search(text).await)
+        .await?
+        .found;
+    found.retain(|one, _| {
+        counts(&one.recorder) && matches!(Subject::of(&one.id), Some(Subject::Container(_)))
+    });
+    let mut named: Vec<String> = found
+        .keys()
+        .filter(|one| one.name == text)
+        .map(|one| one.id.clone())
+        .collect();
+    named.dedup();
+    if named.is_empty() {
+        named.extend(choose(
+            text,
+            &found
+                .into_iter()
+                .map(|(one, time)| (one.id, (time, one.name)))
+                .collect(),
+        )?);
+    }
+    Ok(named)
 }

@@ -210,6 +210,9 @@ impl Manifest {
         as_of
             .verify(genesis)
             .map_err(|error: FileError| refused(format!("its block is not proven: {}", quoted(error))))?;
+        if !self.files.is_sorted_by(|one, next| one.day < next.day) {
+            return Err(refused("its days are repeated or out of order".to_owned()));
+        }
         let listed: BTreeSet<PathBuf> = self.files.iter().map(|file| directory.join(&file.path)).collect();
         if let Some(other) = data_files(directory)?.difference(&listed).next() {
             return Err(refused(format!(
@@ -231,7 +234,7 @@ impl Manifest {
                 )));
             }
             let path = directory.join(path);
-            if file_digest(&path)? != file.blake3 {
+            if file_digest(&path)? != file.blake3 || path.metadata()?.len() != file.bytes {
                 return Err(refused(format!(
                     "{} was changed after it was written",
                     path.display()

@@ -173,7 +173,7 @@ pub async fn verify_day(
     let refused = |why: String| {
         CliError::refused(
             format!("{} is NOT proven: {why}", quoted(&file.path)),
-            "do not rely on it. If another release of e2l has written it, verify it with that release",
+            "do not rely on it: ask for the whole export, and use the release of e2l that wrote it",
         )
     };
     let day = Day::parse(&file.day).filter(|day| manifest.path(*day) == file.path);
@@ -194,7 +194,7 @@ pub async fn verify_day(
         // Old pages of events stay good while the day has no new events. Runs and usage also depend on other days.
         let is_events = manifest.rows_of == What::Events;
         check_age(if is_events { &head } else { &rows }, manifest.height())?;
-        let is_whole = !is_events || count >= events;
+        let is_whole = events == file.events && (!is_events || count >= events);
         CliResult::Ok(is_whole && count == file.rows && file_digest(again.path())? == file.blake3)
     };
     match is_same.await {

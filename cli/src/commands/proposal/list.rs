@@ -24,10 +24,10 @@ pub(super) async fn list(session: &Session) -> CliResult<()> {
     let mut table = Table::new([
         Column::new("PROPOSAL"),
         Column::new("STATUS"),
-        Column::new("CHANGES").shrink(12),
+        Column::new("CHANGES").shrink(24),
         Column::new("PROPOSED BY").shrink(8).optional(1),
         Column::new("APPROVED BY").shrink(8).optional(2),
-        Column::new("WAITS FOR").shrink(8),
+        Column::new("WAITS FOR").shrink(18),
     ]);
     let mut items = Vec::new();
     let height = block.header.height;

@@ -87,6 +87,7 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     }
     if let Some(actors) = awaited(session, &record, height) {
         writeln!(out, "waits for     {actors}")?;
+        writeln!(out, "to approve    e2l proposal approve {:.12}", id.to_string())?;
     }
     session.note(&match is_proven {
         true => format!("as of height {height}, proven against the genesis"),
@@ -116,9 +117,7 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
             )
         }));
         if holders.is_empty() {
-            lines.push(
-                "  which has signed nothing on the ledger: only the proposer says whose it is".to_owned(),
-            );
+            lines.push("  not on the ledger: only the proposer says whose it is".to_owned());
         }
     }
     Ok(lines)

@@ -285,8 +285,13 @@ impl Pool {
         if inner.requests.contains_key(&id) {
             return Ok(Taken::Waiting);
         }
-        let full = inner.held + pooled.envelope.size() > self.options.max_bytes;
-        if full || inner.requests.len() >= self.options.max_requests {
+        // An actor's requests count twice, so that it takes at most half of what the others leave free.
+        let entries = inner.requests.values().map(|request| &request.entry);
+        let own =
+            entries.filter(|entry| entry.pooled.envelope.sender().actor == pooled.envelope.sender().actor);
+        let (count, bytes) = own.fold((0, 0), |(count, bytes), entry| (count + 1, bytes + entry.held()));
+        let full = inner.held + bytes + pooled.envelope.size() > self.options.max_bytes;
+        if full || inner.requests.len() + count >= self.options.max_requests {
             return Err(busy());
         }
         let entry = Entry::new(pooled);

@@ -304,3 +304,23 @@ fn what_waits_under_a_number_that_a_block_gives_to_another_batch_is_shown() {
     assert_eq!(rivals[0].envelope, told_here[0].envelope);
     assert_eq!(pool.load().0, 1, "its next one waits on");
 }
+
+#[test]
+fn one_actors_requests_leave_room_for_anothers() {
+    let pool = Pool::new(PoolOptions {
+        max_requests: 20,
+        ..PoolOptions::default()
+    });
+    let admin = Collector::new("admin");
+    assert_eq!(
+        (0..30)
+            .filter(|number| take(&pool, request(&admin, *number)).is_ok())
+            .count(),
+        10
+    );
+    let mut other = request(&admin, 99);
+    if let Envelope::Request(request) = Arc::make_mut(&mut other.envelope) {
+        request.header.sender.actor = "another".to_owned();
+    }
+    take(&pool, other).unwrap();
+}
