@@ -429,7 +429,7 @@ impl Source for Mixed {
 #[test]
 fn a_newer_heartbeat_does_not_prolong_a_run_whose_end_is_withheld() {
     let mut events = vec![statement("one", BEGINNING)];
-    events.extend(minute(1, BEGINNING + DAY / 4));
+    events.extend(minute(1, 3600));
     events.push(statement("one", BEGINNING + DAY / 2));
     let end = events.iter().position(|event| event.action == "die").unwrap();
     let [old, new] = [end, events.len()].map(|count| {
@@ -448,7 +448,7 @@ fn a_newer_heartbeat_does_not_prolong_a_run_whose_end_is_withheld() {
 
 #[test]
 fn a_search_finds_a_name_that_only_a_rename_mentions() {
-    let mut renamed = minute(1, BEGINNING).remove(0);
+    let mut renamed = minute(1, 0).remove(0);
     renamed.action = "rename".to_owned();
     renamed
         .attributes

@@ -19,7 +19,9 @@ use crate::transport::{MessageKind, Transport};
 use crate::types::{Payload, TypeConfig, decode, encode};
 use bytes::Bytes;
 use e2l_store::RaftLog;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
+use openraft::raft::{
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
+};
 use openraft::{
     ChangeMembers, CommittedLeaderId, Config, LeaderId, LogId, Raft, Snapshot, SnapshotPolicy, Vote,
 };
@@ -63,7 +65,7 @@ pub struct Reach {
 pub struct RaftNode {
     raft: Raft<TypeConfig>,
     guard: Arc<Guard>,
-    /// Held while a message with entries is judged and appended.
+    /// Held while a message with entries is judged and appended, or a snapshot is installed.
     appending: Arc<tokio::sync::Mutex<()>>,
     log: RaftLog,
     reached: Arc<Reached>,
@@ -347,19 +349,7 @@ impl RaftNode {
                 let poll = self.guard.poll(authenticated, &body)?;
                 encode(&(!self.is_led() && poll.last >= self.raft.data_metrics().borrow().last_log))
             }
-            MessageKind::Snapshot => {
-                let message = self.guard.snapshot(authenticated, &body)?;
-                let electorate = self.guard.point(&message).await?;
-                self.heard(&message.vote);
-                let snapshot = Snapshot {
-                    meta: message.meta,
-                    snapshot: Box::new(message.pointer),
-                };
-                let installed = self.raft.install_full_snapshot(message.vote, snapshot).await;
-                let installed = installed.map_err(stopped)?;
-                self.guard.taken(electorate);
-                encode(&installed)
-            }
+            MessageKind::Snapshot => encode(&self.install(authenticated, &body).await?),
         };
         answer.map(Bytes::from).map_err(stopped)
     }
@@ -401,6 +391,29 @@ impl RaftNode {
             }
         }
         Ok(answer)
+    }
+
+    /// Judges a snapshot and gives it to Raft. It changes the log, so it takes its turn as entries do.
+    async fn install(&self, sender: u64, body: &[u8]) -> Result<SnapshotResponse<u64>, HandleError> {
+        let message = self.guard.snapshot(sender, body)?;
+        let electorate = self.guard.point(&message).await?;
+        self.heard(&message.vote);
+        let turn = self.appending.clone().lock_owned().await;
+        let (raft, guard) = (self.raft.clone(), self.guard.clone());
+        let installed = tokio::spawn(async move {
+            let snapshot = Snapshot {
+                meta: message.meta,
+                snapshot: Box::new(message.pointer),
+            };
+            let installed = raft
+                .install_full_snapshot(message.vote, snapshot)
+                .await
+                .map_err(stopped)?;
+            guard.taken(electorate);
+            drop(turn);
+            Ok(installed)
+        });
+        installed.await.map_err(stopped)?
     }
 
     /// Whether this node leads and is followed, or has heard a leader lately. One that leads nobody must not keep another from being elected.

@@ -164,7 +164,13 @@ pub fn answers(block: &Block) -> Vec<(&Envelope, Answer)> {
         let (envelope, results) = (outcome.envelope, outcome.results);
         if let (true, Some(result)) = (outcome.refused, results.first()) {
             let message = String::from_utf8_lossy(&result.output).into_owned();
-            answers.push((envelope, Err(refusal(reason_of(result.code), message))));
+            // A leader can cause this refusal, by leaving out the certificate or by dating the block back. So the collector must not give
+            // up. If its certificate is bad, this peer finds that itself when the batch comes again.
+            let reason = match (envelope, result.code) {
+                (Envelope::Batch(_), ValidationCode::BadCreatorSignature) => Reason::Unavailable,
+                (_, code) => reason_of(code),
+            };
+            answers.push((envelope, Err(refusal(reason, message))));
             continue;
         }
         let is_request = matches!(envelope, Envelope::Request(_));
