@@ -439,10 +439,10 @@ fn a_newer_heartbeat_does_not_prolong_a_run_whose_end_is_withheld() {
             .for_each(|event| ledger.record("one", event));
         ledger
     });
-    let (truth, _) = lines(&old, None, asked(BEGINNING, None));
+    let (truth, _) = lines(&old, None, asked(0, None));
     let mixed = verifier(&Ledger::default()).of(Mixed(old, new));
     let gatherer = Gatherer::new(&mixed, "eventdb", None, &|_, _, _| {});
-    let gathered = futures::executor::block_on(gatherer.gather(asked(BEGINNING, None))).unwrap();
+    let gathered = futures::executor::block_on(gatherer.gather(asked(0, None))).unwrap();
     assert_eq!((truth.len(), gathered.usage(&Key::Service).lines()), (1, truth));
 }
 
