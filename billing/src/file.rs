@@ -83,7 +83,7 @@ impl StatementFile {
         })
     }
 
-    /// The same with another system's bill that it is compared with.
+    /// Attaches another system's bill for comparison.
     pub fn with_bill(self, bill: Vec<BilledRow>) -> Self {
         let bill = Some(bill);
         Self { bill, ..self }

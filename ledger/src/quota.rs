@@ -54,7 +54,7 @@ impl QuotaUse {
         self.at(quota, time_nano) < quota.saturating_mul(2 + reserve(envelope))
     }
 
-    /// Whether a certificate of such a member may come to the ledger. As late as what decides on proposals: whoever decides may need a new one.
+    /// Whether this member may add a certificate. The limit is the one for deciding on proposals, because a decision may need a new certificate.
     pub fn may_bring_certificate(&self, quota: u64, time_nano: i64) -> bool {
         self.at(quota, time_nano) < quota.saturating_mul(3)
     }

@@ -167,18 +167,8 @@ async fn one_false_acknowledgement_stops_finality_for_a_while_only() {
     let mut collector = members.collector(1, "provider").unwrap();
     collector.submit(vec![event("web", "start")]).await.unwrap();
     members.settled(&Network::actors(), 1).await.unwrap();
-    let leader = network.wait_for_leader();
-    let liar = Network::actors()
-        .into_iter()
-        .find(|actor| *actor != leader)
-        .unwrap();
-    network.kill_peer(liar);
-    network.wait_for_leader();
+    let (liar, others) = kill_a_follower(&mut network);
     let identity = members.identity(liar, Role::Peer, "peer").unwrap();
-    let others: Vec<&str> = Network::actors()
-        .into_iter()
-        .filter(|actor| *actor != liar)
-        .collect();
     for actor in &others {
         let false_vote = Vote::Acknowledgement(Acknowledgement {
             network: members.digest(),
@@ -220,6 +210,22 @@ async fn one_false_acknowledgement_stops_finality_for_a_while_only() {
     waits.abort();
 }
 
+/// Kills a follower's peer, so that the test can lie with its key. Returns its actor and the other actors.
+fn kill_a_follower(network: &mut Network) -> (&'static str, Vec<&'static str>) {
+    let leader = network.wait_for_leader();
+    let liar = Network::actors()
+        .into_iter()
+        .find(|actor| *actor != leader)
+        .unwrap();
+    network.kill_peer(liar);
+    network.wait_for_leader();
+    let others: Vec<&str> = Network::actors()
+        .into_iter()
+        .filter(|actor| *actor != liar)
+        .collect();
+    (liar, others)
+}
+
 /// An announcement of one vote.
 fn says(identity: &Arc<Identity>, vote: Vote) -> wire::AnnounceRequest {
     wire::AnnounceRequest {
@@ -246,18 +252,8 @@ async fn a_peer_that_tells_two_peers_two_headers_is_convicted_by_both() {
     let mut collector = members.collector(1, "provider").unwrap();
     collector.submit(vec![event("web", "start")]).await.unwrap();
     members.settled(&Network::actors(), 1).await.unwrap();
-    let leader = network.wait_for_leader();
-    let liar = Network::actors()
-        .into_iter()
-        .find(|actor| *actor != leader)
-        .unwrap();
-    network.kill_peer(liar);
-    network.wait_for_leader();
+    let (liar, others) = kill_a_follower(&mut network);
     let identity = members.identity(liar, Role::Peer, "peer").unwrap();
-    let others: Vec<&str> = Network::actors()
-        .into_iter()
-        .filter(|actor| *actor != liar)
-        .collect();
     for (header, actor) in (1..).zip(&others) {
         let mut stub = speak_as(&members, &identity, actor).await;
         announce(&mut stub, endorses(&members, &identity, 2, header))

@@ -420,7 +420,7 @@ pub struct GetLogPageReply {
     /// Canonical encoding of a log page's proof (docs/format/proofs.md).
     #[prost(bytes = "bytes", tag = "1")]
     pub proof: ::prost::bytes::Bytes,
-    /// The same for the first of `more_logs`, in their order.
+    /// Proofs for `more_logs`, in request order. The list ends early when the reply is full.
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub more_proofs: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }

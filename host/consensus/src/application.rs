@@ -95,7 +95,7 @@ pub struct SnapshotPoint {
     pub height: u64,
     /// Digest of its header.
     pub header: [u8; 32],
-    /// Where it was ordered: whoever gets there goes on after that entry.
+    /// The block's entry in the Raft log. A node that installs the snapshot continues after this entry.
     pub ordered: OrderedAt,
 }
 

@@ -23,7 +23,7 @@ use std::time::{Instant, UNIX_EPOCH};
 
 /// Largest message, bytes.
 pub const MAX_BODY: usize = 64 << 20;
-/// Largest proposal, bytes. Whoever takes one must be able to pass it on in a message of its own.
+/// Largest proposal, in bytes. It is below [`MAX_BODY`] so that a later leader can send it on in one message.
 const MAX_PROPOSAL: usize = MAX_BODY - (4 << 20);
 
 /// The highest term that is accepted: the milliseconds since the Unix epoch. A huge term would end all elections. The bound must not depend on a
@@ -157,8 +157,7 @@ impl Guard {
         Ok(())
     }
 
-    /// Whether a majority has voted for who sends as a leader: any node can say that it leads, and the true leader would not be heard any
-    /// more.
+    /// Checks that a majority voted for the sender. Otherwise any node could claim to lead and displace the real leader.
     fn check_elected(&self, vote: &Vote<u64>) -> Result<(), HandleError> {
         let LeaderId {
             term,
@@ -338,6 +337,7 @@ impl Guard {
         let committed = self.committed_id()?;
         let (mut fresh, mut retold) = (Vec::new(), Vec::new());
         let mut electorate = self.electorate.load(Ordering::Acquire);
+        let mut acceptable = request.entries.len();
         for (place, entry) in request.entries.iter().enumerate() {
             let (found, found_term) = (entry.log_id.index, entry.log_id.leader_id.term);
             let order = |why| {
@@ -371,28 +371,25 @@ impl Guard {
                 retold.push(entry);
             }
             if held != Held::Same {
-                match self.led_to(entry, electorate)? {
-                    Some(from) => electorate = from,
-                    None => {
-                        self.check_fresh(request.vote.leader_id, &fresh)?;
-                        self.retell(&retold)?;
-                        return Ok((place, electorate));
-                    }
-                }
+                let Some(from) = self.led_to(entry, electorate)? else {
+                    acceptable = place;
+                    break;
+                };
+                electorate = from;
                 fresh.push(entry);
             }
         }
         self.check_fresh(request.vote.leader_id, &fresh)?;
         self.retell(&retold)?;
-        Ok((request.entries.len(), electorate))
+        Ok((acceptable, electorate))
     }
 
-    /// Takes the leader's content of entries in place of what an earlier one has told only this node. Raft sees nothing of it: the places are
-    /// the same.
+    /// Overwrites entries with the current leader's version, where an earlier leader sent this node a different one.
+    /// The log ids do not change, so Raft does not notice.
     fn retell(&self, entries: &[&Entry<TypeConfig>]) -> Result<(), HandleError> {
         for entry in entries {
             let bytes = encode_entry(entry).map_err(|error| HandleError::Malformed(error.to_string()))?;
-            // Whoever reads the log sees the old content or the new one.
+            // The lock makes the disk and the cache change together.
             let mut recent = self.recent.lock();
             self.log.replace(entry.log_id.index, &bytes)?;
             recent.replace((*entry).clone());
@@ -467,8 +464,8 @@ impl Guard {
             .map(|_| membership.membership().clone())
     }
 
-    /// Raft cuts off all entries from one on that the leader's log does not have. What a leader has sent in its term is in its log, so that
-    /// it never has to be cut off in that term; whoever was told to would know less after a restart than it has confirmed.
+    /// Refuses to truncate entries that the current leader sent in its own term. An honest leader never asks for that.
+    /// This node would lose entries that it has already confirmed.
     fn check_cut(&self, index: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
         let last = self.log.last_index().map(|last| self.held(last)).transpose()?;
         let is_own = last

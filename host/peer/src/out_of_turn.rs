@@ -1,7 +1,7 @@
-//! Proposals that a peer takes into its Raft log before it can say whether a block comes of them, because it has still to execute those below.
+//! Limits on proposals that a peer must append before it has executed the blocks below them.
 //!
-//! A leader that lies could fill the log with proposals of which no block ever comes. So each must be signed by a peer of the network, and only so
-//! many bytes of one signer are taken before the next block is there.
+//! The peer cannot fully check such proposals, so a malicious leader could fill its Raft log with invalid ones.
+//! Each must therefore be signed by a peer of the network. Each signer also has a budget of bytes, which every new block resets.
 
 use crate::chain::leader_certificate;
 use crate::election::is_of_peer;

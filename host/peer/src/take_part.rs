@@ -193,8 +193,8 @@ async fn follow_until_whole(node: &Node, raft: &RaftNode, links: &Links) -> Resu
     close_notes(node)
 }
 
-/// Whether so many voters are left out that a leader needs the votes of all others. Waiting for a leader would never end then. It is not needed
-/// either: whoever all others vote for has every entry that one of them has committed.
+/// Whether an election needs the vote of every voter that is not left out. This peer must then vote without waiting for a leader.
+/// The winner still has every committed entry that a remaining voter holds, because each of them voted for it.
 fn needs_every_vote(node: &Node) -> bool {
     let left_out = node.left_out_voters();
     left_out > 0 && node.config().voters().count() - left_out == majority_of_others(node) + 1

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Objects that are listed when a text stands for several.
 const MAX_CANDIDATES: usize = 10;
-/// Entries of each actor's list that are read, the newest, and up to a page more: whoever records the same name again and again keeps nobody
-/// waiting.
+/// How many of the newest entries are read from each actor's list, plus at most one page.
+/// The limit keeps a collector that repeats one name from slowing the search.
 const NEWEST: u64 = 1000;
 /// What to do then.
 const NAME_ONE: &str =

@@ -6,8 +6,9 @@ use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::limits::{parse_setting, with_settings};
 use crate::session::Session;
-use e2l_ledger::governance::MAX_NOTE;
-use e2l_ledger::governance::{Change, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function};
+use e2l_ledger::governance::{
+    Change, GOVERNANCE, GovernanceProposal, MAX_NOTE, ProposedChange, Proposing, function,
+};
 use e2l_ledger::{Call, Canonical, Certificate, Digest, EngineProfile, Policy, StateKey};
 use std::collections::BTreeSet;
 use std::io::ErrorKind;

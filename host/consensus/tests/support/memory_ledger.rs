@@ -22,7 +22,7 @@ pub struct MemoryLedger {
     pub installed: AtomicUsize,
     /// Payloads that were given for one place.
     pub contradictions: Mutex<Vec<[Bytes; 2]>>,
-    /// Who is said to vote for whoever leads; all of them if nobody says otherwise.
+    /// The nodes that are reported to have voted for the leader. `None` means all nodes.
     pub supporters: Mutex<Option<BTreeSet<u64>>>,
     /// Who votes later on, if others do.
     pub later: Mutex<Option<Electorate>>,
