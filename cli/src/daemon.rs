@@ -98,6 +98,8 @@ impl Daemon {
                 .iter()
                 .filter_map(|name| Some((name, std::env::var_os(name)?))),
         );
+        // Only the end of a log is shown, and an error's backtrace would hide its reason. Panics keep theirs.
+        command.env("RUST_LIB_BACKTRACE", "0");
         // A group of its own: Ctrl-C reaches us alone, and we stop them in order.
         command.process_group(0).kill_on_drop(true);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log);

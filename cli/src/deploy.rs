@@ -14,15 +14,8 @@ use e2l_identity::{
 use e2l_ledger::{ChaincodeDefinition, Domain, GenesisFile, Limits, Policy, Role};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::TcpListener;
 use std::path::Path;
 use time::OffsetDateTime;
-
-/// Lowest port that is tried for a peer on this machine. Below the range from which the kernel takes ports for
-/// outgoing connections, so that they are still free when the network starts again.
-const FIRST_PORT: u16 = 7051;
-/// Ports that are tried.
-const TRIED_PORTS: u16 = 2000;
 
 /// A network to be.
 #[derive(Debug, Clone)]
@@ -267,29 +260,4 @@ pub fn write_profile(
         &profile,
     )?;
     Ok(profile)
-}
-
-/// Addresses on this machine that nobody listens on.
-///
-/// # Errors
-/// There are not enough.
-pub fn free_addresses(count: usize) -> CliResult<Vec<String>> {
-    let mut held = Vec::new();
-    for port in FIRST_PORT..FIRST_PORT + TRIED_PORTS {
-        if held.len() == count {
-            break;
-        }
-        let address = format!("127.0.0.1:{port}");
-        // Each is held until all are found: two searches at a time must not find the same.
-        if let Ok(listener) = TcpListener::bind(&address) {
-            held.push((address, listener));
-        }
-    }
-    if held.len() < count {
-        return Err(CliError::usage(
-            format!("fewer than {count} ports are free from {FIRST_PORT} on"),
-            "stop what listens there, or use `e2l network init` with --addresses",
-        ));
-    }
-    Ok(held.into_iter().map(|(address, _)| address).collect())
 }

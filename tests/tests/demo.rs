@@ -7,6 +7,9 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
+/// Two demos start side by side, and each of their peers compiles two contracts.
+const STARTS_WITHIN: std::time::Duration = PATIENCE.saturating_mul(4);
+
 /// A running demo; dropping it ends it with all it started.
 struct Demo {
     process: Child,
@@ -49,6 +52,10 @@ impl Drop for Demo {
         // It may have ended by itself.
         let _ = kill(pid, Signal::SIGTERM);
         let _ = self.process.wait();
+        if std::thread::panicking() {
+            let log = std::fs::read_to_string(self.directory.with_file_name("demo.log"));
+            eprintln!("--- the demo's output:\n{}", log.unwrap_or_default());
+        }
     }
 }
 
@@ -56,7 +63,7 @@ impl Drop for Demo {
 fn an_edited_database_is_found_out_and_mended_while_the_demo_runs() {
     let root = tempfile::tempdir().unwrap();
     let demo = Demo::start(root.path(), "my demo", "synthetic");
-    wait_until("there are blocks to edit", PATIENCE, || {
+    wait_until("there are blocks to edit", STARTS_WITHIN, || {
         let listed = demo.e2l(&["events", "-o", "jsonl"]);
         let events = String::from_utf8_lossy(&listed.stdout).lines().count();
         (listed.status.success() && events > 10).then_some(())
@@ -106,7 +113,7 @@ fn the_guide_to_the_first_bill_works_as_it_is_written() {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     std::os::unix::fs::symlink(&docs, root.path().join("docs")).unwrap();
     let demo = Demo::start(root.path(), "e2l-demo", "docker");
-    wait_until("the demo has its contracts", PATIENCE, || {
+    wait_until("the demo has its contracts", STARTS_WITHIN, || {
         let listed = demo.e2l(&["tariff", "list", "--actor", "user"]);
         listed.status.success().then_some(())
     });
