@@ -3,7 +3,7 @@ import { action } from "./container.js";
 import { containerLink, h, heading, link, name, note, numbers, quote, share, table } from "./draw.js";
 import { panel } from "./panel.js";
 import { ask, told } from "./reader.js";
-import { clock, dayOf, span, stamp, zone } from "./time.js";
+import { DAY, MINUTE, clock, dayOf, span, stamp, zone } from "./time.js";
 import { groupLink, time, totals } from "./usage.js";
 
 const ROWS = 6;
@@ -38,6 +38,14 @@ async function loadToday(options, by = "service") {
   const { answer, verified } = await ask({ ask: "usage", by, since: dayOf(Date.now()), until: Date.now() }, options);
   if (by === "service" && answer.groups === 1 && answer.lines[0].group === "-") return loadToday(options, "image");
   return { answer: { ...answer, by }, verified };
+}
+
+async function previewToday() {
+  const since = dayOf(Date.now());
+  const { answer } = await told(`today?offset=${(since % DAY) / MINUTE}`);
+  // This happens at midnight, and in the last hour of a day with 25 hours.
+  if (Date.parse(answer.since) !== since) throw new Error("The answer is about another day.");
+  return answer;
 }
 
 const latest = (events) => table([
@@ -77,14 +85,14 @@ const collectors = (all) => [
 ];
 
 export function render({ signal }) {
-  const live = (title, load, draw, after) => panel(title, { signal, load, draw, after, live: true });
+  const live = (title, load, draw, more) => panel(title, { signal, load, draw, live: true, ...more });
   const now = live("Running now", (options) => ask({ ask: "running", count: ROWS }, options), running);
   return [
     heading("Overview"),
     h("div", { class: "grid" },
       now,
       // Today's usage reads every event of two days, so the quick cards go first.
-      live(`Today (${zone()})`, loadToday, today, now.loaded),
+      live(`Today (${zone()})`, loadToday, today, { after: now.loaded, preview: previewToday() }),
       live("Latest events", (options) => ask({ ask: "latest", count: 9 }, options), latest),
       h("div", {},
         live("Peers and their alarms", () => told("status"), peers),

@@ -66,7 +66,8 @@ function replace(body, content) {
 
 // `load` gets the options for `ask`, and returns its result or that of `told`. `draw` makes elements of the answer.
 // The card's `loaded` is a promise for its first reading. With `after` that reading waits for another promise.
-export function panel(title, { signal, load, draw, live = false, after }) {
+// `preview` is a promise for the same answer from the console's program, with its `height` and `time`. It is shown until then.
+export function panel(title, { signal, load, draw, live = false, after, preview }) {
   const mark = h("button", { type: "button", class: "verdict soft", disabled: true }, "reading…");
   const body = h("div", {}, h("div", { class: "waits", role: "progressbar", "aria-label": "Reading and verifying" }));
   const card = h("section", { class: "card" }, h("div", { class: "title" }, h("h2", {}, title), mark), body);
@@ -91,7 +92,13 @@ export function panel(title, { signal, load, draw, live = false, after }) {
     if (!signal.aborted) read();
   }
 
+  function showPreview(answer) {
+    const source = note(`As of block ${answer.height}, ${stamp(Date.parse(answer.time))} ${zone()}. `, h("code", {}, "e2l"), " has checked this; the page has not yet.");
+    body.prepend(h("div", { class: "preview" }, draw(answer), source));
+  }
+
   const progress = (bytes) => (mark.textContent = `verifying… ${Math.round(bytes / 1e6)} MB`);
-  card.loaded = Promise.resolve(after).then(() => read(progress));
+  // If the preview fails, the page's own reading says why.
+  card.loaded = Promise.allSettled([after, preview?.then(showPreview)]).then(() => read(progress));
   return card;
 }

@@ -31,7 +31,7 @@ const retried = (load, tries = 3) => load().catch(async (error) => {
 
 const ready = (async () => {
   const [module, trusted] = await retried(() => Promise.all([
-    WebAssembly.instantiateStreaming(fetch("/files/verifier.wasm")),
+    WebAssembly.instantiateStreaming(fetch("verifier.wasm")),
     fetch("/trusted.json").then((answer) => answer.text()),
   ]));
   wasm = module.instance.exports;

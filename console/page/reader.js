@@ -1,6 +1,6 @@
 // Asks the verifier. Its answers are proven from the genesis, or they fail.
 
-const worker = new Worker("/files/reader-worker.js", { type: "module" });
+const worker = new Worker(new URL("reader-worker.js", import.meta.url), { type: "module" });
 const waiting = new Map();
 let lastNumber = 0;
 // The highest block that this page has verified. An answer as of an older block may hide what came since.

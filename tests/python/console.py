@@ -35,14 +35,23 @@ GREEN_BESIDES_MARKS = """
     return [...document.querySelectorAll('body *:not(.mark)')].map((one) => getComputedStyle(one))
         .some((style) => isGreen(style.color) || isGreen(style.backgroundColor));
 """
-# Notes when each card gets its mark, in milliseconds since the navigation began.
+# Notes when each card gets its mark and when a preview appears, in milliseconds since the navigation began.
 STOPWATCH = """
     window.times = {};
-    new MutationObserver(() => document.querySelectorAll('.mark').forEach((mark) =>
-        (times[mark.previousSibling.textContent] ??= Math.round(performance.now())))).observe(document, { subtree: true, childList: true });
+    new MutationObserver(() => {
+        const now = Math.round(performance.now());
+        document.querySelectorAll('.mark').forEach((mark) => (times[mark.previousSibling.textContent] ??= now));
+        const preview = document.querySelector('.preview');
+        if (!preview) return;
+        times.preview ??= now;
+        window.previewed = preview.innerText;
+        window.wasGreen ||= !!preview.closest('.card').querySelector('.mark');
+    }).observe(document, { subtree: true, childList: true });
 """
+# Polling from outside would take processor time from the page.
+LOADED = "return Promise.all([...document.querySelectorAll('.card')].map((card) => card.loaded))"
 MANY_RUNS = """
-    const { timelines } = await import('/files/services.js');
+    const { timelines } = await import(new URL('services.js', document.scripts[0].src));
     const run = (from) => ({ from, to: from + 5e4, end: 'ended', code: from % 7 ? 0 : 1, pauses: [] });
     const containers = Array.from({ length: 1e5 }, (_, n) => ({ group: `service=${n % 20}`, runs: [run(n * 800)], unknown: [] }));
     const began = performance.now();
@@ -67,6 +76,7 @@ class Page:
     def __init__(self, address, directory):
         self.browser, self.directory = open_browser(), Path(directory)
         self.said = []
+        self.browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": STOPWATCH})
         self.browser.get(address)
         self.root = address.split("/enter/")[0]
         self.until("the page is there", lambda: self.find("nav a"))
@@ -174,6 +184,17 @@ def overview(page, text):
     assert all(text in card.text for card in page.find(".card")[:3]), page.text()
 
 
+def preview_is_not_green(page):
+    def previewed():
+        page.go("/")
+        page.verified("the overview")
+        return page.browser.execute_script("return window.previewed")
+
+    shown = page.until("today's usage has a preview", previewed)
+    assert "run time" in shown and "the page has not yet" in shown, shown
+    assert not page.browser.execute_script("return wasGreen") and not page.find(".preview")
+
+
 def follow_a_container(page, docker, image):
     """The page shows what a real container does, without being reloaded. Returns the container's id."""
     page.go("/")
@@ -227,6 +248,7 @@ def use(page, socket, image):
     def docker(*arguments):
         return subprocess.check_output(["docker", "-H", f"unix://{socket}", *arguments], text=True).strip()
 
+    preview_is_not_green(page)
     search_and_prove(page, follow_a_container(page, docker, image))
     page.tour("", VIEWS)
     look_closer(page)
@@ -246,12 +268,12 @@ def use(page, socket, image):
 
 
 def times(page):
-    page.browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": STOPWATCH})
-    page.verified("the page that the entrance leads to")
+    page.until("there are cards", lambda: page.find(".card"))
+    page.browser.execute_script(LOADED)
+    print("a new browser, after ms:", page.browser.execute_script("return times"))
     for name, path in 3 * [("large-overview", "/")] + 5 * [("large-month", "/usage?of=service%3Dshop&last=30d")] + [("large-services", "/services")]:
         page.go(path)
-        # Polling from outside would take processor time from the page.
-        page.browser.execute_script("return Promise.all([...document.querySelectorAll('.card')].map((card) => card.loaded))")
+        page.browser.execute_script(LOADED)
         page.verified(name)
         page.shoot(name)
         page.find(".mark")[0].click()

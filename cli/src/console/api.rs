@@ -32,7 +32,16 @@ const INCIDENTS: u32 = 100;
         title = "event2ledger console",
         description = "Read-only. Everything but `status`, `collectors`, `incidents` and `proofs` is verified from the genesis before it is answered."
     ),
-    paths(status, collectors_, incidents_, usage_, runs, events, live),
+    paths(
+        status,
+        collectors_,
+        incidents_,
+        usage_,
+        super::today::today,
+        runs,
+        events,
+        live
+    ),
     components(schemas(Problem, CloudEvent, Page))
 )]
 struct Description;
@@ -48,6 +57,7 @@ pub fn routes() -> Router<Console> {
         .route("/collectors", get(collectors_))
         .route("/incidents", get(incidents_))
         .route("/usage", get(usage_))
+        .route("/today", get(super::today::today))
         .route("/runs", get(runs))
         .route("/events", get(events))
         .route("/live", get(live))
@@ -86,7 +96,7 @@ pub(super) fn failed(error: impl Into<CliError>) -> Response {
 }
 
 /// A failure of a question that always has an answer: the peer is away, or lies.
-fn no_answer(error: CliError) -> Response {
+pub(super) fn no_answer(error: CliError) -> Response {
     (StatusCode::BAD_GATEWAY, failed(error)).into_response()
 }
 

@@ -3,10 +3,12 @@
 use super::Console;
 use axum::Router;
 use axum::extract::{Path, State};
-use axum::http::header::CONTENT_TYPE;
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use e2l_ledger::Domain;
+use std::sync::LazyLock;
 
 /// Files by name, each with its type.
 macro_rules! files {
@@ -41,11 +43,21 @@ const PAGE: &str = include_str!("../../../console/page/index.html");
 /// First parts of the addresses of views.
 const VIEWS: [&str; 6] = ["services", "container", "usage", "bills", "ledger", "find"];
 
+/// Where the files are. It has their digest in it, so that a browser can keep them, and the code that it has compiled from them.
+static DIRECTORY: LazyLock<String> = LazyLock::new(|| {
+    let mut digest = Domain::Value.hasher();
+    for (_, _, content) in FILES {
+        digest.bytes(content);
+    }
+    format!("/files/{}/", digest.finish().short())
+});
+const KEPT: &str = "private, max-age=2592000, immutable";
+
 /// The page, its files, and the genesis that it verifies from.
 pub fn routes() -> Router<Console> {
     Router::new()
         .route("/", get(async || page()))
-        .route("/files/{name}", get(file))
+        .route(&format!("{}{{name}}", *DIRECTORY), get(file))
         .route("/genesis.json", get(genesis))
         .route("/trusted.json", get(trusted))
         // The page has its icon in itself. Browsers may ask before they have read that.
@@ -54,7 +66,11 @@ pub fn routes() -> Router<Console> {
 }
 
 fn page() -> Response {
-    ([(CONTENT_TYPE, "text/html; charset=utf-8")], PAGE).into_response()
+    (
+        [(CONTENT_TYPE, "text/html; charset=utf-8")],
+        PAGE.replace("/files/", &DIRECTORY),
+    )
+        .into_response()
 }
 
 /// Every view has an address; the page reads it and shows the view.
@@ -68,7 +84,9 @@ async fn view(uri: Uri) -> Response {
 
 async fn file(Path(name): Path<String>) -> Response {
     match FILES.iter().find(|(known, ..)| *known == name) {
-        Some((_, kind, content)) => ([(CONTENT_TYPE, *kind)], *content).into_response(),
+        Some((_, kind, content)) => {
+            ([(CONTENT_TYPE, *kind), (CACHE_CONTROL, KEPT)], *content).into_response()
+        }
         None => (StatusCode::NOT_FOUND, "there is no such file").into_response(),
     }
 }

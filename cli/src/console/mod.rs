@@ -7,6 +7,7 @@ mod api;
 mod files;
 mod guard;
 mod proofs;
+mod today;
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
@@ -27,6 +28,7 @@ struct Shared {
     /// Secret that every request must carry: browsers send it in a cookie, scripts in the header `Authorization`.
     key: String,
     has_page: bool,
+    today: today::TodayCache,
 }
 
 impl Console {
@@ -45,6 +47,7 @@ impl Console {
             port,
             key: hex::encode(key),
             has_page,
+            today: today::TodayCache::default(),
         })))
     }
 
@@ -101,6 +104,7 @@ pub async fn serve(
     console: Console,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> CliResult<()> {
+    let refreshing = tokio::spawn(today::keep_fresh(console.clone()));
     let mut routes = Router::new().nest("/api/v1", api::routes().nest("/proofs", proofs::routes()));
     if console.0.has_page {
         routes = routes.merge(files::routes());
@@ -115,5 +119,6 @@ pub async fn serve(
         served = axum::serve(listener, routes) => served,
         () = stop => Ok(()),
     };
+    refreshing.abort();
     served.map_err(|error| CliError::usage(format!("the console has ended: {error}"), "start it again"))
 }
