@@ -245,6 +245,13 @@ impl Network {
             .expect("it can be written");
     }
 
+    /// Sets a stopped peer's ledger aside, as docs/operations/recovery.md says. The peer restores it at its next start.
+    pub fn set_ledger_aside(&self, actor: &str) {
+        let data = self.root().join("actors").join(actor).join("peer/data");
+        std::fs::create_dir_all(data.join("damaged")).expect("a directory");
+        std::fs::rename(data.join("ledger"), data.join("damaged/0-ledger")).expect("a ledger");
+    }
+
     /// Bytes of memory that an actor's peer has now.
     pub fn peer_memory(&self, actor: &str) -> u64 {
         let id = self.peers.get(actor).expect("the peer runs").id();
@@ -477,8 +484,13 @@ pub fn free_addresses() -> [String; 3] {
 /// Ports that nobody uses now. They are below those that the kernel takes for outgoing connections: a peer that is started again must find its
 /// own still free.
 pub fn free_ports<const COUNT: usize>() -> [u16; COUNT] {
+    // A port looks free while its peer is down, so tests that run side by side never get the same one.
+    static GIVEN: std::sync::Mutex<std::collections::BTreeSet<u16>> =
+        std::sync::Mutex::new(std::collections::BTreeSet::new());
+    let mut given = GIVEN.lock().expect("no search has failed");
     let listeners = [(); COUNT].map(|()| {
-        let mut ports = std::iter::repeat_with(|| fastrand::u16(10_000..32_000));
+        let mut ports =
+            std::iter::repeat_with(|| fastrand::u16(10_000..32_000)).filter(|port| given.insert(*port));
         let bound = ports.find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok());
         bound.expect("a free port")
     });

@@ -9,3 +9,5 @@ mod revocation;
 mod steps;
 mod unexecuted;
 mod upgrades;
+
+pub use policies::proposed_by;

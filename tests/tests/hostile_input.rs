@@ -10,3 +10,5 @@ mod peers;
 mod ports;
 mod roles;
 mod stage;
+
+pub use stage::issue;

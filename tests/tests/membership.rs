@@ -336,3 +336,30 @@ fn a_peer_whose_address_nobody_can_use_is_away_and_stops_nobody() {
         all.then_some(())
     });
 }
+
+#[test]
+fn a_peer_is_restored_after_an_actor_has_lost_its_vote_and_got_it_back() {
+    let mut network = Network::start(1);
+    network.decide(&["proposal", "create", "vote", "user", "no"]);
+    let changes = |network: &Network| -> usize {
+        let logs = Network::actors().map(|actor| network.peer_log(actor));
+        logs.concat().matches("the Raft group has the voters").count()
+    };
+    wait_until("two vote", PATIENCE, || (changes(&network) >= 1).then_some(()));
+    let id = proposed(
+        &network,
+        "provider",
+        &["proposal", "create", "vote", "user", "yes"],
+    );
+    approved(&network, &["developer"], &id);
+    wait_until("three vote", PATIENCE, || (changes(&network) >= 2).then_some(()));
+    network.stop_peer("developer");
+    network.set_ledger_aside("developer");
+    network.try_start_peer("developer", &["--rejoin"]).unwrap();
+    wait_until("it votes again", PATIENCE, || {
+        network
+            .peer_log("developer")
+            .contains("has caught up and votes again")
+            .then_some(())
+    });
+}

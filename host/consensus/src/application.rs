@@ -155,6 +155,9 @@ pub trait Application: Send + Sync + 'static {
     /// Whether no block came of the entry that is applied at a place in the log, and none would have come of this payload. May block.
     fn is_void(&self, index: u64, payload: &[u8]) -> bool;
 
+    /// Index of the entry that held the newest block; 0 before the first. A ledger that has fetched blocks is ahead of its log.
+    fn last_ordered(&self) -> u64;
+
     /// Where a height was ordered that a pointer names. It must be final with that header: a forged pointer would stop this
     /// node, keep it waiting for blocks that nobody has, or have it skip entries.
     ///

@@ -1,13 +1,14 @@
 //! Judges a message before Raft sees it. openraft trusts its leader: it compares log ids only, takes membership
-//! from entries and truncates without asking (DESIGN section 3).
+//! from entries and truncates without asking.
 
 mod error;
+mod memberships;
 
 pub use error::HandleError;
 
 use crate::application::{Application, Incoming, NodeInfo};
 use crate::elections::Poll;
-use crate::electorates::{Electorates, MAX_TEXT, Sanction};
+use crate::electorates::{Electorates, MAX_TEXT};
 use crate::network::SnapshotMessage;
 use crate::participation::{Participation, SharedParticipation};
 use crate::recent_entries::RecentEntries;
@@ -228,6 +229,7 @@ impl Guard {
         // What is final there may have changed who votes; now it is known.
         let electorate = self.sanction(
             last_membership.membership(),
+            self.applied_membership().as_ref(),
             self.electorate.load(Ordering::Acquire),
         );
         electorate
@@ -371,7 +373,7 @@ impl Guard {
                 retold.push(entry);
             }
             if held != Held::Same {
-                let Some(from) = self.led_to(entry, electorate)? else {
+                let Some(from) = self.led_to(entry, &request.entries[..place], electorate)? else {
                     acceptable = place;
                     break;
                 };
@@ -420,48 +422,6 @@ impl Guard {
             Some(entry) => Ok(Some(entry.log_id)),
             None => self.log.purged()?.map(|(_, id)| parse(&id)).transpose(),
         }
-    }
-
-    /// From which height on those vote that the membership leads to after an entry; `None` if that cannot be judged now. A
-    /// membership that nothing known here allows may follow from a block that this node has still to execute; when it has
-    /// executed all that come before the entry, it does not.
-    fn led_to(&self, entry: &Entry<TypeConfig>, electorate: u64) -> Result<Option<u64>, HandleError> {
-        let EntryPayload::Membership(membership) = &entry.payload else {
-            return Ok(Some(electorate));
-        };
-        let index = entry.log_id.index;
-        if let Some(from) = self.sanction(membership, electorate) {
-            return Ok(Some(from));
-        }
-        if self.applied.load(Ordering::Acquire).saturating_add(1) >= index {
-            return Err(HandleError::Membership(index));
-        }
-        Ok(None)
-    }
-
-    /// From which height on those vote that a membership leads to, which governance has decided on and which is no older than this
-    /// electorate; `None` if it has not, as far as is known.
-    fn sanction(&self, membership: &Membership<u64, NodeInfo>, electorate: u64) -> Option<u64> {
-        let electorates = self.electorates();
-        if self
-            .applied_membership()
-            .is_some_and(|applied| electorates.goes_back(membership, &applied))
-        {
-            return None;
-        }
-        match electorates.judge(membership, electorate) {
-            Sanction::Decided(from) => Some(from),
-            Sanction::Unknown => None,
-        }
-    }
-
-    /// The last membership that was applied from the log. A restored ledger's membership has no entry, and may be newer than the log.
-    fn applied_membership(&self) -> Option<Membership<u64, NodeInfo>> {
-        let Marker { membership, .. } = parse(&self.application.applied().ok()??).ok()?;
-        membership
-            .log_id()
-            .filter(|id| id.index > 0)
-            .map(|_| membership.membership().clone())
     }
 
     /// Refuses to truncate entries that the current leader sent in its own term. An honest leader never asks for that.

@@ -15,6 +15,7 @@ mod electorates;
 mod error;
 mod flusher;
 mod followers;
+mod force_voters;
 #[doc(hidden)]
 pub mod forge;
 mod guard;
@@ -40,6 +41,7 @@ pub use application::{
     SnapshotPoint,
 };
 pub use error::{ConsensusError, ProposeError};
+pub use force_voters::force_voters;
 pub use guard::HandleError;
 pub use leadership::{Leadership, RaftRole};
 pub use log_standing::{BadMarker, LogStanding, begin_rejoining, marker_index};

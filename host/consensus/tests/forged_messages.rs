@@ -827,3 +827,27 @@ async fn messages_that_come_together_are_judged_one_after_the_other() {
         .await;
     }
 }
+
+#[tokio::test]
+async fn a_membership_is_compared_with_the_one_before_it_in_the_log() {
+    let mut remaining = voters();
+    remaining.remove(&3);
+    let new = entry(1, 4, EntryPayload::Membership(membership(remaining.clone())));
+    let joint = Membership::new(vec![[1, 2, 3].into(), [1, 2].into()], voters());
+    let back = entry(1, 5, EntryPayload::Membership(joint));
+    let follower = Follower::new().await;
+    *follower.ledger.later.lock() = Some(Electorate {
+        from: 2,
+        voters: remaining,
+    });
+    // A node that has applied entry 4 refuses entry 5. This one has not, and must not take it either.
+    for (previous, entries) in [(3, vec![new, back.clone()]), (4, vec![back])] {
+        let taken = follower
+            .append(&append(1, Some(log_id(1, 1, previous)), entries, None))
+            .await;
+        assert_eq!(
+            taken.unwrap(),
+            AppendEntriesResponse::PartialSuccess(Some(log_id(1, 1, 4)))
+        );
+    }
+}

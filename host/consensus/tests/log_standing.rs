@@ -3,10 +3,10 @@
 
 use crate::support;
 
-use e2l_consensus::conformance::{Marker, decode, encode};
-use e2l_consensus::{Application, LogStanding};
+use e2l_consensus::conformance::{Marker, TypeConfig, decode, encode};
+use e2l_consensus::{Application, LogStanding, NodeInfo, force_voters};
 use e2l_store::RaftLog;
-use openraft::{CommittedLeaderId, LogId, Vote};
+use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Membership, StoredMembership, Vote};
 use std::path::Path;
 use support::MemoryLedger;
 
@@ -66,4 +66,43 @@ fn a_log_that_does_not_say_what_its_purge_covers_is_not_used() {
     // A vote alone is missing likewise.
     RaftLog::open(dir.path()).unwrap().note_height(0).unwrap();
     assert_eq!(LogStanding::read(dir.path()).unwrap().height, 0);
+}
+
+#[test]
+fn voters_are_forced_only_where_that_gives_a_majority() {
+    let voters = |ids: &[u64]| MemoryLedger::new(ids).electorates()[0].voters.clone();
+    let (old, new) = ([1, 2, 3, 4], [1, 2, 3]);
+    let id = |index| LogId::new(CommittedLeaderId::new(1, 1), index);
+    let membership = StoredMembership::new(Some(id(0)), Membership::new(vec![old.into()], voters(&old)));
+    let marker = encode(&Marker {
+        last: Some(id(0)),
+        membership,
+    })
+    .unwrap();
+    // The leader began to remove voter 4, and went.
+    let joint = EntryPayload::Membership(Membership::new(vec![old.into(), new.into()], voters(&old)));
+    let entries = (0..).zip([EntryPayload::Blank, EntryPayload::Blank, joint]);
+    let entries = entries.map(|(index, payload)| {
+        (
+            index,
+            encode(&Entry::<TypeConfig> {
+                log_id: id(index),
+                payload,
+            })
+            .unwrap(),
+        )
+    });
+    let dir = tempfile::tempdir().unwrap();
+    let log = || RaftLog::open(dir.path()).unwrap();
+    log().append(&entries.collect::<Vec<_>>()).unwrap();
+    let without = |absent: &[&str]| {
+        let is_present = |node: &NodeInfo| !absent.contains(&node.actor.as_str());
+        force_voters(dir.path(), &marker, &voters(&new), is_present).unwrap()
+    };
+    assert_eq!(without(&[]), None, "three of four can elect");
+    assert_eq!(without(&["actor-1", "actor-2"]), None, "one of three cannot");
+    assert_eq!(log().last_index(), Some(2));
+    let forced: Marker = decode(&without(&["actor-1"]).unwrap()).unwrap();
+    assert!(forced.membership.voter_ids().eq(new));
+    assert_eq!(log().last_index(), Some(1));
 }

@@ -114,13 +114,31 @@ impl<'a> BlockRun<'a> {
         if !used.may_bring_certificate(quota, self.time_nano) {
             return Ok(false);
         }
-        let holder = StateKey::holder(&certificate.key_digest(), &certificate.member().actor);
-        let digest = certificate.digest().0.to_vec();
-        self.overlay().put_system(holder, digest);
         self.overlay().put_system(key, der.to_vec());
         let used = used.after_certificate(der.len() as u64, quota, self.time_nano);
         self.overlay().put_system(StateKey::quota(member), used.encode());
         Ok(true)
+    }
+
+    /// Notes who holds the key that has signed the proposal. Its signature was checked before the block began.
+    pub(crate) fn note_leader(&mut self, certificate: &Digest) -> Result<(), ExecutionError> {
+        self.certificate(certificate)?
+            .map_or(Ok(()), |certificate| self.note_holder(&certificate))
+    }
+
+    /// Notes who holds a key that has just signed. A certificate alone does not show that: an actor can issue one for anybody's public key.
+    fn note_holder(&mut self, certificate: &Certificate) -> Result<(), ExecutionError> {
+        let key = StateKey::holder(&certificate.key_digest(), &certificate.member().actor);
+        let digest = certificate.digest().0.to_vec();
+        if self.overlay().get(&key)?.as_ref() != Some(&digest) {
+            self.overlay().put_system(key, digest);
+        }
+        Ok(())
+    }
+
+    fn certificate(&mut self, digest: &Digest) -> Result<Option<Certificate>, ExecutionError> {
+        let der = self.overlay().get(&StateKey::certificate(digest))?;
+        Ok(der.and_then(|der| Certificate::parse(&der).ok()))
     }
 
     /// Counts what the proposal has brought in vain against the quota of the peer that has proposed it.
@@ -197,9 +215,7 @@ impl<'a> BlockRun<'a> {
         inspection: &Inspection,
     ) -> Result<Result<(), Refused>, ExecutionError> {
         let digest = envelope.signature().certificate;
-        let der = self.overlay().get(&StateKey::certificate(&digest))?;
-        let certificate = der.as_deref().map(Certificate::parse);
-        let Some(Ok(certificate)) = certificate else {
+        let Some(certificate) = self.certificate(&digest)? else {
             return Ok(Err(Refused {
                 code: ValidationCode::BadCreatorSignature,
                 reason: format!(
@@ -220,6 +236,7 @@ impl<'a> BlockRun<'a> {
         if checked.is_err() {
             return Ok(checked);
         }
+        self.note_holder(&certificate)?;
         let quota = config.limits.actor_daily_bytes;
         let may_write = match self
             .quota_use(envelope.sender())?

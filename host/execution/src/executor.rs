@@ -209,6 +209,7 @@ impl Executor {
         );
         run.append_header(previous)?;
         run.register_certificates(&proposal.certificates)?;
+        run.note_leader(&proposal.signature.certificate)?;
         for (envelope, inspection) in proposal.envelopes.iter().zip(&inspections) {
             run.envelope(envelope, inspection)?;
         }

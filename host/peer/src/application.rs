@@ -377,6 +377,10 @@ impl Application for LedgerApplication {
         })
     }
 
+    fn last_ordered(&self) -> u64 {
+        self.node.newest().header.raft_index
+    }
+
     fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
         check_point(&self.node, &self.links, height, e2l_ledger::Digest(header)).boxed()
     }

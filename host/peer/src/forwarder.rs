@@ -195,9 +195,9 @@ fn since(gaps: &mut HashMap<Member, Instant>, sender: &Member) -> Instant {
     *gaps.entry(sender.clone()).or_insert_with(Instant::now)
 }
 
-/// Takes an envelope that the leader refuses out of the pool, with what follows it, and tells whoever waits for it.
+/// Takes a refused envelope out of the pool, with what follows it, and tells whoever waits for it.
 pub fn refuse(node: &Node, pooled: &Pooled, refused: &Refusal) {
-    tracing::warn!(sender = %pooled.envelope.sender(), why = %refused.message, "the leader refuses an envelope");
+    tracing::warn!(sender = %pooled.envelope.sender(), why = %refused.message, "a waiting envelope is refused");
     for dropped in node.pool.drop_envelope(&pooled.envelope) {
         node.waiters.refuse(&dropped, refused);
     }

@@ -1,6 +1,6 @@
 //! Asks the other peers what they were told where somebody's vote differs from this peer's own result, and tells them what
 //! this one was told: the two together convict who tells two stories, a leader with proposals as well as a peer with
-//! votes (DESIGN section 3).
+//! votes.
 
 use crate::evidence::{Told, compare, told};
 use crate::links::Link;
@@ -55,7 +55,14 @@ fn heights(node: &Node) -> BTreeSet<u64> {
         let divergences = finality.divergences().iter();
         divergences.map(|divergence| divergence.height).collect()
     });
-    heights.extend(node.evidence.heights());
+    // A liar can convict itself at any height. Nobody can answer for a height that the ledger has not reached.
+    let newest = node.newest().header.height;
+    heights.extend(
+        node.evidence
+            .heights()
+            .into_iter()
+            .filter(|height| *height <= newest),
+    );
     heights
 }
 

@@ -4,6 +4,7 @@
 //! A story that two honest peers were told has signatures of others on both sides. So this peer asks the other one which votes it has heard. Those
 //! who have signed something else there, too, are not counted on this peer's side.
 
+use crate::election::is_of_peer;
 use crate::finality::{Disputed, Divergence};
 use crate::inquiry::decode;
 use crate::links::Links;
@@ -122,6 +123,8 @@ fn contradictor(node: &Node, vote: &Signed<Vote>) -> Option<String> {
     let is_other = own != Some(named)
         && *said.network() == node.network
         && node.anchor.config_at(said.height()).is_voting_peer(signer)
+        && is_of_peer(node, &certificate, |_| true)
+        && !node.anchor.newest().revokes(&certificate)
         && node
             .signatures
             .verify(&said.digest(), &vote.signature, &certificate)

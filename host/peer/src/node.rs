@@ -18,6 +18,7 @@ use crate::evidence_book::EvidenceBook;
 use crate::finality::{Era, Finality};
 use crate::header_tree::HeaderTree;
 use crate::heard_votes::HeardVotes;
+use crate::log_roots::LogRoots;
 use crate::missed_proofs::MissedProofs;
 use crate::pool::{Pool, decode_head};
 use crate::proposal_cache::ProposalCache;
@@ -96,6 +97,8 @@ pub struct Node {
     pub evidence: EvidenceBook,
     /// Roots over runs of headers.
     pub headers: HeaderTree,
+    /// Roots over parts of logs.
+    pub log_roots: LogRoots,
     /// How far the scrubber is.
     pub scrub: ScrubProgress,
     /// What the repairer is told.

@@ -7,8 +7,10 @@ use crate::chain_query::QueryThreads;
 use crate::chain_thread::ChainThread;
 use crate::components::ComponentDirectory;
 use crate::divergence::report_divergence;
+use crate::expired::drop_expired;
 use crate::forwarder::forward;
 use crate::join::join;
+use crate::left_out::adopt_voters;
 use crate::links::Links;
 use crate::lone_dispute::end_lone_disputes;
 use crate::lookout::look_out;
@@ -135,6 +137,8 @@ impl Peer {
             node.me.take_part_as(my_raft_id);
             chain.run(|chain| chain.endorse_tip()).await??;
         }
+        let raft_dir = options.data_dir.join("raft");
+        adopt_voters(&node, &chain, &raft_dir).await?;
         let application = LedgerApplication::new(node.clone(), chain.clone(), links.clone());
         let raft = RaftNode::start(
             RaftOptions {
@@ -146,7 +150,7 @@ impl Peer {
                 height: node.newest().header.height,
                 participation: Participation::Waiting,
                 reached: node.standing.reached(),
-                ..RaftOptions::new(my_raft_id, options.data_dir.join("raft"))
+                ..RaftOptions::new(my_raft_id, raft_dir)
             },
             Arc::new(application),
             links.clone(),
@@ -282,6 +286,7 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(report_divergence(node.clone(), links.clone()));
     node.run(end_lone_disputes(node.clone(), links.clone()));
     node.run(look_out(node.clone(), raft.clone()));
+    node.run(drop_expired(node.clone()));
     node.run(tell_expiry(node.clone()));
     node.run(watch_silence(node.clone()));
     node.run(prove_missed(node.clone(), links.clone()));

@@ -219,7 +219,11 @@ pub(crate) fn final_header_with(
     let header_at = |height| view.header(height)?.ok_or_else(|| missing(height));
     let header = header_at(height)?;
     let mut descendants: Vec<Header> = Vec::new();
-    let reach = DESCENDANTS + config.limits.max_unfinal_blocks;
+    // Where all must endorse, a leader can order any number of blocks without endorsing them. Only the block that removes it proves them.
+    let reach = match quorum.required() == quorum.voters().count() {
+        true => u64::MAX,
+        false => DESCENDANTS + config.limits.max_unfinal_blocks,
+    };
     let last = view.height().min(height.saturating_add(reach));
     for endorsed in height..=last {
         if endorsed > height {
@@ -545,7 +549,12 @@ impl Page {
         };
         let entries = self.read(&at.view, bytes).map_err(failed)?;
         let range = self.from..self.from + entries.len() as u64;
-        let beside = prove_range_with(head.length, range, |positions| at.view.log_root(&key, positions));
+        let mut subtrees = Vec::new();
+        let beside = prove_range_with(head.length, range, |positions| {
+            subtrees.push(positions.clone());
+            let kept = node.log_roots.get(&key, positions.clone());
+            kept.map_or_else(|| at.view.log_root(&key, positions), Ok)
+        });
         let proof = LogPageProof {
             chaincode: self.chaincode,
             log: self.log,
@@ -558,7 +567,11 @@ impl Page {
         };
         // References are under no checksum: what is sent is checked as its receiver will.
         match proof.verify(&node.anchor) {
-            Ok(_) => Ok(proof),
+            Ok(_) => {
+                node.log_roots
+                    .keep(&key, subtrees.into_iter().zip(proof.beside.iter().copied()));
+                Ok(proof)
+            }
             Err(error @ ProofError::NotIncluded { .. }) => Err(damaged_log(&key, &error)),
             Err(error) => Err(not_proven(at.header.height, &error)),
         }

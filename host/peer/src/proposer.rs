@@ -1,6 +1,7 @@
 //! The leader's work: cuts proposals from the pool, signs them and hands them to Raft, a few at a time.
 
 use crate::admission::is_request_on_ledger;
+use crate::expired::without_expired;
 use crate::forwarder::refuse;
 use crate::node::Node;
 use crate::pool::{Load, Pooled};
@@ -90,6 +91,15 @@ impl Head {
     }
 }
 
+/// The proposal that is about to be cut.
+#[derive(Clone, Copy)]
+struct Next {
+    term: u64,
+    time_nano: i64,
+    /// How many blocks this peer has proposed since it began to lead.
+    own_blocks: u64,
+}
+
 async fn lead(
     node: &Node,
     raft: &RaftNode,
@@ -123,13 +133,18 @@ async fn lead(
     loop {
         changes.mark_unchanged();
         finalized.mark_unchanged();
+        let next = Next {
+            term,
+            time_nano: now_nano().max(head.time_nano),
+            own_blocks: head.height - tip.height,
+        };
         let cut = if in_flight.len() < IN_FLIGHT && !head.is_undecided(node) {
-            cut(node, term, in_flight.len(), &head, &mut oldest)
+            cut(node, next, in_flight.len(), &head, &mut oldest)
         } else {
             Cut::Wait
         };
         if let Cut::Now(envelopes) = cut {
-            let inspected = build(node, term, &head, envelopes);
+            let inspected = build(node, next, &head, envelopes);
             head = Head::of(&inspected.proposal.header, may_decide(node, &inspected));
             *signed = Signed {
                 term,
@@ -202,10 +217,10 @@ enum Cut {
 
 /// Cuts at once when everything before is final; otherwise only full blocks, so that a flood fills them, and what has
 /// waited.
-fn cut(node: &Node, term: u64, in_flight: usize, head: &Head, oldest: &mut Option<Instant>) -> Cut {
+fn cut(node: &Node, next: Next, in_flight: usize, head: &Head, oldest: &mut Option<Instant>) -> Cut {
     let config = node.config();
     let limits = &config.limits;
-    let waiting = node.pool.unproposed(term);
+    let waiting = node.pool.unproposed(next.term);
     if !node.me.votes_under(&config) {
         *oldest = None;
         return Cut::Wait;
@@ -221,9 +236,9 @@ fn cut(node: &Node, term: u64, in_flight: usize, head: &Head, oldest: &mut Optio
     };
     let unfinal = head.height.saturating_sub(final_height);
     if let Some(surplus) = unfinal.checked_sub(limits.max_unfinal_blocks) {
-        // An actor that is left out may have piled up these blocks to delay its removal.
-        let pace = governance_pace(if node.left_out_voters() > 0 { 0 } else { surplus });
-        return cut_governance(node, (term, limit), in_flight, head, pace);
+        // An earlier leader's blocks do not count: it may have piled them up to delay its removal.
+        let pace = governance_pace(surplus.min(next.own_blocks));
+        return cut_governance(node, (next, limit), in_flight, head, pace);
     }
     let full = waiting.transactions >= limit.transactions || waiting.bytes >= limit.bytes;
     let since = *oldest.get_or_insert_with(Instant::now);
@@ -238,7 +253,16 @@ fn cut(node: &Node, term: u64, in_flight: usize, head: &Head, oldest: &mut Optio
         return Cut::Soon;
     }
     *oldest = None;
-    let cut = without_outgrown(node, limits, node.pool.cut(term, limit));
+    still_valid(node, next, node.pool.cut(next.term, limit))
+}
+
+/// Leaves out what was valid when it was taken, and is not any more.
+fn still_valid(node: &Node, next: Next, cut: Vec<Pooled>) -> Cut {
+    let cut = without_outgrown(
+        node,
+        &node.config().limits,
+        without_expired(node, cut, next.time_nano),
+    );
     if cut.is_empty() { Cut::Soon } else { Cut::Now(cut) }
 }
 
@@ -252,7 +276,7 @@ fn governance_pace(surplus: u64) -> Duration {
 /// that has to be removed.
 fn cut_governance(
     node: &Node,
-    (term, limit): (u64, Load),
+    (next, limit): (Next, Load),
     in_flight: usize,
     head: &Head,
     pace: Duration,
@@ -261,8 +285,7 @@ fn cut_governance(
     if in_flight > 0 || since_last.is_ok_and(|since| since < pace) {
         return Cut::Soon;
     }
-    let cut = without_outgrown(node, &node.config().limits, node.pool.cut_governance(term, limit));
-    if cut.is_empty() { Cut::Soon } else { Cut::Now(cut) }
+    still_valid(node, next, node.pool.cut_governance(next.term, limit))
 }
 
 /// Refuses requests that were within the limits when they were taken, and are not any more: no peer accepts a proposal with
@@ -312,14 +335,14 @@ fn cut_empty(node: &Node, in_flight: usize, head: &Head) -> Cut {
     }
 }
 
-fn build(node: &Node, term: u64, head: &Head, pooled: Vec<Pooled>) -> InspectedProposal {
+fn build(node: &Node, next: Next, head: &Head, pooled: Vec<Pooled>) -> InspectedProposal {
     let header = ProposalHeader {
         network: node.network,
         leader: node.me.member().clone(),
-        term,
+        term: next.term,
         height: head.height + 1,
         previous: head.proposal,
-        time_nano: now_nano().max(head.time_nano),
+        time_nano: next.time_nano,
         certificates_root: Digest::ZERO,
         envelopes_root: Digest::ZERO,
         envelopes: 0,

@@ -7,7 +7,7 @@ use crate::chain_thread::ChainThread;
 use crate::incident::Incident;
 use crate::links::Links;
 use crate::node::Node;
-use crate::standing::{Standing, ask_until, majority_of_others};
+use crate::standing::{Standing, ask_all, ask_until, majority_of_others};
 use crate::votes_in::now_nano;
 use anyhow::{Context, Result, anyhow};
 use e2l_consensus::LogStanding;
@@ -35,11 +35,17 @@ pub async fn restore(
     tracing::error!(%why, "this peer's ledger is restored from the other peers; it serves nothing until then");
     let (found_nano, began) = (now_nano(), Instant::now());
     let actor = loop {
-        let answers = ask_until(node, links, PATIENCE.saturating_sub(began.elapsed())).await;
+        let majority = ask_until(node, links, PATIENCE.saturating_sub(began.elapsed()));
+        let answers = match tokio::time::timeout(PATIENCE, majority).await {
+            Ok(answers) => answers,
+            // The silent voters may have been removed since. The blocks of those who answer will show that.
+            Err(_) => ask_all(node, links).await,
+        };
         for vote in answers.iter().flat_map(|answer| &answer.own_votes) {
             node.store.remember_signed(vote)?;
         }
         fetch_all(node, links, chain, &answers).await?;
+        links.follow_configuration();
         let height = node.newest().header.height;
         match reached(&answers, height, majority_of_others(node)) {
             Some(actor) if height >= log.height => {

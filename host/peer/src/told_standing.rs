@@ -10,6 +10,8 @@ use std::sync::Arc;
 
 /// Most bytes of what a leader shows of its election: those of about a hundred votes.
 const MAX_ELECTION: usize = 64 << 10;
+/// Most votes in it.
+const MAX_VOTES: usize = 256;
 
 /// This peer's own standing, and the farthest that each other peer has told since this one was started.
 #[derive(Default)]
@@ -100,8 +102,10 @@ impl ToldStanding {
     /// The peer of a Raft id shows who has voted for it. Nobody checks it before that is asked for.
     pub fn show(&self, raft_id: u64, election: Vec<Bytes>) {
         let size: usize = election.iter().map(Bytes::len).sum();
-        if !election.is_empty() && size <= MAX_ELECTION {
-            self.shown.lock().insert(raft_id, election);
+        if (1..=MAX_VOTES).contains(&election.len()) && size <= MAX_ELECTION {
+            // A slice would keep its whole message in memory.
+            let copies = election.into_iter().map(|vote| Bytes::copy_from_slice(&vote));
+            self.shown.lock().insert(raft_id, copies.collect());
         }
     }
 
@@ -113,5 +117,21 @@ impl ToldStanding {
     /// The farthest that the peer of a Raft id has told.
     pub fn heard_of(&self, raft_id: u64) -> Option<SignedStanding> {
         self.heard.lock().get(&raft_id).cloned()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shown_votes_keep_little_memory() {
+        let standing = ToldStanding::default();
+        standing.show(1, vec![Bytes::new(); 100_000]);
+        assert!(standing.shown(1).is_empty());
+        let message = Bytes::from(vec![7; 1 << 20]);
+        standing.show(1, vec![message.slice(..100)]);
+        assert_eq!(standing.shown(1).len(), 1);
+        assert!(message.is_unique());
     }
 }

@@ -2,9 +2,16 @@
 
 use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
+use crate::governance::proposed_by;
+use crate::hostile_input::issue;
 use e2l_client::wire::StatusReply;
-use e2l_ledger::{Canonical, PackedProposal, Role, SignedProposal};
+use e2l_identity::{Authority, Validity};
+use e2l_ledger::proof::Signed;
+use e2l_ledger::{
+    Acknowledgement, Canonical, Digest, PackedProposal, Role, SignedProposal, SignedVote, Signer, Vote,
+};
 use e2l_tests::{PATIENCE, event, wait_until};
+use std::process::Stdio;
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -76,14 +83,7 @@ async fn two_peers_go_on_without_a_leader_that_has_split_them() {
         .network
         .try_start_peer(HONEST[0], &["--accept-dispute", "1", "--without", ACTOR])
         .unwrap();
-    let data = stage
-        .network
-        .root()
-        .join("actors")
-        .join(HONEST[1])
-        .join("peer/data");
-    std::fs::create_dir_all(data.join("damaged")).unwrap();
-    std::fs::rename(data.join("ledger"), data.join("damaged/0-ledger")).unwrap();
+    stage.network.set_ledger_aside(HONEST[1]);
     stage
         .network
         .try_start_peer(HONEST[1], &["--rejoin", "--without", ACTOR])
@@ -108,6 +108,98 @@ async fn no_block_comes_of_a_batch_whose_calls_the_leader_has_changed() {
         .continue_story(&mut stage.liar.beginning.clone(), batch);
     stage.liar.propose(payload, None);
     is_refused(&mut stage, "other calls than its sender has signed").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn forged_votes_do_not_prolong_a_dispute() {
+    let mut stage = Stage::set("majority").await;
+    let vote = Vote::Acknowledgement(Acknowledgement {
+        network: stage.members.digest(),
+        height: 1,
+        proposal: Digest([7; 32]),
+    });
+    // The certificates name the honest peers, and come from authorities that the liar has made up.
+    let forged = HONEST.map(|actor| {
+        let validity = Validity::days(time::OffsetDateTime::now_utc(), 1);
+        let genuine = stage.members.identity(actor, Role::Peer, "peer").unwrap();
+        let member = genuine.certificate().member().clone();
+        let key = issue(
+            &Authority::create(actor, validity).unwrap(),
+            &stage.members.config().network,
+            member,
+            validity,
+        );
+        let SignedVote { vote, signature } = SignedVote::sign(vote.clone(), &key);
+        Signed {
+            statement: vote,
+            signature,
+            certificate: key.certificate().der().to_vec(),
+        }
+        .encode()
+        .into()
+    });
+    let batch = stage.batch(0);
+    let liar = &stage.liar;
+    liar.show_votes(forged.into());
+    liar.sign_no_votes();
+    for actor in HONEST {
+        liar.announce(
+            actor,
+            &liar.identity,
+            &SignedVote::sign(vote.clone(), &*liar.identity),
+        )
+        .await;
+    }
+    liar.propose(liar.continue_story(&mut liar.beginning.clone(), batch), None);
+    stage
+        .until("the dispute ends", PATIENCE, |all| {
+            all.iter().all(|one| one.final_height == 1)
+        })
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_piles_up_unendorsed_blocks_is_removed_and_they_are_proven() {
+    const BLOCKS: u64 = 400;
+    let mut stage = Stage::set("all").await;
+    stage.liar.sign_no_votes();
+    let mut story = stage.liar.beginning.clone();
+    for _ in 0..BLOCKS {
+        let batch = stage.batch(0);
+        stage
+            .liar
+            .raft
+            .propose(stage.liar.continue_story(&mut story, batch))
+            .await
+            .unwrap();
+    }
+    stage
+        .until("both have them", PATIENCE, |all| {
+            all.iter().all(|one| one.applied_height == BLOCKS)
+        })
+        .await;
+    stage.liar.stop().await;
+    stage.network.wait_for_leader();
+    let mut proposing = stage.network.e2l_command(HONEST[0], &["peer", "remove", ACTOR]);
+    let mut proposing = proposing
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let id = proposed_by(&mut proposing);
+    stage
+        .until("the removal is proposed", PATIENCE, |all| {
+            all.iter().all(|one| one.applied_height > BLOCKS)
+        })
+        .await;
+    stage.network.run(HONEST[1], &["proposal", "approve", &id]);
+    proposing.wait().unwrap();
+    stage
+        .until("they are final", PATIENCE, |all| {
+            all.iter().all(|one| one.final_height > BLOCKS)
+        })
+        .await;
+    assert_eq!(stage.network.events(HONEST[0]).len() as u64, BLOCKS);
 }
 
 async fn is_refused(stage: &mut Stage, words: &str) {

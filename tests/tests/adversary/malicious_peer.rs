@@ -67,6 +67,8 @@ struct Lies {
     stalls: AtomicBool,
     /// Blocks that it shows to whoever asks for any.
     blocks: Mutex<Vec<GetBlockReply>>,
+    /// Votes that it claims to have heard.
+    votes: Mutex<Option<Vec<Bytes>>>,
 }
 
 impl Lies {
@@ -295,6 +297,11 @@ impl MaliciousPeer {
         *self.lies.blocks.lock().unwrap() = blocks;
     }
 
+    /// Shows these votes to whoever asks what it has heard.
+    pub fn show_votes(&self, votes: Vec<Bytes>) {
+        *self.lies.votes.lock().unwrap() = Some(votes);
+    }
+
     /// Tells an actor's peer of a vote in the name of another peer, whose key it has.
     pub async fn announce(&self, actor: &str, signer: &Identity, vote: &SignedVote) {
         let address = &self.addresses[actor];
@@ -479,6 +486,10 @@ impl Application for Nothing {
         false
     }
 
+    fn last_ordered(&self) -> u64 {
+        0
+    }
+
     fn check_point(&self, _height: u64, _header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
         futures::future::ready(Err("it follows nobody".to_owned())).boxed()
     }
@@ -578,6 +589,11 @@ impl Peering for Service {
         &self,
         _request: Request<FetchProposalRequest>,
     ) -> Result<Response<FetchProposalReply>, Status> {
-        Err(Status::not_found("it does not say"))
+        let votes = self.lies.votes.lock().unwrap().clone();
+        let votes = votes.ok_or_else(|| Status::not_found("it does not say"))?;
+        Ok(Response::new(FetchProposalReply {
+            votes,
+            ..FetchProposalReply::default()
+        }))
     }
 }

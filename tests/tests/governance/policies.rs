@@ -142,7 +142,7 @@ async fn finality_waits_for_all_when_the_actors_say_so_and_for_a_majority_again_
 }
 
 /// The id of a proposal, which `e2l` says before it waits.
-fn proposed_by(proposing: &mut Child) -> String {
+pub fn proposed_by(proposing: &mut Child) -> String {
     let said = BufReader::new(proposing.stderr.take().unwrap());
     let mut lines = said.lines().map(Result::unwrap);
     let id = lines.find_map(|line| line.strip_prefix("proposal ").map(str::to_owned));

@@ -5,7 +5,7 @@ use super::stage::{Stage, issue, member, valid};
 use e2l_client::wire;
 use e2l_identity::Authority;
 use e2l_ledger::Role;
-use e2l_tests::{Members, Network, TestCollector, event};
+use e2l_tests::{Members, Network, PATIENCE, TestCollector, event, eventually};
 
 /// Growth of a peer's memory that is no sign of anything.
 const USUAL: u64 = 160 << 20;
@@ -127,4 +127,33 @@ async fn an_actor_that_writes_without_end_is_held_to_its_quota_and_the_others_go
     quota(1 << 30);
     let mut greedy = greedy.resumed().await.unwrap();
     greedy.submit(vec![event("greed", "die")]).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_batch_whose_certificate_expires_in_the_pool_is_not_ordered() {
+    let stage = Stage::set().await;
+    let (network, members) = (&stage.network, &stage.members);
+    network.decide(&["proposal", "create", "limits", "block_timeout_ms=20000"]);
+    let height = members.settled(&Network::actors(), 1).await.unwrap();
+    let leader = network.wait_for_leader();
+    let follower = Network::actors()
+        .into_iter()
+        .find(|actor| *actor != leader)
+        .unwrap();
+    let mut validity = valid();
+    validity.not_after = time::OffsetDateTime::now_utc() + time::Duration::seconds(8);
+    let identity = stage.issue(follower, Role::Collector, "brief", validity);
+    let client = members.only(&identity, follower).unwrap();
+    let mut collector = TestCollector::new(identity.into(), client, members.digest());
+    let waits = tokio::spawn(async move { collector.submit(vec![event("web", "start")]).await });
+    for (actor, pooled) in [(&*leader, 1), (&*leader, 0), (follower, 0)] {
+        let reader = members.reader(actor).unwrap();
+        let status = eventually("it comes and goes", PATIENCE, || async {
+            let status = reader.status().await?;
+            anyhow::ensure!(status.pool_envelopes == pooled, "{status:?}");
+            Ok(status)
+        });
+        assert_eq!(status.await.unwrap().applied_height, height);
+    }
+    waits.abort();
 }

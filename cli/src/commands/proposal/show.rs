@@ -123,7 +123,7 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
     Ok(lines)
 }
 
-/// Certificates on the ledger that have a public key, of whatever actor; proven.
+/// The certificates under which a key has signed something on the ledger, one for each actor; proven.
 async fn holders(session: &Session, key: &Digest) -> CliResult<Vec<Certificate>> {
     let verifier = session.verifier()?;
     let mut found = Vec::new();

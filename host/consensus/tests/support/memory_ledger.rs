@@ -154,6 +154,10 @@ impl Application for MemoryLedger {
         payload.starts_with(b"void") && ordered.iter().all(|ordered| ordered.index != index)
     }
 
+    fn last_ordered(&self) -> u64 {
+        self.state.lock().ordered.last().map_or(0, |last| last.index)
+    }
+
     fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
         let ordered = self.longest().ordered;
         let place = height

@@ -161,3 +161,27 @@ fn a_leader_answers_for_what_it_has_ordered_in_vain() {
         assert_eq!(stage.peers[0].state(&StateKey::quota(batch.sender())), sender);
     });
 }
+
+#[test]
+fn a_key_has_a_holder_only_after_it_has_signed() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        let holder = |stage: &Stage<'_>, signer: &dyn Signer| {
+            let certificate = signer.certificate();
+            stage.peers[0].state(&StateKey::holder(
+                &certificate.key_digest(),
+                &certificate.member().actor,
+            ))
+        };
+        // The proposal brings every certificate.
+        stage.block(vec![stage.orderer.request(1, 5, count())]);
+        let digest = members.collector.certificate().digest();
+        assert!(stage.peers[0].state(&StateKey::certificate(&digest)).is_some());
+        assert_eq!(holder(&stage, &members.collector), None);
+        assert!(holder(&stage, &members.peer).is_some());
+        let batch = stage.orderer.batch(vec![count()]);
+        stage.block(vec![batch]);
+        assert_eq!(holder(&stage, &members.collector), Some(digest.0.to_vec()));
+    });
+}

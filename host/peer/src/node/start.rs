@@ -17,6 +17,7 @@ use crate::evidence_book::EvidenceBook;
 use crate::finality::{Era, Finality};
 use crate::header_tree::HeaderTree;
 use crate::heard_votes::HeardVotes;
+use crate::log_roots::LogRoots;
 use crate::missed_proofs::MissedProofs;
 use crate::pool::Pool;
 use crate::proposal_cache::ProposalCache;
@@ -82,6 +83,7 @@ impl Node {
             left_out: Default::default(),
             keeping_votes: Mutex::default(),
             headers: HeaderTree::default(),
+            log_roots: LogRoots::default(),
             scrub: ScrubProgress::default(),
             damage: DamageReports::default(),
             heights,

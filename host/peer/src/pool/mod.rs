@@ -28,7 +28,7 @@ use tokio::sync::watch;
 #[serde(deny_unknown_fields, default)]
 pub struct PoolOptions {
     /// Most bytes of envelopes. One sender may hold as many as are free, so that there is always room for
-    /// another: alone it fills half, of two each fills a third.
+    /// another: alone it fills half, of two each fills a third. Requests may take as much again when batches have filled the pool.
     pub max_bytes: usize,
     /// Most batches of one collector.
     pub max_batches_per_sender: usize,
@@ -287,10 +287,12 @@ impl Pool {
         }
         // An actor's requests count twice, so that it takes at most half of what the others leave free.
         let entries = inner.requests.values().map(|request| &request.entry);
+        // Batches do not count: they pile up while nothing is final, and only a request can end that.
+        let held: usize = entries.clone().map(Entry::held).sum();
         let own =
             entries.filter(|entry| entry.pooled.envelope.sender().actor == pooled.envelope.sender().actor);
         let (count, bytes) = own.fold((0, 0), |(count, bytes), entry| (count + 1, bytes + entry.held()));
-        let full = inner.held + bytes + pooled.envelope.size() > self.options.max_bytes;
+        let full = held + bytes + pooled.envelope.size() > self.options.max_bytes;
         if full || inner.requests.len() + count >= self.options.max_requests {
             return Err(busy());
         }
@@ -492,6 +494,18 @@ impl Pool {
     pub fn last_of(&self, sender: &Member) -> Option<Pooled> {
         let inner = self.inner.lock();
         Some(inner.queues.get(sender)?.last()?.pooled.clone())
+    }
+
+    /// The waiting envelopes that are `wanted`.
+    pub fn waiting(&self, wanted: impl Fn(&Pooled) -> bool) -> Vec<Pooled> {
+        let inner = self.inner.lock();
+        let requests = inner.requests.values().map(|request| &request.entry);
+        let entries = inner.queues.values().flat_map(Queue::entries).chain(requests);
+        entries
+            .map(|entry| &entry.pooled)
+            .filter(|pooled| wanted(pooled))
+            .cloned()
+            .collect()
     }
 
     /// Envelopes and bytes held.

@@ -141,6 +141,11 @@ impl Queue {
         gone
     }
 
+    /// All that wait, in order.
+    pub fn entries(&self) -> impl Iterator<Item = &Entry> {
+        self.waiting.iter()
+    }
+
     /// The sender stands at `head` now: removes what that covers.
     pub fn advance(&mut self, head: SenderHead) -> Gone {
         let above = self.position((head.incarnation, head.sequence + 1));

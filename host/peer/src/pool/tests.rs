@@ -324,3 +324,16 @@ fn one_actors_requests_leave_room_for_anothers() {
     }
     take(&pool, other).unwrap();
 }
+
+#[test]
+fn a_pool_full_of_batches_takes_a_request() {
+    let pool = Pool::new(PoolOptions {
+        max_bytes: 8000,
+        ..PoolOptions::default()
+    });
+    let mut number = 0;
+    while take(&pool, Collector::new(&format!("c{number}")).batch(1)).is_ok() {
+        number += 1;
+    }
+    take(&pool, request(&Collector::new("admin"), 0)).unwrap();
+}
