@@ -8,7 +8,7 @@ import { axis, hasFailed, legend, timeline } from "./timeline.js";
 const RUNS_SHOWN = 10;
 
 // What inspection said. The event's attribute `exitCode` is not used: a label can forge it.
-const exitCode = (event) => event.facts?.exit_code;
+export const exitCode = (event) => event.facts?.exit_code;
 
 export function action(event) {
   const isBad = event.action === "oom" || Boolean(exitCode(event));

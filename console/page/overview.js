@@ -1,8 +1,9 @@
 // What runs now, what ran today, and how the network is.
-import { action } from "./container.js";
+import { action, exitCode } from "./container.js";
 import { containerLink, h, heading, link, name, note, numbers, quote, share, table } from "./draw.js";
 import { panel } from "./panel.js";
-import { ask, told } from "./reader.js";
+import { gapsNote } from "./period.js";
+import { ask, knowBlock, told } from "./reader.js";
 import { DAY, MINUTE, clock, dayOf, span, stamp, zone } from "./time.js";
 import { groupLink, time, totals } from "./usage.js";
 
@@ -24,13 +25,15 @@ const running = ({ count, youngest, overdue }) => [
   overdue.length > 0 && h("p", { class: "warn" }, "No recent inventory from ", quote(overdue.join(", ")), ". More may run there."),
 ];
 
-const today = ({ lines, total, by }) => [
+const today = ({ lines, total, by, ...answer }) => [
   totals(total),
   table([
     [by === "service" ? "Service" : "Image", (line) => groupLink(by, line)],
     ["Run time", (line) => time(line), "right"],
     ["Share", (line) => share(line.run_seconds_most, total.run_seconds_most), "wide"],
   ], lines.slice(0, ROWS), "Nothing has run today."),
+  lines.length > 0 && note(link("/usage?last=today&by=container", "By container, with failures")),
+  gapsNote(answer),
 ];
 
 // Without a Swarm there are no services. Images take their place.
@@ -40,9 +43,10 @@ async function loadToday(options, by = "service") {
   return { answer: { ...answer, by }, verified };
 }
 
-async function previewToday() {
+async function previewToday(signal) {
   const since = dayOf(Date.now());
-  const { answer } = await told(`today?offset=${(since % DAY) / MINUTE}`);
+  const { answer } = await told(`today?offset=${(since % DAY) / MINUTE}`, signal);
+  knowBlock(answer.height);
   // This happens at midnight, and in the last hour of a day with 25 hours.
   if (Date.parse(answer.since) !== since) throw new Error("The answer is about another day.");
   return answer;
@@ -50,7 +54,7 @@ async function previewToday() {
 
 const latest = (events) => table([
   [`Time (${zone()})`, (event) => moment(event.time_nano / 1e6)],
-  ["Event", action],
+  ["Event", (event) => [action(event), Boolean(exitCode(event)) && ` (exit ${exitCode(event)})`]],
   ["Of", (event) => containerLink(event.actor_id, event.attributes.name)],
 ], events, "No container or service has changed lately.");
 
@@ -92,7 +96,7 @@ export function render({ signal }) {
     h("div", { class: "grid" },
       now,
       // Today's usage reads every event of two days, so the quick cards go first.
-      live(`Today (${zone()})`, loadToday, today, { after: now.loaded, preview: previewToday() }),
+      live(`Today (${zone()})`, loadToday, today, { after: now.loaded, preview: previewToday(signal) }),
       live("Latest events", (options) => ask({ ask: "latest", count: 9 }, options), latest),
       h("div", {},
         live("Peers and their alarms", () => told("status"), peers),

@@ -2,7 +2,7 @@
 import { facts, h, nodes, note } from "./draw.js";
 import { SECOND, span, stamp, zone } from "./time.js";
 
-// A live panel rests this long between two readings, and at least four times as long as its last reading took.
+// A live panel rests this long between two readings, and at least four times as long as its last reading computed.
 const REST = SECOND;
 // It also reads again after this time without a new block: peers fail and clocks go on without one.
 const IDLE = 10 * SECOND;
@@ -22,7 +22,8 @@ function showProof({ height, newest, time, block, endorsed_by, voters, busy }) {
   const file = `block-${height}.json`;
   dialog.replaceChildren(...nodes([
     h("h2", {}, "Verified by this page"),
-    h("p", {}, "This browser has checked the signatures and proofs behind this card, from the network's genesis up to this block."),
+    h("p", {}, "This browser has checked the signatures and proofs behind this card, from the network's genesis up to this block. ",
+      "The genesis is the founding file that all actors have signed. The events are what each host's collector has reported."),
     height < newest && h("p", { class: "warn" }, `The ledger has reached block ${newest}. The peer has left out what came since.`),
     facts([
       ["Block", `${height}, ${stamp(time)} ${zone()}`],
@@ -30,7 +31,9 @@ function showProof({ height, newest, time, block, endorsed_by, voters, busy }) {
       ["Signed by", `${endorsed_by.join(", ")} (${endorsed_by.length} of ${voters})`],
       ["Checking took", span(busy)],
     ]),
-    note("Check the block's proof anywhere: ", h("code", {}, `e2l verify ${file} --genesis genesis.json`)),
+    note("Check the block's proof anywhere, with the genesis from your network's directory:", h("br", {}),
+      h("code", {}, `e2l verify ${file} --genesis genesis.json`)),
+    note("For a file that proves the numbers too, use ", h("code", {}, "e2l export usage --proofs"), "."),
     h("div", { class: "bar" },
       h("a", { href: `/api/v1/proofs/checkpoint?height=${height}`, download: file }, "Download the proof"),
       h("button", { class: "push", onclick: () => dialog.close(), autofocus: true }, "Close")),
@@ -74,17 +77,19 @@ export function panel(title, { signal, load, draw, live = false, after, preview 
   const isSelected = () => !getSelection().isCollapsed && body.contains(getSelection().anchorNode);
 
   async function read(progress) {
-    const [began, grown] = [performance.now(), live && nextBlock()];
+    const grown = live && nextBlock();
+    let rest = IDLE;
     try {
       const { answer, verified } = await load({ signal, progress });
       if (signal.aborted) return;
       replace(body, draw(answer));
       setMark(mark, verified);
+      rest = Math.max(REST, 4 * (verified?.busy ?? 0));
     } catch (error) {
       replace(body, failure(error));
       setMark(mark, null);
     }
-    if (live) Promise.all([grown, sleep(Math.max(REST, 4 * (performance.now() - began)))]).then(readAgain);
+    if (live) Promise.all([grown, sleep(rest)]).then(readAgain);
   }
 
   async function readAgain() {
@@ -93,12 +98,14 @@ export function panel(title, { signal, load, draw, live = false, after, preview 
   }
 
   function showPreview(answer) {
+    if (!body.querySelector(".waits")) return;
     const source = note(`As of block ${answer.height}, ${stamp(Date.parse(answer.time))} ${zone()}. `, h("code", {}, "e2l"), " has checked this; the page has not yet.");
     body.prepend(h("div", { class: "preview" }, draw(answer), source));
   }
 
   const progress = (bytes) => (mark.textContent = `verifying… ${Math.round(bytes / 1e6)} MB`);
   // If the preview fails, the page's own reading says why.
-  card.loaded = Promise.allSettled([after, preview?.then(showPreview)]).then(() => read(progress));
+  preview?.then(showPreview, () => {});
+  card.loaded = Promise.resolve(after).then(() => read(progress));
   return card;
 }

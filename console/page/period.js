@@ -1,8 +1,10 @@
 // The period and the filter of a view. Both stand in the view's address.
-import { folded, count, h, link, name, quote, table } from "./draw.js";
-import { DAY, HOUR, parse, stamp, typed, zone } from "./time.js";
+import { folded, count, h, link, name, note, quote, table } from "./draw.js";
+import { DAY, HOUR, dayOf, parse, stamp, typed, zone } from "./time.js";
 
-const PRESETS = new Map([["1h", HOUR], ["24h", DAY], ["7d", 7 * DAY], ["30d", 30 * DAY]]);
+const ago = (length) => (now) => now - length;
+// When each preset begins.
+const PRESETS = new Map([["1h", ago(HOUR)], ["today", dayOf], ["24h", ago(DAY)], ["7d", ago(7 * DAY)], ["30d", ago(30 * DAY)]]);
 // The ledger's nanoseconds end in the year 2262.
 const LATEST = 9e12;
 
@@ -22,7 +24,7 @@ export const addressOf = (since, until) => addressWith({ since: Math.floor(since
 export function periodOf(query, usual) {
   if (!query.has("since")) {
     const last = PRESETS.has(query.get("last")) ? query.get("last") : usual;
-    return { since: Date.now() - PRESETS.get(last), until: Date.now(), last };
+    return { since: PRESETS.get(last)(Date.now()), until: Date.now(), last };
   }
   const [since, until] = [Number(query.get("since")), Number(query.get("until") ?? Date.now())];
   if (!(0 <= since && since < until && until < LATEST)) throw new Error("The period in this address does not end after it begins.");
@@ -51,7 +53,7 @@ export const filterNote = (of, otherPath, otherName) => of && h("p", { class: "b
   link(addressWith({ by: null }, otherPath), otherName),
   link(addressWith({ of: null }), "Show all"));
 
-export const gapsNote = (gaps) => gaps.length > 0 && folded(
+const gapsTable = (gaps) => gaps.length > 0 && folded(
   h("span", { class: "warn" }, `${count(gaps.length, "gap")}: containers that came and went then may be missing`),
   () => table([
     ["Collector", (gap) => name(gap.collector)],
@@ -60,3 +62,9 @@ export const gapsNote = (gaps) => gaps.length > 0 && folded(
     ["Reason", (gap) => quote(gap.why), "wraps"],
   ], gaps.slice(-200)),
 );
+
+// Says what an answer about a period may lack.
+export const gapsNote = ({ gaps = [], began }) => [
+  gapsTable(gaps),
+  began && note(name(began.collector), ` has recorded since ${stamp(began.time)} ${zone()}. What had ended there before is not known.`),
+];

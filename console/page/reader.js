@@ -30,9 +30,12 @@ export function ask(question, { signal, progress }) {
   });
 }
 
-// What peers say about themselves. Nothing of it is verified.
-export async function told(path) {
-  const response = await fetch(`/api/v1/${path}`);
+// The console's program has verified this block, so older answers are outdated.
+export const knowBlock = (height) => (highest = Math.max(highest, height));
+
+// Asks the console's program. The page verifies nothing of the answer.
+export async function told(path, signal) {
+  const response = await fetch(`/api/v1/${path}`, { signal });
   const answer = await response.json();
   if (!response.ok) throw new Error(answer.error);
   return { answer };

@@ -34,8 +34,8 @@ function groupLabel(group, containers, period) {
   ];
 }
 
-export function timelines({ containers, gaps }, period, of, go) {
-  if (!containers.length) return [note("No container is known to have run in this period."), gapsNote(gaps)];
+export function timelines({ containers, ...answer }, period, of, go) {
+  if (!containers.length) return [note("No container is known to have run in this period."), gapsNote(answer)];
   const line = (containers, height) =>
     draggable(timeline(containers, period, height), period, (since, until) => go(addressOf(since, until)));
   const groups = [...Map.groupBy(containers, (one) => of ?? one.group)].sort((a, b) => b[1].length - a[1].length);
@@ -45,7 +45,7 @@ export function timelines({ containers, gaps }, period, of, go) {
     row(null, axis(period)),
     of && someRows(containers.sort(youngestFirst), (one) => row(containerLink(one.container, one.name), line([one], 12))),
     legend("the height is the number of instances", "drag to look closer"),
-    gapsNote(gaps),
+    gapsNote(answer),
   ];
 }
 

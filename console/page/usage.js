@@ -70,8 +70,8 @@ function chart({ lines, times }, bounds, by) {
 }
 
 function report(answer, bounds, by) {
-  const { lines, groups, total, gaps } = answer;
-  if (!lines.length) return [note("No container is known to have run in this period."), gapsNote(gaps)];
+  const { lines, groups, total } = answer;
+  if (!lines.length) return [note("No container is known to have run in this period."), gapsNote(answer)];
   const reasons = [...new Set(lines.flatMap((line) => line.reasons))];
   return [
     totals(total),
@@ -89,7 +89,7 @@ function report(answer, bounds, by) {
     ], lines),
     groups > lines.length && note(`These are the largest ${lines.length} of ${groups}. \`e2l usage\` lists all.`),
     reasons.length > 0 && note("Why some numbers are ranges: ", quote(reasons.join("; "))),
-    gapsNote(gaps),
+    gapsNote(answer),
     note("CPU and memory are what a container had reserved: its limits, or its whole host. ",
       "One without any event in these days counts if its collector's inventory names it. ",
       "A container that still runs counts up to its collector's last heartbeat."),

@@ -177,6 +177,10 @@ def lies(page, file, container):
             page.until("every card has its answer", lambda: not page.find(".waits"))
             assert not page.find(".mark"), f"{lie} in {path}: {page.text()}"
         page.shoot(f"lie-{lie}")
+    # The preview must not pass a lie on either. The console has not read the day of this zone yet.
+    Path(file).write_text("garbled")
+    status = "return fetch('/api/v1/today?offset=1').then((answer) => answer.status, () => null)"
+    assert page.until("the console answers", lambda: page.browser.execute_script(status)) == 502
 
 
 def overview(page, text):
@@ -202,6 +206,7 @@ def follow_a_container(page, docker, image):
     container = docker("run", "-d", "--network", "none", "--name", "checkout", image, "/bin/sleep", "3600")
     page.until("it runs", lambda: "checkout" in page.find(".card")[0].text)
     page.until("the opening inventory is there", lambda: "No recent inventory" not in page.text())
+    page.says("What had ended there before is not known")
     page.search("checkout")
     page.says("still running")
     for arguments, shown in [(["pause"], " pause "), (["unpause"], "unpause"), (["kill"], "exit code 137"), (["start"], "2 runs")]:

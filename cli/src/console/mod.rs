@@ -104,10 +104,12 @@ pub async fn serve(
     console: Console,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> CliResult<()> {
-    let refreshing = tokio::spawn(today::keep_fresh(console.clone()));
+    // Dropping the set ends its tasks.
+let mut background = tokio::task::JoinSet::new();
     let mut routes = Router::new().nest("/api/v1", api::routes().nest("/proofs", proofs::routes()));
     if console.0.has_page {
         routes = routes.merge(files::routes());
+background.spawn(today::keep_fresh(console.clone()));
     }
     let routes = routes
         .layer(from_fn_with_state(console.clone(), guard::admit))
@@ -119,6 +121,5 @@ pub async fn serve(
         served = axum::serve(listener, routes) => served,
         () = stop => Ok(()),
     };
-    refreshing.abort();
     served.map_err(|error| CliError::usage(format!("the console has ended: {error}"), "start it again"))
 }

@@ -27,8 +27,10 @@ const LINES: usize = 20;
 const MINUTE: i64 = 60_000_000_000;
 /// The pause between two readings is this many times the last reading's duration, within the bounds below.
 const REST_FACTOR: u32 = 100;
-const SHORTEST_REST: Duration = Duration::from_secs(30);
-const LONGEST_REST: Duration = Duration::from_secs(600);
+const SHORTEST_REST: Duration = Duration::from_secs(10);
+const LONGEST_REST: Duration = Duration::from_secs(480);
+/// An older reading is not served, nanoseconds.
+const OLDEST: i64 = 10 * MINUTE;
 
 /// Usage from the beginning of the day.
 #[derive(Clone, Serialize, ToSchema)]
@@ -47,10 +49,20 @@ pub(super) struct Today {
     total: Value,
 }
 
-/// The last reading.
+/// The last reading of a day.
+struct Reading {
+    start: DayStart,
+    /// When it was read, by the wall clock: that also runs while the machine sleeps.
+    read_nano: i64,
+    /// `None` if it failed.
+    today: Option<Today>,
+}
+
+/// The last readings of the day in UTC, and in the other zone that was last asked for.
 #[derive(Default)]
 pub(super) struct TodayCache {
-    last: Mutex<(DayStart, Option<Today>)>,
+    utc: Mutex<Option<Reading>>,
+    local: Mutex<Option<Reading>>,
     /// Held during a reading, so that a request waits for it instead of repeating it.
     reading: tokio::sync::Mutex<()>,
 }
@@ -76,31 +88,36 @@ impl DayStart {
 }
 
 impl TodayCache {
-    fn last(&self) -> MutexGuard<'_, (DayStart, Option<Today>)> {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner)
+    fn slot(&self, is_utc: bool) -> MutexGuard<'_, Option<Reading>> {
+        let slot = if is_utc { &self.utc } else { &self.local };
+        slot.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn get(&self, start: DayStart) -> Option<Today> {
-        let since = rfc3339(start.until(unix_now_nano()).from);
-        self.last().1.clone().filter(|today| today.since == since)
+        let (now, slot) = (unix_now_nano(), self.slot(start.offset == 0));
+        let last = slot.as_ref().filter(|last| now - last.read_nano < OLDEST)?;
+        last.today.clone().filter(|today| today.since == rfc3339(start.until(now).from))
     }
 
-    /// Reads the day again. After a failure the old result is not served any more.
     async fn refresh(&self, session: &Session, start: DayStart) -> CliResult<Today> {
-        let read = read(session, start.until(unix_now_nano())).await;
-        *self.last() = (start, read.as_ref().ok().cloned());
+        let read_nano = unix_now_nano();
+        let read = read(session, start.until(read_nano)).await;
+        let today = read.as_ref().ok().cloned();
+        *self.slot(start.offset == 0) = Some(Reading { start, read_nano, today });
         read
     }
 }
 
-/// Reads the day that was last asked for, again and again.
+/// Reads the days again and again, for as long as the page is served.
 pub(super) async fn keep_fresh(console: Console) {
     let cache = &console.0.today;
     loop {
         let turn = cache.reading.lock().await;
-        let (began, start) = (Instant::now(), cache.last().0);
-        if let Err(error) = cache.refresh(console.session(), start).await {
-            tracing::info!(%error, "today's usage cannot be read");
+        let (began, local) = (Instant::now(), cache.slot(false).as_ref().map(|last| last.start));
+        for start in std::iter::once(DayStart::default()).chain(local) {
+            if let Err(error) = cache.refresh(console.session(), start).await {
+                tracing::info!(%error, "today's usage cannot be read");
+            }
         }
         drop(turn);
         tokio::time::sleep((began.elapsed() * REST_FACTOR).clamp(SHORTEST_REST, LONGEST_REST)).await;
@@ -108,7 +125,7 @@ pub(super) async fn keep_fresh(console: Console) {
 }
 
 /// Today's usage as the console has last read it, up to ten minutes ago. `usage` reads it anew.
-#[utoipa::path(get, path = "/api/v1/today", params(DayStart),
+#[utoipa::path(get, path = "/api/v1/today", tag = "usage", params(DayStart),
     responses((status = 200, body = Today), (status = 400, body = Problem), (status = 502, body = Problem)))]
 pub(super) async fn today(
     State(console): State<Console>,

@@ -32,7 +32,9 @@ pub async fn runs(desk: &Desk, period: Interval, of: Option<&str>) -> Result<Val
         .containers
         .iter()
         .filter_map(|one| life(one, &gathered, period));
-    Ok(json!({ "containers": containers.collect::<Vec<_>>(), "gaps": gaps(&gathered, period) }))
+    Ok(
+        json!({ "containers": containers.collect::<Vec<_>>(), "gaps": gaps(&gathered, period), "began": began(&gathered, period) }),
+    )
 }
 
 /// Times in which a collector may have missed whole containers.
@@ -42,6 +44,15 @@ fn gaps(gathered: &Gathered, period: Interval) -> Vec<Value> {
         within.map(move |(time, why)| json!({ "collector": recorder.to_string(), "time": between(time), "why": why }))
     });
     gaps.collect()
+}
+
+/// The last collector to begin recording, if that was after the period's beginning.
+fn began(gathered: &Gathered, period: Interval) -> Option<Value> {
+    let firsts = gathered
+        .watches()
+        .filter_map(|(recorder, watch)| Some((watch.first_word()?, recorder)));
+    let (first, recorder) = firsts.max().filter(|(first, _)| *first > period.from)?;
+    Some(json!({ "collector": recorder.to_string(), "time": milliseconds(first) }))
 }
 
 fn between(time: &Interval) -> [f64; 2] {
@@ -98,7 +109,7 @@ pub async fn lines(
 ) -> Result<Value, Failure> {
     let by = Key::parse(by).map_err(Failure::NoAnswer)?;
     let gathered = gather(desk, period, of, Some(&by)).await?;
-    let gaps = gaps(&gathered, period);
+    let (gaps, began) = (gaps(&gathered, period), began(&gathered, period));
     let usage = gathered.usage(&by);
     let bounds: Vec<i64> = bounds.iter().copied().map(nanoseconds).collect();
     let times = usage.run_times(&bounds);
@@ -120,7 +131,7 @@ pub async fn lines(
     });
     Ok(json!({
         "lines": shown.collect::<Vec<_>>(), "groups": lines.len(), "total": e2l_reader::measured_fields(&total),
-        "times": total_times, "gaps": gaps,
+        "times": total_times, "gaps": gaps, "began": began,
     }))
 }
 
