@@ -55,7 +55,7 @@ MANY_RUNS = """
     const run = (from) => ({ from, to: from + 5e4, end: 'ended', code: from % 7 ? 0 : 1, pauses: [] });
     const containers = Array.from({ length: 1e5 }, (_, n) => ({ group: `service=${n % 20}`, runs: [run(n * 800)], unknown: [] }));
     const began = performance.now();
-    document.getElementById('view').replaceChildren(...timelines({ containers, gaps: [] }, { since: 0, until: 8e7 }).flat().filter(Boolean));
+    document.getElementById('view').replaceChildren(...timelines({ containers, gaps: [] }, { since: 0, until: 8e7 }).flat(Infinity).filter(Boolean));
     document.querySelectorAll('canvas').forEach((canvas) => canvas.redraw());
     return Math.round(performance.now() - began);
 """
@@ -266,6 +266,10 @@ def use(page, socket, image):
     page.check("hostile")
     page.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {"width": 360, "height": 900, "deviceScaleFactor": 1, "mobile": True})
     page.tour("phone-", VIEWS | {"hostile": f"/container/{hostile}"})
+    for name, path in {"search": "/find?q=strange", "services": "/services?last=30d", "usage": "/usage?last=30d&by=image"}.items():
+        page.go(path)
+        page.says("<img src")
+        page.check(f"phone-hostile-image-{name}")
     page.browser.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
     page.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": "dark"}]})
     page.tour("dark-", {name: VIEWS[name] for name in ("overview", "services", "usage")})

@@ -129,7 +129,13 @@ fn a_browser_verifies_what_ran_and_shows_it() {
     let Some(engine) = PrivateEngine::start("a_browser_verifies_what_ran_and_shows_it") else {
         return;
     };
-    let scene = shop();
+    let mut scene = shop();
+    // No engine accepts such an image, but a collector can report it. It is old, so that the README's picture does not show it.
+    let image = format!(
+        "<img src=x onerror=alert(1)> \u{202e}שלום 🦀{}",
+        "w".repeat(20_000)
+    );
+    scene.record(&scene.life("strange", 20 * 86_400, 20 * 86_400 - 60, &[("image", &image)]));
     scene
         .network
         .configure_collector(2, |text| format!("heartbeat_every_s = 2\n{text}"));

@@ -105,11 +105,11 @@ pub async fn serve(
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> CliResult<()> {
     // Dropping the set ends its tasks.
-let mut background = tokio::task::JoinSet::new();
+    let mut background = tokio::task::JoinSet::new();
     let mut routes = Router::new().nest("/api/v1", api::routes().nest("/proofs", proofs::routes()));
     if console.0.has_page {
         routes = routes.merge(files::routes());
-background.spawn(today::keep_fresh(console.clone()));
+        background.spawn(today::keep_fresh(console.clone()));
     }
     let routes = routes
         .layer(from_fn_with_state(console.clone(), guard::admit))

@@ -96,14 +96,20 @@ impl TodayCache {
     fn get(&self, start: DayStart) -> Option<Today> {
         let (now, slot) = (unix_now_nano(), self.slot(start.offset == 0));
         let last = slot.as_ref().filter(|last| now - last.read_nano < OLDEST)?;
-        last.today.clone().filter(|today| today.since == rfc3339(start.until(now).from))
+        last.today
+            .clone()
+            .filter(|today| today.since == rfc3339(start.until(now).from))
     }
 
     async fn refresh(&self, session: &Session, start: DayStart) -> CliResult<Today> {
         let read_nano = unix_now_nano();
         let read = read(session, start.until(read_nano)).await;
         let today = read.as_ref().ok().cloned();
-        *self.slot(start.offset == 0) = Some(Reading { start, read_nano, today });
+        *self.slot(start.offset == 0) = Some(Reading {
+            start,
+            read_nano,
+            today,
+        });
         read
     }
 }

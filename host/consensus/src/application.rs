@@ -155,8 +155,9 @@ pub trait Application: Send + Sync + 'static {
     /// Whether no block came of the entry that is applied at a place in the log, and none would have come of this payload. May block.
     fn is_void(&self, index: u64, payload: &[u8]) -> bool;
 
-    /// Index of the entry that held the newest block; 0 before the first. A ledger that has fetched blocks is ahead of its log.
-    fn last_ordered(&self) -> u64;
+    /// The height that the ledger had before the entry at `index`, if it has a block from that entry or a later one. That happens when it
+    /// has fetched blocks, and is ahead of its log. May block.
+    fn height_before(&self, index: u64) -> Option<u64>;
 
     /// Where a height was ordered that a pointer names. It must be final with that header: a forged pointer would stop this
     /// node, keep it waiting for blocks that nobody has, or have it skip entries.

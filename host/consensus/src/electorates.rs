@@ -1,4 +1,4 @@
-//! Which memberships of the Raft group governance has decided on (DESIGN section 3).
+//! Which memberships of the Raft group governance has decided on.
 
 use crate::application::{Electorate, NodeInfo};
 use openraft::Membership;
@@ -21,6 +21,32 @@ pub(crate) enum Sanction {
 pub(crate) struct Electorates(pub(crate) Arc<[Electorate]>);
 
 impl Electorates {
+    /// Those that blocks up to this height have decided on.
+    pub(crate) fn decided_by(&self, height: u64) -> Self {
+        Self(
+            self.0
+                .iter()
+                .filter(|known| known.from <= height + 1)
+                .cloned()
+                .collect(),
+        )
+    }
+
+    /// The electorate that a membership leads to. `None` unless governance has decided on it, at height `floor` or later, and it brings back
+    /// no voters that the `previous` membership has left behind.
+    pub(crate) fn sanction(
+        &self,
+        membership: &Membership<u64, NodeInfo>,
+        previous: Option<&Membership<u64, NodeInfo>>,
+        floor: u64,
+    ) -> Option<u64> {
+        let goes_back = previous.is_some_and(|previous| self.goes_back(membership, previous));
+        match self.judge(membership, floor) {
+            Sanction::Decided(from) if !goes_back => Some(from),
+            _ => None,
+        }
+    }
+
     /// Judges a membership. Each of its sets of voters must be one that was decided on, and the last of them no older
     /// than the one from height `floor` on: a leader cannot bring back who was removed.
     pub(crate) fn judge(&self, membership: &Membership<u64, NodeInfo>, floor: u64) -> Sanction {

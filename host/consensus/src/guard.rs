@@ -227,7 +227,7 @@ impl Guard {
         }
         let last_membership = &message.meta.last_membership;
         // What is final there may have changed who votes; now it is known.
-        let electorate = self.sanction(
+        let electorate = self.electorates().sanction(
             last_membership.membership(),
             self.applied_membership().as_ref(),
             self.electorate.load(Ordering::Acquire),

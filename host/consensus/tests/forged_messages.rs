@@ -841,7 +841,13 @@ async fn a_membership_is_compared_with_the_one_before_it_in_the_log() {
         voters: remaining,
     });
     // A node that has applied entry 4 refuses entry 5. This one has not, and must not take it either.
-    for (previous, entries) in [(3, vec![new, back.clone()]), (4, vec![back])] {
+    let cases = [
+        (3, vec![new, back.clone()], None),
+        (4, vec![back.clone()], None),
+        (4, vec![back], Some(2)),
+    ];
+    for (previous, entries, ahead_from) in cases {
+        *follower.ledger.ahead_from.lock() = ahead_from;
         let taken = follower
             .append(&append(1, Some(log_id(1, 1, previous)), entries, None))
             .await;

@@ -7,7 +7,7 @@ use crate::chain_thread::ChainThread;
 use crate::election::supporters;
 use crate::evidence::check_proposals;
 use crate::links::Links;
-use crate::node::Node;
+use crate::node::{Executed, Node};
 use crate::out_of_turn::{Account, OutOfTurn, check_signed};
 use crate::proposal_cache::Kept;
 use crate::votes_in::now_nano;
@@ -377,8 +377,14 @@ impl Application for LedgerApplication {
         })
     }
 
-    fn last_ordered(&self) -> u64 {
-        self.node.newest().header.raft_index
+    fn height_before(&self, index: u64) -> Option<u64> {
+        let newest = self.node.newest();
+        if index > newest.header.raft_index {
+            return None;
+        }
+        let found = search(&newest, index)
+            .inspect_err(|error| tracing::error!(%error, "a block's header cannot be read"));
+        found.ok().map(|(below, _)| below)
     }
 
     fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
@@ -405,21 +411,26 @@ impl Application for LedgerApplication {
     }
 }
 
-/// See [`Application::is_void`]. The blocks are in the order of their entries, so that the one at or above the place is found by halves.
+/// See [`Application::is_void`].
 fn is_void(node: &Node, index: u64, payload: &[u8]) -> Result<bool, StoreError> {
-    let newest = node.newest();
+    let (below, has_block) = search(&node.newest(), index)?;
+    // A proposal for any other height than the next one is void.
+    Ok(!has_block && PackedProposal::decode(payload).map_or(true, |sent| sent.header.height != below + 1))
+}
+
+/// The height of the last block that was ordered before an entry, and whether a block came of the entry itself.
+fn search(newest: &Executed, index: u64) -> Result<(u64, bool), StoreError> {
     let (mut below, mut above) = (0, newest.header.height.saturating_add(1));
     while above - below > 1 {
         let middle = below + (above - below) / 2;
         let ordered = newest.view.header(middle)?.map_or(0, |header| header.raft_index);
         match ordered.cmp(&index) {
             std::cmp::Ordering::Less => below = middle,
-            std::cmp::Ordering::Equal => return Ok(false),
+            std::cmp::Ordering::Equal => return Ok((middle - 1, true)),
             std::cmp::Ordering::Greater => above = middle,
         }
     }
-    // A proposal for any other height than the next one is void.
-    Ok(PackedProposal::decode(payload).map_or(true, |sent| sent.header.height != below + 1))
+    Ok((below, false))
 }
 
 /// The voters of a configuration, by Raft id.

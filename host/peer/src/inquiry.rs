@@ -15,8 +15,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::{Code, Status};
 
-/// How often it looks for heights to ask about, and asks a peer again that has not answered.
+/// How often it looks for heights to ask about.
 const TICK: Duration = Duration::from_millis(200);
+/// Pause after a question that got no answer.
+const RETRY: Duration = Duration::from_millis(500);
 /// Most votes of a message that are looked at: two of each kind for each of a few actors.
 const MAX_VOTES: usize = 64;
 
@@ -41,10 +43,13 @@ pub async fn inquire(node: Arc<Node>, link: Arc<Link>) {
         ticks.tick().await;
         let heights = heights(&node);
         asked.retain(|height| heights.contains(height));
-        for height in heights {
-            if !asked.contains(&height) && ask(&node, &link, height).await {
-                asked.insert(height);
+        for height in &heights - &asked {
+            if !ask(&node, &link, height).await {
+                // Each question reads a block, and this peer may never answer.
+                tokio::time::sleep(RETRY).await;
+                break;
             }
+            asked.insert(height);
         }
     }
 }

@@ -13,8 +13,7 @@ use e2l_client::wire::refusal::Reason;
 use e2l_consensus::{Leadership, RaftNode};
 use e2l_execution::is_preparing;
 use e2l_ledger::{
-    Canonical, Digest, Envelope, InspectedProposal, Limits, PackedProposal, ProposalHeader, SignedProposal,
-    Signer,
+    Canonical, Digest, Envelope, InspectedProposal, PackedProposal, ProposalHeader, SignedProposal, Signer,
 };
 use futures::stream::{FuturesUnordered, StreamExt};
 use std::collections::BTreeMap;
@@ -95,6 +94,7 @@ impl Head {
 #[derive(Clone, Copy)]
 struct Next {
     term: u64,
+    height: u64,
     time_nano: i64,
     /// How many blocks this peer has proposed since it began to lead.
     own_blocks: u64,
@@ -135,6 +135,7 @@ async fn lead(
         finalized.mark_unchanged();
         let next = Next {
             term,
+            height: head.height + 1,
             time_nano: now_nano().max(head.time_nano),
             own_blocks: head.height - tip.height,
         };
@@ -144,6 +145,14 @@ async fn lead(
             Cut::Wait
         };
         if let Cut::Now(envelopes) = cut {
+            if !has_quota(node, next) {
+                tracing::warn!(
+                    term,
+                    "too much of what this peer has proposed was refused: it gives up the lead"
+                );
+                raft.give_up_lead().await;
+                return;
+            }
             let inspected = build(node, next, &head, envelopes);
             head = Head::of(&inspected.proposal.header, may_decide(node, &inspected));
             *signed = Signed {
@@ -187,6 +196,13 @@ async fn lead(
             () = recheck => {}
         }
     }
+}
+
+/// Whether the others would still take a proposal of this peer. If the quota cannot be read, they decide.
+fn has_quota(node: &Node, next: Next) -> bool {
+    let quota = node.config().limits.actor_daily_bytes;
+    node.quota_use(node.me.member())
+        .map_or(true, |used| used.may_propose(quota, next.time_nano))
 }
 
 /// Clocks that were ahead and have been put right leave the ledger ahead.
@@ -258,11 +274,7 @@ fn cut(node: &Node, next: Next, in_flight: usize, head: &Head, oldest: &mut Opti
 
 /// Leaves out what was valid when it was taken, and is not any more.
 fn still_valid(node: &Node, next: Next, cut: Vec<Pooled>) -> Cut {
-    let cut = without_outgrown(
-        node,
-        &node.config().limits,
-        without_expired(node, cut, next.time_nano),
-    );
+    let cut = without_outgrown(node, next.height, without_expired(node, cut, next.time_nano));
     if cut.is_empty() { Cut::Soon } else { Cut::Now(cut) }
 }
 
@@ -290,9 +302,10 @@ fn cut_governance(
 
 /// Refuses requests that were within the limits when they were taken, and are not any more: no peer accepts a proposal with
 /// one. Limits on batches are never lowered.
-fn without_outgrown(node: &Node, limits: &Limits, mut cut: Vec<Pooled>) -> Vec<Pooled> {
+fn without_outgrown(node: &Node, height: u64, mut cut: Vec<Pooled>) -> Vec<Pooled> {
+    let limits = &node.config().limits;
     cut.retain(|pooled| {
-        if let Some(why) = is_over(node, &pooled.envelope) {
+        if let Some(why) = is_over(node, &pooled.envelope, height) {
             refuse(node, pooled, &refusal(Reason::Malformed, why));
             return false;
         }
@@ -307,12 +320,12 @@ fn without_outgrown(node: &Node, limits: &Limits, mut cut: Vec<Pooled>) -> Vec<P
     cut
 }
 
-/// Why a request would only be refused by now. What is refused stays on the ledger, and counts against the leader's quota.
-fn is_over(node: &Node, envelope: &Envelope) -> Option<&'static str> {
+/// Why a request would be refused at this height. What is refused stays on the ledger, and counts against the leader's quota.
+fn is_over(node: &Node, envelope: &Envelope, height: u64) -> Option<&'static str> {
     let Envelope::Request(request) = envelope else {
         return None;
     };
-    if request.header.expires_at <= node.newest().header.height {
+    if request.header.expires_at < height {
         return Some("its last height has passed while it waited: sign it anew");
     }
     is_request_on_ledger(node, envelope).then_some("it is already on the ledger")
@@ -340,7 +353,7 @@ fn build(node: &Node, next: Next, head: &Head, pooled: Vec<Pooled>) -> Inspected
         network: node.network,
         leader: node.me.member().clone(),
         term: next.term,
-        height: head.height + 1,
+        height: next.height,
         previous: head.proposal,
         time_nano: next.time_nano,
         certificates_root: Digest::ZERO,

@@ -18,6 +18,8 @@ use std::time::{Duration, Instant};
 const PAUSE: Duration = Duration::from_secs(1);
 /// How long all the others are waited for; then a majority is enough.
 const PATIENCE: Duration = Duration::from_secs(20);
+/// How long a majority is waited for before blocks are fetched from fewer peers.
+const MAJORITY_PATIENCE: Duration = Duration::from_secs(30);
 
 /// Restores the ledger; it takes as long as it takes, since without the others there is nothing to serve. What this
 /// peer has signed before, as the others heard it, is remembered. Nothing but blocks that are proven is taken from them:
@@ -36,7 +38,7 @@ pub async fn restore(
     let (found_nano, began) = (now_nano(), Instant::now());
     let actor = loop {
         let majority = ask_until(node, links, PATIENCE.saturating_sub(began.elapsed()));
-        let answers = match tokio::time::timeout(PATIENCE, majority).await {
+        let answers = match tokio::time::timeout(MAJORITY_PATIENCE, majority).await {
             Ok(answers) => answers,
             // The silent voters may have been removed since. The blocks of those who answer will show that.
             Err(_) => ask_all(node, links).await,
@@ -64,6 +66,9 @@ pub async fn restore(
     let marker = log.resume(voters(&node.config()))?;
     let saved = chain.run(move |chain| chain.save_marker(marker)).await;
     saved.map_err(|_| anyhow!("the execution thread has stopped"))??;
+    // Otherwise this peer would wait for the voters of the genesis.
+    node.count_stored_votes();
+    links.follow_configuration();
     let incident = Incident {
         repaired_from: actor,
         repaired_nano: Some(now_nano()),

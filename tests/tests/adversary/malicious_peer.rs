@@ -486,8 +486,8 @@ impl Application for Nothing {
         false
     }
 
-    fn last_ordered(&self) -> u64 {
-        0
+    fn height_before(&self, _index: u64) -> Option<u64> {
+        None
     }
 
     fn check_point(&self, _height: u64, _header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {

@@ -1,11 +1,10 @@
 //! Judges the memberships that a leader sends.
 //!
-//! An entry is compared with the membership before it in the log. The verdict must not depend on how much a node has applied: otherwise one
+//! An entry is compared with the membership before it in the log. If it were compared with the applied membership, one
 //! honest node could take an entry that another refuses in every later term.
 
 use super::{Guard, HandleError, parse};
 use crate::application::NodeInfo;
-use crate::electorates::Sanction;
 use crate::types::{Marker, TypeConfig};
 use openraft::Entry;
 use openraft::entry::RaftPayload;
@@ -28,38 +27,19 @@ impl Guard {
         };
         let index = entry.log_id.index;
         let is_next = self.applied.load(Ordering::Acquire).saturating_add(1) >= index;
-        let allowed = if index <= self.application.last_ordered() {
-            // The log is catching up with the ledger. Old voters may have come back since, so their order says nothing.
-            self.sanction(membership, None, 0)
-        } else {
-            let previous = self.membership_before(index, sent_before)?;
-            let voters = previous
-                .as_ref()
-                .and_then(|previous| previous.get_joint_config().last());
-            let floor = voters.and_then(|ids| self.electorates().of(ids));
-            self.sanction(membership, previous.as_ref(), floor.unwrap_or(electorate))
+        let (electorates, floor) = match self.application.height_before(index) {
+            // What was decided after the entry says nothing about it.
+            Some(height) => (self.electorates().decided_by(height), 0),
+            None => (self.electorates(), electorate),
         };
-        match allowed {
+        let previous = self.membership_before(index, sent_before)?;
+        let voters = previous
+            .as_ref()
+            .and_then(|previous| previous.get_joint_config().last());
+        let floor = voters.and_then(|ids| electorates.of(ids)).unwrap_or(floor);
+        match electorates.sanction(membership, previous.as_ref(), floor) {
             None if is_next => Err(HandleError::Membership(index)),
             allowed => Ok(allowed),
-        }
-    }
-
-    /// The electorate that a membership leads to. `None` unless governance has decided on it, at height `floor` or later, and it brings back
-    /// no voters that the `previous` membership has left behind.
-    pub(super) fn sanction(
-        &self,
-        membership: &Membership,
-        previous: Option<&Membership>,
-        floor: u64,
-    ) -> Option<u64> {
-        let electorates = self.electorates();
-        if previous.is_some_and(|previous| electorates.goes_back(membership, previous)) {
-            return None;
-        }
-        match electorates.judge(membership, floor) {
-            Sanction::Decided(from) => Some(from),
-            Sanction::Unknown => None,
         }
     }
 

@@ -26,6 +26,8 @@ pub struct MemoryLedger {
     pub supporters: Mutex<Option<BTreeSet<u64>>>,
     /// Who votes later on, if others do.
     pub later: Mutex<Option<Electorate>>,
+    /// Set if the ledger is ahead of its log: the height that the log has reached.
+    pub ahead_from: Mutex<Option<u64>>,
     /// Largest term in which a proposal was judged.
     pub judged_term: AtomicU64,
 }
@@ -154,8 +156,8 @@ impl Application for MemoryLedger {
         payload.starts_with(b"void") && ordered.iter().all(|ordered| ordered.index != index)
     }
 
-    fn last_ordered(&self) -> u64 {
-        self.state.lock().ordered.last().map_or(0, |last| last.index)
+    fn height_before(&self, _index: u64) -> Option<u64> {
+        *self.ahead_from.lock()
     }
 
     fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {

@@ -29,7 +29,7 @@ use crate::waiters::Waiters;
 use e2l_identity::CurrentIdentity;
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Acknowledgement, Endorsement, Genesis, Signer, Vote};
-use e2l_store::{LedgerStore, StoreError};
+use e2l_store::{LedgerStore, StoreError, View};
 use parking_lot::Mutex;
 use std::sync::Arc;
 
@@ -105,6 +105,13 @@ impl Node {
         Ok(node)
     }
 
+    /// Makes final what the endorsements in the store prove. They came with fetched blocks.
+    pub fn count_stored_votes(&self) {
+        let view = self.newest().view;
+        recall_votes(&mut self.finality.lock(), &self.store, &view);
+        self.advance();
+    }
+
     /// Says again what was signed last, so that the others hear it after a restart.
     fn repeat_votes(&self) -> Result<(), StoreError> {
         let signed = self.store.signed();
@@ -132,8 +139,13 @@ fn recall(finality: &mut Finality, store: &LedgerStore, newest: &Executed) -> Re
         let header = newest.view.header(height)?.ok_or_else(|| missing(height))?;
         finality.executed(height, header.proposal, header.digest());
     }
+    recall_votes(finality, store, &newest.view);
+    Ok(())
+}
+
+fn recall_votes(finality: &mut Finality, store: &LedgerStore, view: &View) {
     // A damaged header is found and repaired later; it is no reason not to start.
-    let readable = |height| own_at(&newest.view, height).ok().flatten();
+    let readable = |height| own_at(view, height).ok().flatten();
     if let Some((height, header)) = store.signed().endorsement
         && readable(height).is_some_and(|own| own.header == header)
     {
@@ -145,5 +157,4 @@ fn recall(finality: &mut Finality, store: &LedgerStore, newest: &Executed) -> Re
         let own = if forgotten { readable(height) } else { None };
         finality.voted(&actor, &vote.vote, own);
     }
-    Ok(())
 }
