@@ -164,8 +164,10 @@ async fn an_actor_that_is_gone_for_good_is_removed_where_all_must_endorse() {
     let gone = lose_one(&mut network);
     wait_until("the leader orders no more events", PATIENCE, || {
         let now = Heights::without(gone, &network);
+        // The lost peer's last endorsement may have reached only one of the two.
+        let last_final = now.iter().map(|peer| peer.last_final).min()?;
         now.iter()
-            .all(|peer| peer.executed >= peer.last_final + most)
+            .all(|peer| peer.executed >= last_final + most)
             .then_some(())
     });
     let others: Vec<&str> = Network::actors()

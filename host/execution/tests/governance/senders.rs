@@ -174,14 +174,20 @@ fn a_key_has_a_holder_only_after_it_has_signed() {
                 &certificate.member().actor,
             ))
         };
-        // The proposal brings every certificate.
+        // The proposal also brings the collector's certificate.
         stage.block(vec![stage.orderer.request(1, 5, count())]);
         let digest = members.collector.certificate().digest();
         assert!(stage.peers[0].state(&StateKey::certificate(&digest)).is_some());
         assert_eq!(holder(&stage, &members.collector), None);
-        assert!(holder(&stage, &members.peer).is_some());
         let batch = stage.orderer.batch(vec![count()]);
         stage.block(vec![batch]);
         assert_eq!(holder(&stage, &members.collector), Some(digest.0.to_vec()));
+        // With nine envelopes it brings the leader's too.
+        stage.block(
+            (2..11)
+                .map(|nonce| stage.orderer.request(nonce, 5, count()))
+                .collect(),
+        );
+        assert!(holder(&stage, &members.peer).is_some());
     });
 }
