@@ -112,13 +112,7 @@ async fn a_peer_that_endorses_two_headers_is_convicted_and_stops_nobody() {
     let mut collector = members.collector(1, "provider").unwrap();
     collector.submit(vec![event("web", "start")]).await.unwrap();
     members.settled(&Network::actors(), 1).await.unwrap();
-    // A follower, so that ordering goes on without it; its key signs what its peer never would.
-    let leader = network.wait_for_leader();
-    let liar = Network::actors()
-        .into_iter()
-        .find(|actor| *actor != leader)
-        .unwrap();
-    network.kill_peer(liar);
+    let (liar, _) = kill_a_follower(&mut network);
     let identity = members.identity(liar, Role::Peer, "peer").unwrap();
     let told = network.wait_for_leader();
     let mut stub = speak_as(&members, &identity, &told).await;

@@ -10,4 +10,4 @@ mod steps;
 mod unexecuted;
 mod upgrades;
 
-pub use policies::proposed_by;
+pub use policies::propose_removal;

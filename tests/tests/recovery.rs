@@ -180,9 +180,8 @@ impl Stage {
     /// The operator moves the ledger where damaged ones go, as the documentation says.
     fn gives_up_its_ledger(&mut self) {
         self.network.stop_peer(VICTIM);
-        let (data, since) = (self.data(), now_nano());
-        fs::create_dir_all(data.join("damaged")).unwrap();
-        fs::rename(data.join("ledger"), data.join("damaged/0-ledger")).unwrap();
+        let since = now_nano();
+        self.network.set_ledger_aside(VICTIM);
         self.network.try_start_peer(VICTIM, &["--rejoin"]).unwrap();
         self.is_whole("a ledger that was given up", Some("ledger"), since);
         self.votes_again("a ledger that was given up");

@@ -21,7 +21,7 @@ pub(crate) enum Sanction {
 pub(crate) struct Electorates(pub(crate) Arc<[Electorate]>);
 
 impl Electorates {
-    /// Those that blocks up to this height have decided on.
+    /// The electorates that blocks up to this height have decided on.
     pub(crate) fn decided_by(&self, height: u64) -> Self {
         Self(
             self.0

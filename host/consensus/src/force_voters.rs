@@ -22,10 +22,7 @@ pub fn force_voters(
     voters: &BTreeMap<u64, NodeInfo>,
     is_present: impl Fn(&NodeInfo) -> bool,
 ) -> Result<Option<Vec<u8>>, ConsensusError> {
-    let marker: Marker = match marker {
-        [] => Marker::default(),
-        bytes => decode(bytes).map_err(unreadable)?,
-    };
+    let marker = Marker::read(marker).map_err(unreadable)?;
     // A node that has applied nothing gets its membership from the leader.
     let Some(applied) = marker.last else {
         return Ok(None);

@@ -85,11 +85,7 @@ impl LogStanding {
 /// # Errors
 /// It is no marker.
 pub fn marker_index(marker: &[u8]) -> Result<u64, BadMarker> {
-    if marker.is_empty() {
-        return Ok(0);
-    }
-    let marker: Marker = decode(marker)?;
-    Ok(marker.last.map_or(0, |last| last.index))
+    Ok(Marker::read(marker)?.last.map_or(0, |last| last.index))
 }
 
 /// Makes the log in `dir`, which is new, that of a node on its way back: it will not vote before it is told to.

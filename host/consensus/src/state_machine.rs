@@ -40,12 +40,8 @@ impl StateMachine {
         application: Arc<dyn Application>,
         log: RaftLog,
     ) -> std::result::Result<Self, ApplicationError> {
-        let marker: Marker = match application.applied()? {
-            Some(bytes) if !bytes.is_empty() => {
-                decode(&bytes).map_err(|error| ApplicationError::new(&error))?
-            }
-            _ => Marker::default(),
-        };
+        let stored = application.applied()?.unwrap_or_default();
+        let marker = Marker::read(&stored).map_err(|error| ApplicationError::new(&error))?;
         let index = marker.last.map_or(0, |last| last.index);
         Ok(Self {
             application,

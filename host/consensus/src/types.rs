@@ -50,6 +50,14 @@ pub struct Marker {
 }
 
 impl Marker {
+    /// Decodes a stored marker. Empty bytes mean that nothing is applied yet.
+    pub(crate) fn read(bytes: &[u8]) -> Result<Self, postcard::Error> {
+        match bytes {
+            [] => Ok(Self::default()),
+            bytes => decode(bytes),
+        }
+    }
+
     /// This marker, moved back to the entry of a block. The membership stays. If its own entry comes after the block's, it gets the block's log id:
     /// a marker must not name an entry above its own, and the membership's entry follows in the log anyway.
     pub fn at(self, ordered: &OrderedAt) -> Self {

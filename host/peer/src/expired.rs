@@ -27,7 +27,7 @@ pub async fn drop_expired(node: Arc<Node>) {
     }
 }
 
-/// Leaves out of a block what has expired at its time. A collector's later batches cannot follow, so they go too.
+/// Drops envelopes whose certificates have expired at the block's time. The same collector's later batches are dropped too.
 pub fn without_expired(node: &Node, mut cut: Vec<Pooled>, time_nano: i64) -> Vec<Pooled> {
     let mut interrupted = HashSet::new();
     cut.retain(|pooled| {

@@ -195,7 +195,7 @@ fn since(gaps: &mut HashMap<Member, Instant>, sender: &Member) -> Instant {
     *gaps.entry(sender.clone()).or_insert_with(Instant::now)
 }
 
-/// Takes a refused envelope out of the pool, with what follows it, and tells whoever waits for it.
+/// Removes a refused envelope and its collector's later batches from the pool. Sends the refusal to their waiting clients.
 pub fn refuse(node: &Node, pooled: &Pooled, refused: &Refusal) {
     tracing::warn!(sender = %pooled.envelope.sender(), why = %refused.message, "a waiting envelope is refused");
     for dropped in node.pool.drop_envelope(&pooled.envelope) {

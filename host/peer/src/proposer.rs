@@ -272,7 +272,7 @@ fn cut(node: &Node, next: Next, in_flight: usize, head: &Head, oldest: &mut Opti
     still_valid(node, next, node.pool.cut(next.term, limit))
 }
 
-/// Leaves out what was valid when it was taken, and is not any more.
+/// Drops the envelopes that became invalid while they waited in the pool.
 fn still_valid(node: &Node, next: Next, cut: Vec<Pooled>) -> Cut {
     let cut = without_outgrown(node, next.height, without_expired(node, cut, next.time_nano));
     if cut.is_empty() { Cut::Soon } else { Cut::Now(cut) }

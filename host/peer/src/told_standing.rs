@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 /// Most bytes of what a leader shows of its election: those of about a hundred votes.
 const MAX_ELECTION: usize = 64 << 10;
-/// Most votes in it.
+/// Most votes that a leader may show.
 const MAX_VOTES: usize = 256;
 
 /// This peer's own standing, and the farthest that each other peer has told since this one was started.

@@ -2,7 +2,7 @@
 
 use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
-use crate::governance::proposed_by;
+use crate::governance::propose_removal;
 use crate::hostile_input::issue;
 use e2l_client::wire::StatusReply;
 use e2l_identity::{Authority, Validity};
@@ -11,7 +11,6 @@ use e2l_ledger::{
     Acknowledgement, Canonical, Digest, PackedProposal, Role, SignedProposal, SignedVote, Signer, Vote,
 };
 use e2l_tests::{PATIENCE, event, wait_until};
-use std::process::Stdio;
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -180,13 +179,7 @@ async fn a_leader_that_piles_up_unendorsed_blocks_is_removed_and_they_are_proven
         .await;
     stage.liar.stop().await;
     stage.network.wait_for_leader();
-    let mut proposing = stage.network.e2l_command(HONEST[0], &["peer", "remove", ACTOR]);
-    let mut proposing = proposing
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let id = proposed_by(&mut proposing);
+    let (mut proposing, id) = propose_removal(&stage.network, HONEST[0], ACTOR);
     stage
         .until("the removal is proposed", PATIENCE, |all| {
             all.iter().all(|one| one.applied_height > BLOCKS)

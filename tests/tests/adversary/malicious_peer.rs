@@ -297,7 +297,7 @@ impl MaliciousPeer {
         *self.lies.blocks.lock().unwrap() = blocks;
     }
 
-    /// Shows these votes to whoever asks what it has heard.
+    /// Answers every `FetchProposal` request with these votes.
     pub fn show_votes(&self, votes: Vec<Bytes>) {
         *self.lies.votes.lock().unwrap() = Some(votes);
     }

@@ -141,14 +141,20 @@ async fn finality_waits_for_all_when_the_actors_say_so_and_for_a_majority_again_
     assert!(output.status.success(), "{}", said(&output));
 }
 
-/// The id of a proposal, which `e2l` says before it waits.
-pub fn proposed_by(proposing: &mut Child) -> String {
+/// Starts `e2l peer remove`. Returns the process, which waits for finality, and the proposal's id.
+pub fn propose_removal(network: &Network, proposer: &str, removed: &str) -> (Child, String) {
+    let mut command = network.e2l_command(proposer, &["peer", "remove", removed]);
+    let mut proposing = command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
     let said = BufReader::new(proposing.stderr.take().unwrap());
     let mut lines = said.lines().map(Result::unwrap);
     let id = lines.find_map(|line| line.strip_prefix("proposal ").map(str::to_owned));
     // What follows is read too: `e2l` would wait for a full pipe.
     std::thread::spawn(move || lines.for_each(drop));
-    id.unwrap()
+    (proposing, id.unwrap())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -174,13 +180,7 @@ async fn an_actor_that_is_gone_for_good_is_removed_where_all_must_endorse() {
         .into_iter()
         .filter(|actor| *actor != gone)
         .collect();
-    let mut proposing = network.e2l_command(others[0], &["peer", "remove", gone]);
-    let mut proposing = proposing
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let id = proposed_by(&mut proposing);
+    let (mut proposing, id) = propose_removal(&network, others[0], gone);
     let shown = wait_until("the proposal is on the ledger", PATIENCE, || {
         let shown = network.e2l(others[1], &["proposal", "show", &id]);
         shown.status.success().then(|| said(&shown))

@@ -141,7 +141,7 @@ impl Queue {
         gone
     }
 
-    /// All that wait, in order.
+    /// The waiting batches, in sequence order.
     pub fn entries(&self) -> impl Iterator<Item = &Entry> {
         self.waiting.iter()
     }
