@@ -19,6 +19,7 @@ mod lines;
 mod money;
 mod page;
 mod quantity;
+mod reasons;
 mod reconcile;
 mod record;
 mod reporting;

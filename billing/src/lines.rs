@@ -2,13 +2,17 @@
 
 use crate::money::{Exact, exact, fixed, round};
 use crate::quantity::Quantity;
+use crate::reasons::Reasons;
 use crate::statement::Line;
 use crate::terms::{Priced, Terms};
 use billing_terms::{Bills, Rounding};
 use e2l_reader::{
-    Container, EventRef, Filter, Gathered, Interval, Life, Recorder, Run, Watch, Why, compared_life, rfc3339,
+    Container, EventRef, Filter, Gathered, Interval, Life, Recorder, Run, Watch, compared_life, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
+
+/// Where more runs of a container than this begin at the same moment, each shows only this many events. No engine tells such runs.
+const SHARED_EVENTS: usize = 8;
 
 /// A container, as those have recorded it whose word counts.
 pub struct Ran<'a> {
@@ -23,9 +27,23 @@ impl<'a> Ran<'a> {
     /// The events from the start of a run up to the start of the next.
     fn events_of(&self, run: &Run) -> Vec<EventRef> {
         let runs = &self.life.runs;
-        let next = runs.get(runs.partition_point(|other| other.time.from <= run.time.from));
-        let time = Interval::new(run.time.from, next.map_or(i64::MAX, |next| next.time.from));
-        self.container.deciding_events(time).to_vec()
+        let first = runs.partition_point(|other| other.time.from < run.time.from);
+        let next = runs.partition_point(|other| other.time.from <= run.time.from);
+        let time = Interval::new(
+            run.time.from,
+            runs.get(next).map_or(i64::MAX, |next| next.time.from),
+        );
+        let most = if next.saturating_sub(first) > SHARED_EVENTS {
+            SHARED_EVENTS
+        } else {
+            usize::MAX
+        };
+        self.container
+            .deciding_events(time)
+            .iter()
+            .take(most)
+            .cloned()
+            .collect()
     }
 
     fn of(recordings: &[(&'a Container, &'a Watch)]) -> Option<Self> {
@@ -222,7 +240,7 @@ fn billed(quantity: Quantity, terms: &Terms, priced: &Priced) -> Exact {
 
 fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum {
     let (mut all, mut containers, mut runs) = (Quantity::default(), BTreeSet::new(), 0);
-    let mut reasons: BTreeSet<&Why> = BTreeSet::new();
+    let mut reasons = Reasons::within(scope.time);
     for ran in book.selected(scope, priced) {
         let mut of_container = Quantity::default();
         for (run, quantity) in priced
@@ -236,14 +254,7 @@ fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum 
         containers.extend((!of_container.is_nothing()).then(|| ran.container.begun()));
         let (least, most) = of_container.in_units(&priced.measure);
         if least != most {
-            let unknown = ran
-                .life
-                .unknown
-                .iter()
-                .chain(&ran.life.unknown_pauses)
-                .chain(&ran.life.unknown_limits);
-            let unknown = unknown.filter(|unknown| unknown.time.common(scope.time).is_some());
-            reasons.extend(unknown.map(|unknown| &unknown.why));
+            reasons.add(&ran.container.recorder, &ran.life, ran.watch);
         }
     }
     let (tariff, rate) = (&scope.terms.tariff, &priced.rate);
@@ -267,7 +278,7 @@ fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum 
         highest: fixed(&of(&most), tariff.decimals),
         containers: containers.len() as u64,
         runs,
-        reasons: reasons.into_iter().map(Why::code).collect(),
+        reasons: reasons.codes(),
     };
     Sum {
         line,

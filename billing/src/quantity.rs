@@ -2,7 +2,7 @@
 
 use crate::money::{Exact, whole};
 use billing_terms::Unit;
-use e2l_reader::{End, Interval, Life, Measured, Range, Run, Watch, merged};
+use e2l_reader::{End, Interval, Life, Meter, Range, Run, Used, Watch, merged};
 use std::ops::AddAssign;
 
 /// Nanoseconds of a second.
@@ -101,13 +101,13 @@ impl Measure {
         (since, period): (i64, Interval),
     ) -> impl Iterator<Item = (Option<&'a Run>, Quantity)> {
         let unknown = merged(life.unknown.iter().map(|unknown| unknown.time).collect());
-        let doubtful = merged(life.unknown_pauses.iter().map(|unknown| unknown.time).collect());
+        let meter = Meter::of(life, watch);
         let times = merged(life.runs.iter().map(|run| self.time(run)).collect());
         let besides = unknown.iter().flat_map(|time| time.without(&times));
         let mut hidden = Quantity::default();
         if !self.counts_runs() {
             for time in besides.filter_map(|time| time.common(period)) {
-                hidden.most.running += self.amount(&life.used(time, watch, false)).most;
+                hidden.most.running += self.amount(&meter.read(time).all).most;
             }
         }
         let mut before = i64::MIN;
@@ -122,17 +122,9 @@ impl Measure {
                 _ if run.time.to <= since && run.end != End::Open => Quantity::default(),
                 _ => {
                     let time = self.time(run);
-                    // However long a run lasted, it comes to the minimum.
-                    let least = Interval::new(run.time.from, self.least_end(run).unwrap_or(run.time.from));
-                    let unknown: Vec<Interval> =
-                        unknown.iter().flat_map(|time| time.without(&[least])).collect();
-                    let doubts = Doubts {
-                        runs: &unknown,
-                        pauses: &doubtful,
-                    };
                     Interval::new(from, time.to)
                         .common(period)
-                        .map(|time| self.of_time(life, watch, (run, time), &doubts))
+                        .map(|time| self.of_time(&meter, (run, time), &unknown))
                         .unwrap_or_default()
                 }
             };
@@ -157,28 +149,28 @@ impl Measure {
         (run.end != End::Open).then(|| run.time.from.saturating_add(self.minimum))
     }
 
-    fn of_time(
-        &self,
-        life: &Life,
-        watch: &Watch,
-        (run, time): (&Run, Interval),
-        doubts: &Doubts<'_>,
-    ) -> Quantity {
+    /// What a part of a run comes to. `unknown` are the times in which the container may have run or not, ascending.
+    fn of_time(&self, meter: &Meter<'_>, (run, time): (&Run, Interval), unknown: &[Interval]) -> Quantity {
+        // However long a run lasted, it comes to the minimum.
+        let after_minimum = Interval::new(self.least_end(run).unwrap_or(time.from).max(time.from), time.to);
+        let unknown: Vec<Interval> = after_minimum.common_with(unknown).collect();
         let mut quantity = Quantity::default();
-        for piece in time.without(doubts.runs) {
-            for piece in cut(piece, doubts.pauses, &run.pauses) {
-                let used = self.amount(&life.used(piece.time, watch, true));
-                quantity += self.weigh(used, piece.state);
-            }
+        for (piece, state) in time
+            .without(&unknown)
+            .into_iter()
+            .flat_map(|known| cut(known, &run.pauses))
+        {
+            let reading = meter.read(piece);
+            quantity += self.weigh(self.amount(&(reading.all - reading.doubtful)), state);
+            quantity += self.weigh(self.amount(&reading.doubtful), State::Doubtful);
         }
-        for piece in time.common_with(doubts.runs) {
-            let used = self.amount(&life.used(piece, watch, false));
-            quantity += self.weigh(used, State::Doubtful);
+        for piece in unknown {
+            quantity += self.weigh(self.amount(&meter.read(piece).all.uncertain()), State::Doubtful);
         }
         quantity
     }
 
-    fn amount(&self, used: &Measured) -> Range {
+    fn amount(&self, used: &Used) -> Range {
         match self.unit {
             Unit::Second | Unit::Hour => used.run,
             Unit::CpuSecond | Unit::CpuHour => used.cpu,
@@ -207,12 +199,6 @@ impl Measure {
     }
 }
 
-/// Times in which something is not known, ascending.
-struct Doubts<'a> {
-    runs: &'a [Interval],
-    pauses: &'a [Interval],
-}
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     Running,
@@ -221,18 +207,55 @@ enum State {
     Doubtful,
 }
 
-struct Piece {
-    time: Interval,
-    state: State,
+/// Cuts a time into the pieces that were told as paused and those that were not.
+fn cut(time: Interval, pauses: &[Interval]) -> impl Iterator<Item = (Interval, State)> {
+    let paused = time.common_with(pauses).map(|piece| (piece, State::Paused));
+    paused.chain(
+        time.without(pauses)
+            .into_iter()
+            .map(|piece| (piece, State::Running)),
+    )
 }
 
-/// Cuts a time into pieces of one state each.
-fn cut(time: Interval, doubtful: &[Interval], pauses: &[Interval]) -> Vec<Piece> {
-    let of = |state: State| move |time: Interval| Piece { time, state };
-    let mut pieces: Vec<Piece> = time.common_with(doubtful).map(of(State::Doubtful)).collect();
-    for clear in time.without(doubtful) {
-        pieces.extend(clear.common_with(pauses).map(of(State::Paused)));
-        pieces.extend(clear.without(pauses).into_iter().map(of(State::Running)));
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use e2l_reader::{Unknown, Why};
+
+    /// Code that looks at every doubt for every run needs hours.
+    #[test]
+    fn many_runs_within_one_minimum_and_many_doubts() {
+        const MANY: i64 = 200_000;
+        let moments = || (0..MANY).map(|number| Interval::new(2 * number, 2 * number + 1));
+        let run = |time| Run {
+            time,
+            end: End::Unknown,
+            is_exact: false,
+            pauses: Vec::new(),
+        };
+        let doubt = |time| Unknown {
+            time,
+            why: Why::NotTold,
+        };
+        let life = Life {
+            runs: moments().map(run).collect(),
+            unknown: moments().map(doubt).collect(),
+            unknown_pauses: moments().map(doubt).collect(),
+            ..Life::default()
+        };
+        let measure = Measure {
+            unit: Unit::Second,
+            paused: whole(0),
+            minimum: 2 * MANY,
+        };
+        let (mut all, watch) = (Quantity::default(), Watch::default());
+        for (_, quantity) in measure.of_runs(&life, &watch, (0, Interval::new(0, i64::MAX))) {
+            all += quantity;
+        }
+        let many = u128::from(MANY.unsigned_abs());
+        assert_eq!(
+            (all.most.running, all.least.paused),
+            (2 * many * many, many * (many + 1) / 2)
+        );
     }
-    pieces
 }

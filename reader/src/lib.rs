@@ -32,8 +32,8 @@ pub use rows::{
 };
 pub use swarm::{Histories, SwarmCheck};
 pub use usage::{
-    End, Host, Interval, Life, LifeEvents, Line, Measured, OtherLimits, Range, Run, Share, Unknown, Usage,
-    Watch, Why, inventory, merged,
+    End, Host, Interval, Life, LifeEvents, Line, Measured, Meter, OtherLimits, Range, Reading, Run, Share,
+    Unknown, Usage, Used, Watch, Why, inventory, merged,
 };
 pub use verify::{
     Answers, Chained, Checkpoint, Heights, Keeping, LogPages, LogRead, Page, SenderPlace, SentBlock,

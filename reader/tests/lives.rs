@@ -5,16 +5,16 @@ use e2l_reader::{End, Interval, Life, Measured, Range, Usage, Watch, Why};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
-const SECOND: i64 = 1_000_000_000;
+pub const SECOND: i64 = 1_000_000_000;
 const DAY: i64 = 86_400 * SECOND;
-const ID: &str = "web";
-const ALWAYS: Interval = Interval {
+pub const ID: &str = "web";
+pub const ALWAYS: Interval = Interval {
     from: 0,
     to: i64::MAX,
 };
 
 /// An event of the container, at a second.
-fn event(action: &str, second: i64) -> Event {
+pub fn event(action: &str, second: i64) -> Event {
     Event {
         kind: EventKind::Container,
         action: action.to_owned(),
@@ -31,7 +31,7 @@ fn event(action: &str, second: i64) -> Event {
 }
 
 /// The same with what inspection says: seconds of the start and of the end.
-fn inspected(action: &str, second: i64, started: i64, finished: Option<i64>) -> Event {
+pub fn inspected(action: &str, second: i64, started: i64, finished: Option<i64>) -> Event {
     Event {
         facts: Some(Facts {
             started_nano: Some(started * SECOND),
@@ -43,7 +43,7 @@ fn inspected(action: &str, second: i64, started: i64, finished: Option<i64>) -> 
     }
 }
 
-fn said(action: &str, observation: Observation, second: i64, attributes: &[(&str, String)]) -> Event {
+pub fn said(action: &str, observation: Observation, second: i64, attributes: &[(&str, String)]) -> Event {
     let attributes = attributes
         .iter()
         .map(|(name, value)| ((*name).to_owned(), value.clone()));
@@ -55,7 +55,7 @@ fn said(action: &str, observation: Observation, second: i64, attributes: &[(&str
     }
 }
 
-fn gap(from: i64, to: i64, reason: &str) -> Event {
+pub fn gap(from: i64, to: i64, reason: &str) -> Event {
     let attributes = [
         ("from", (from * SECOND).to_string()),
         ("to", (to * SECOND).to_string()),
@@ -64,7 +64,7 @@ fn gap(from: i64, to: i64, reason: &str) -> Event {
     said("gap", Observation::Gap, to, &attributes)
 }
 
-fn watch(events: &[Event]) -> Watch {
+pub fn watch(events: &[Event]) -> Watch {
     let mut watch = Watch::default();
     events.iter().for_each(|event| watch.note(event, |_| true));
     watch
@@ -78,7 +78,7 @@ fn times(life: &Life) -> Vec<(i64, i64)> {
 }
 
 /// Lowest and highest seconds.
-fn seconds(range: Range) -> (u128, u128) {
+pub fn seconds(range: Range) -> (u128, u128) {
     let second = u128::from(SECOND.unsigned_abs());
     (range.least / second, range.most / second)
 }

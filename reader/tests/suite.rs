@@ -2,5 +2,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod configurations;
+mod costs;
 mod gather;
 mod lives;

@@ -170,7 +170,7 @@ impl FoldedDay {
             let is_known = [&life.unknown, &life.unknown_pauses, &life.unknown_limits]
                 .iter()
                 .all(|unknown| unknown.is_empty());
-            (is_within && is_known).then_some((container, life, watch))
+            (is_within && is_known && life.runs_with_gaps.is_empty()).then_some((container, life, watch))
         });
         let Some(mut whole) = whole.collect::<Option<Vec<_>>>() else {
             return false;

@@ -8,6 +8,10 @@ use super::measure::Share;
 use super::watch::{Host, Watch};
 use e2l_ledger::event::Resources;
 
+/// How many gaps of one collector can excuse parts of one contradiction. More gaps excuse nothing: the range is then as wide as if that
+/// collector had recorded no gap. Otherwise every container would be cut into as many pieces as there are gaps.
+const EXCUSING_GAPS: usize = 256;
+
 /// What another collector says that a container might use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OtherLimits {
@@ -26,11 +30,16 @@ impl Life {
         let Some(last) = last.filter(|_| !self.is_removed) else {
             return;
         };
+        // Only an open run can go on. Runs that are added below are closed, except the last one.
+        let mut open: Vec<usize> = (0..)
+            .zip(&self.runs)
+            .filter(|(_, run)| run.end == End::Open)
+            .map(|(at, _)| at)
+            .collect();
         for run in other.runs.iter().filter(|run| run.time.to > last) {
-            let is_same = |own: &&mut Run| {
-                own.end == End::Open && own.time.from.abs_diff(run.time.from) <= TOLD_WITHIN.unsigned_abs()
-            };
-            match self.runs.iter_mut().find(is_same) {
+            let is_same = |own: &Run| own.time.from.abs_diff(run.time.from) <= TOLD_WITHIN.unsigned_abs();
+            let same = open.iter().position(|at| self.runs.get(*at).is_some_and(is_same));
+            match same.and_then(|same| self.runs.get_mut(open.remove(same))) {
                 Some(own) => {
                     own.time.to = run.time.to;
                     own.end = run.end;
@@ -59,9 +68,10 @@ impl Life {
     /// What only one of both can know is no contradiction. Neither are times shorter than an engine's own times differ by.
     pub fn compare(&mut self, watch: &Watch, other: &Self, others_watch: &Watch, recorder: &str) {
         let known = self.both_know(watch, other, others_watch);
+        let seen = |time: Interval| outside_gaps(time, [watch, others_watch]);
         let doubts = |own: &[Interval], others: &[Interval]| {
             let times = differing(own, others).into_iter();
-            let times = times.flat_map(|time| time.common_with(&known).collect::<Vec<_>>());
+            let times = times.flat_map(|time| time.common_with(&known)).flat_map(seen);
             let times = times.filter(|time| time.length() > TOLD_WITHIN.unsigned_abs());
             let why = Why::Contradicted(recorder.to_owned());
             times.map(move |time| Unknown {
@@ -78,12 +88,14 @@ impl Life {
         let both_ran = both_ran.flat_map(|time| time.common_with(&known).collect::<Vec<_>>());
         for time in both_ran.flat_map(|time| time.without(&unknown)) {
             let differing = other_limits(time, &self.resources, &other.resources);
-            self.other_limits
-                .extend(differing.map(|(time, limits)| OtherLimits {
-                    time,
-                    limits,
-                    recorder: recorder.to_owned(),
-                }));
+            for (time, limits) in differing {
+                self.other_limits
+                    .extend(seen(time).into_iter().map(|time| OtherLimits {
+                        time,
+                        limits: limits.clone(),
+                        recorder: recorder.to_owned(),
+                    }));
+            }
         }
         self.unknown.extend(runs);
         self.unknown_pauses.extend(pauses);
@@ -99,17 +111,17 @@ impl Life {
         }));
     }
 
-    /// When both collectors could tell whether the container ran, ascending.
+    /// When both collectors could tell whether the container ran, ascending. The gaps of the whole collectors are still included.
     fn both_know(&self, watch: &Watch, other: &Self, others_watch: &Watch) -> Vec<Interval> {
         let from = watch.first_word().max(others_watch.first_word());
         let to = self
             .told_until(watch, &other.runs)
             .min(other.told_until(others_watch, &self.runs));
-        let gaps = watch.gaps().iter().chain(others_watch.gaps());
-        let unknown = self.unknown.iter().chain(&other.unknown);
-        let unseen = gaps
-            .map(|(time, _)| *time)
-            .chain(unknown.map(|unknown| unknown.time));
+        let unseen = self
+            .unknown
+            .iter()
+            .chain(&other.unknown)
+            .map(|unknown| unknown.time);
         Interval::new(from.unwrap_or(i64::MIN), to).without(&merged(unseen.collect()))
     }
 
@@ -128,6 +140,13 @@ impl Life {
         ];
         said.into_iter().flatten().max().unwrap_or(i64::MIN)
     }
+}
+
+/// The parts of a time in which both collectors read their engines, ascending.
+fn outside_gaps(time: Interval, watches: [&Watch; 2]) -> Vec<Interval> {
+    let gaps = watches.map(|watch| watch.index().gaps.overlapping(time));
+    let excusing = gaps.into_iter().filter(|gaps| gaps.len() <= EXCUSING_GAPS);
+    time.without(&merged(excusing.flatten().copied().collect()))
 }
 
 fn run_times(runs: &[Run]) -> Vec<Interval> {
@@ -152,12 +171,15 @@ fn other_limits<'a>(
     own: &'a [Held],
     others: &'a [Held],
 ) -> impl Iterator<Item = (Interval, Resources)> + 'a {
-    let mut cuts: Vec<i64> = [own, others]
-        .into_iter()
-        .flatten()
-        .map(|(since, _)| *since)
-        .collect();
-    cuts.retain(|cut| time.from < *cut && *cut < time.to);
+    let within = |held: &'a [Held]| {
+        let later = held
+            .iter()
+            .skip(held.partition_point(|(since, _)| *since <= time.from));
+        later
+            .map(|(since, _)| *since)
+            .take_while(|since| *since < time.to)
+    };
+    let mut cuts: Vec<i64> = within(own).chain(within(others)).collect();
     cuts.extend([time.from, time.to]);
     cuts.sort_unstable();
     cuts.dedup();

@@ -105,8 +105,11 @@ pub struct Life {
     pub runs: Vec<Run>,
     /// When it may have run, or not.
     pub unknown: Vec<Unknown>,
-    /// When it may have been paused, or not.
+    /// When it may have been paused, or not. The gaps of its whole collector are not listed here: see `runs_with_gaps`.
     pub unknown_pauses: Vec<Unknown>,
+    /// The times of its runs that one of [`Watch::gaps`] overlaps, ascending. Within such a gap it may have been paused, or not. All
+    /// containers of a collector share these gaps, so no life has a copy of them.
+    pub runs_with_gaps: Vec<Interval>,
     /// What it might use from a moment on, ascending.
     pub resources: Vec<Held>,
     /// When it is not known what it might use, or when that was changed.
@@ -125,20 +128,16 @@ impl Life {
 
     /// While its collector did not read, a container may have been paused and gone on again.
     pub(super) fn doubt_pauses(&mut self, watch: &Watch) {
-        let runs = merged(self.runs.iter().map(|run| run.time).collect());
-        let before = watch
-            .first_word()
-            .map(|first| (Interval::new(i64::MIN, first), Why::Before));
-        let gaps = watch
-            .gaps()
-            .iter()
-            .map(|(time, reason)| (*time, Why::Gap(reason.clone())));
-        for (gap, why) in before.into_iter().chain(gaps) {
-            // One entry for each gap, not for each run in it: a malicious collector can record thousands of both.
-            if gap.common_with(&runs).next().is_some() {
-                self.unknown_pauses.push(Unknown { time: gap, why });
-            }
+        let mut runs = merged(self.runs.iter().map(|run| run.time).collect());
+        let before = watch.first_word().map(|first| Interval::new(i64::MIN, first));
+        if let Some(time) = before.filter(|time| time.common_with(&runs).next().is_some()) {
+            self.unknown_pauses.push(Unknown {
+                time,
+                why: Why::Before,
+            });
         }
+        runs.retain(|run| watch.index().gaps.around(*run).is_some());
+        self.runs_with_gaps = runs;
     }
 
     /// Notes when the limits are uncertain. `untold` are times within which they changed though no event says so.

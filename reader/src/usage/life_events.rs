@@ -1,5 +1,6 @@
 //! Puts a container's life together from the events that tell it.
 
+use super::blocks::{Blocks, Place};
 use super::interval::{Interval, merged};
 use super::life::{End, Life, Run, Unknown, Why};
 use super::limits::LimitsTold;
@@ -13,6 +14,9 @@ pub(super) const TOLD_WITHIN: i64 = 1_000_000_000;
 /// An inventory within this time of a pause event is ignored, nanoseconds. The event says the same more exactly, and the two have the times of
 /// different clocks.
 const SAME_PAUSE: i64 = 10_000_000_000;
+
+/// With how many runs of about the same moment a start is compared. No engine starts one container so often within two seconds.
+const NEAR_RUNS: usize = 256;
 
 /// A moment that an event tells.
 #[derive(Debug, Clone, Copy)]
@@ -74,7 +78,7 @@ struct Gap {
 #[derive(Debug, Clone, Default)]
 pub struct LifeEvents {
     /// Sorted by the moment at which each started.
-    runs: Vec<Begun>,
+    runs: Blocks<Begun>,
     /// Moments at which it had a process.
     alive: Vec<i64>,
     /// Moments at which it was paused (true), or went on.
@@ -149,8 +153,7 @@ impl LifeEvents {
 
     /// Times in which every single sign of life matters: a run's end is unknown there, so it counts up to the last such sign.
     pub fn doubtful_times(&self) -> Vec<Interval> {
-        let mut runs: Vec<&Begun> = self.runs.iter().collect();
-        runs.sort_by_key(|run| run.started.nano);
+        let runs = self.sorted_runs();
         let nexts = runs
             .iter()
             .skip(1)
@@ -171,15 +174,24 @@ impl LifeEvents {
         self.removed.is_some()
     }
 
+    fn sorted_runs(&self) -> Vec<&Begun> {
+        let mut runs: Vec<&Begun> = self.runs.iter().collect();
+        runs.sort_by_key(|run| run.started.nano);
+        runs
+    }
+
     fn begin(&mut self, started: Moment) {
         let earliest = started.nano.saturating_sub(TOLD_WITHIN);
         let first = self.runs.partition_point(|run| run.started.nano < earliest);
         let latest = started.nano.saturating_add(TOLD_WITHIN);
-        let near = self.runs.iter_mut().skip(first);
-        let mut near = near.take_while(|run| run.started.nano <= latest);
+        let near = self.runs.starting_at(first).take(NEAR_RUNS);
+        let near = near.take_while(|run| run.started.nano <= latest);
         // What had ended before is another run, however soon the next one came.
         let had_ended = |run: &Begun| run.ended.is_some_and(|(ended, _)| ended.nano <= started.nano);
-        match near.find(|run| run.started.is_close_to(started) && !had_ended(run)) {
+        let same = near
+            .into_iter()
+            .find(|run| run.started.is_close_to(started) && !had_ended(run));
+        match same {
             // What is corrected stays within its neighbours, or nearly so: they are sorted in the end.
             Some(known) => known.started.correct(started),
             None => {
@@ -209,7 +221,7 @@ impl LifeEvents {
         let named = facts.started_nano.and_then(|started| self.started_at(started));
         let open = || match self.open {
             0 => None,
-            _ => self.runs.iter().rposition(|run| run.ended.is_none()),
+            _ => self.runs.last_open(|run| run.ended.is_none()),
         };
         let Some(run) = named.or_else(open).and_then(|at| self.runs.get_mut(at)) else {
             return self.end_of_unknown(ended, end);
@@ -227,17 +239,16 @@ impl LifeEvents {
     }
 
     /// Place of the run that started at a moment.
-    fn started_at(&self, nano: i64) -> Option<usize> {
-        let after = self.runs.partition_point(|run| run.started.nano <= nano);
-        let at = after.checked_sub(1)?;
-        (self.runs.get(at)?.started.nano == nano).then_some(at)
+    fn started_at(&self, nano: i64) -> Option<Place> {
+        let (at, run) = self.runs.last_before(|run| run.started.nano <= nano)?;
+        (run.started.nano == nano).then_some(at)
     }
 
     /// Notes the end of a run whose start no event tells.
     fn end_of_unknown(&mut self, ended: Moment, end: End) {
         let after = self.runs.partition_point(|run| run.started.nano <= ended.nano);
-        let before = after.checked_sub(1).and_then(|at| self.runs.get(at));
-        let before = before.and_then(|run| run.ended).map(|(known, _)| known);
+        let before = self.runs.last_before(|run| run.started.nano <= ended.nano);
+        let before = before.and_then(|(_, run)| run.ended).map(|(known, _)| known);
         if before.is_some_and(|known| known.is_close_to(ended)) {
             return;
         }
@@ -280,16 +291,12 @@ impl LifeEvents {
         else {
             return;
         };
-        let unread = watch.gaps().iter().map(|(time, _)| time);
-        let unread = unread.filter(|time| time.from <= first && first <= time.to);
-        let since = unread.map(|time| time.from).min();
-        gap.time.from = gap.time.from.min(since.unwrap_or(first));
+        gap.time.from = gap.time.from.min(watch.index().gaps.since(first));
     }
 
     /// Puts together what the events tell. `watch` is what the container's collector says of itself.
     pub fn life(mut self, id: &str, watch: &Watch) -> Life {
         self.extend_first_gap(watch);
-        self.runs.sort_by_key(|run| run.started.nano);
         self.pauses.sort_by_key(|(at, _)| *at);
         // No event tells of a pause that began before the collector did. Only an inventory does.
         let untold = watch.paused(id).iter().filter(|at| !self.tells_pause_near(**at));
@@ -303,8 +310,9 @@ impl LifeEvents {
             ..Life::default()
         };
         let mut after = i64::MIN;
-        for (at, run) in self.runs.iter().enumerate() {
-            let next = self.runs.get(at + 1).map(|next| next.started.nano);
+        let runs = self.sorted_runs();
+        for (at, run) in runs.iter().enumerate() {
+            let next = runs.get(at + 1).map(|next| next.started.nano);
             let run = self.run(run, (after, next), watch, &mut life.unknown);
             after = run.time.to;
             life.runs.push(run);
@@ -389,6 +397,10 @@ impl LifeEvents {
 
     /// A process that is killed while it is paused sends no `unpause`: the pause ends with the run.
     fn pauses_within(&self, time: Interval) -> Vec<Interval> {
+        // Any number of empty runs and of pauses can share one moment.
+        if time.length() == 0 {
+            return Vec::new();
+        }
         let first = self.pauses.partition_point(|(at, _)| *at < time.from);
         let of_run = self.pauses.iter().skip(first);
         let of_run = of_run.take_while(|(at, _)| *at <= time.to);

@@ -69,6 +69,10 @@ impl Usage {
             .flatten();
         let reasons = unknown.filter(|unknown| concerned(unknown.time));
         group.reasons.extend(reasons.map(|unknown| unknown.why.clone()));
+        let gaps = watch.index().gaps.reasons(&life.runs_with_gaps, self.period);
+        group
+            .reasons
+            .extend(gaps.map(|reason| Why::Gap(reason.to_owned())));
         let others = life.other_limits.iter().filter(|other| concerned(other.time));
         let others = others.map(|other| Why::Contradicted(other.recorder.clone()));
         group.reasons.extend(others);

@@ -1,7 +1,9 @@
 //! What a container's life comes to within a period.
 
-use super::interval::{Interval, held_at, merged};
+use super::interval::{Interval, merged};
 use super::life::{End, Life};
+use super::meter::Meter;
+use super::used::Used;
 use super::watch::{Host, Watch};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::Resources;
@@ -135,122 +137,65 @@ impl AddAssign<&Self> for Measured {
 }
 
 impl Measured {
-    /// Adds so many nanoseconds, with one of these shares. Where it is not certain, it may be nothing.
-    fn add(&mut self, length: u128, shares: &[Share], is_certain: bool) {
-        let range = |amount: fn(&Share) -> u64| {
-            let times = |amount: Option<u64>| length.saturating_mul(amount.unwrap_or_default().into());
-            Range {
-                least: if is_certain {
-                    times(shares.iter().map(amount).min())
-                } else {
-                    0
-                },
-                most: times(shares.iter().map(amount).max()),
-            }
-        };
-        self.run += range(|_| 1);
-        self.cpu += range(|share| share.nano_cpus);
-        self.memory += range(|share| share.memory);
-        let without = |is: fn(&Share) -> bool| if shares.iter().any(is) { length } else { 0 };
-        self.without_cpu_limit += without(|share| share.all_cpus);
-        self.without_memory_limit += without(|share| share.all_memory);
+    fn add(&mut self, used: Used) {
+        self.run += used.run;
+        self.cpu += used.cpu;
+        self.memory += used.memory;
+        self.without_cpu_limit += used.without_cpu_limit;
+        self.without_memory_limit += used.without_memory_limit;
     }
 }
 
 impl Life {
     /// What it comes to within a period. `watch` is what its collector says of itself.
     pub fn measure(&self, period: Interval, watch: &Watch) -> Measured {
-        let unknown = self.unknown_times();
-        let mut measured = Measured::default();
-        for time in self.known_times(period, &unknown) {
-            self.add_use(time, watch, &mut measured, true);
+        let (meter, unknown) = (Meter::of(self, watch), self.unknown_times());
+        // Times at which runs overlap, as engines may tell it, count once.
+        let runs = merged(
+            self.runs
+                .iter()
+                .filter_map(|run| run.time.common(period))
+                .collect(),
+        );
+        let (mut measured, mut doubtful) = (Measured::default(), 0);
+        for time in runs.iter().flat_map(|run| run.without(&unknown)) {
+            let reading = meter.read(time);
+            measured.add(reading.all);
+            doubtful += reading.doubtful.run.most;
         }
-        for time in unknown.iter().filter_map(|time| time.common(period)) {
-            self.add_use(time, watch, &mut measured, false);
+        for time in period.common_with(&unknown) {
+            measured.add(meter.read(time).all.uncertain());
+            doubtful += u128::from(time.length());
         }
-        measured.paused = self.paused(period, &unknown);
+        let least = self.surely_paused(period, &meter, (&runs, &unknown));
+        measured.paused = Range {
+            least,
+            most: least + doubtful,
+        };
         self.count(period, &mut measured);
         measured
     }
 
-    /// What a stretch of time comes to, if it ran then; where that is not certain the lowest is nothing. Pauses count like other time.
-    pub fn used(&self, time: Interval, watch: &Watch, is_certain: bool) -> Measured {
-        let mut measured = Measured::default();
-        self.add_use(time, watch, &mut measured, is_certain);
-        measured
-    }
-
-    /// When it surely ran within a period, ascending. Times at which runs overlap, as engines may tell it, count once.
-    fn known_times(&self, period: Interval, unknown: &[Interval]) -> Vec<Interval> {
-        let runs = self.runs.iter().filter_map(|run| run.time.common(period));
-        let runs = merged(runs.collect());
-        runs.iter().flat_map(|run| run.without(unknown)).collect()
-    }
-
-    /// Adds a stretch of time, cut where the container's limits or its host changed.
-    fn add_use(&self, time: Interval, watch: &Watch, measured: &mut Measured, is_certain: bool) {
-        let doubtful = self
-            .unknown_limits
-            .iter()
-            .flat_map(|unknown| [unknown.time.from, unknown.time.to]);
-        let hosts = watch.hosts().iter().map(|(since, _)| *since);
-        let contradicted = self
-            .other_limits
-            .iter()
-            .flat_map(|other| [other.time.from, other.time.to]);
-        let changes = self
-            .resources
-            .iter()
-            .map(|(since, _)| *since)
-            .chain(doubtful)
-            .chain(hosts)
-            .chain(contradicted);
-        let mut cuts: Vec<i64> = changes.filter(|cut| time.from < *cut && *cut < time.to).collect();
-        cuts.extend([time.from, time.to]);
-        cuts.sort_unstable();
-        for (from, to) in cuts.iter().zip(cuts.iter().skip(1)) {
-            let piece = Interval::new(*from, *to);
-            let host = watch.host_at(*from);
-            let now = self.shares_at(*from, host);
-            // A change at an unknown moment within the piece: what holds after it may have held all the time.
-            let changed = self
-                .unknown_limits
-                .iter()
-                .find(|unknown| unknown.time.common(piece).is_some());
-            let then = changed.map_or(now, |unknown| self.shares_at(unknown.time.to, host));
-            let mut shares = [now, then].concat();
-            let others = self.other_limits.iter();
-            let others = others.filter(|other| other.time.common(piece).is_some());
-            shares.extend(others.map(|other| Share::of(Some(&other.limits), host)));
-            measured.add(piece.length().into(), &shares, is_certain);
-        }
-    }
-
-    /// The lowest and the highest share that it may have had at a moment. What was told first holds for the time before, too.
-    fn shares_at(&self, moment: i64, host: &Host) -> [Share; 2] {
-        match held_at(&self.resources, moment) {
-            Some(Some(limits)) => [Share::of(Some(limits), host); 2],
-            Some(None) => [Share::default(), Share::of(None, host)],
-            None => [Share::of(None, host); 2],
-        }
-    }
-
-    fn paused(&self, period: Interval, unknown: &[Interval]) -> Range {
-        let runs = merged(self.runs.iter().map(|run| run.time).collect());
-        let told = merged(self.unknown_pauses.iter().map(|unknown| unknown.time).collect());
-        // A container that did not run was not paused.
-        let told = told.iter().flat_map(|time| time.common_with(&runs));
-        let doubtful = merged(told.chain(unknown.iter().copied()).collect());
+    /// How long it was paused for certain within a period, nanoseconds.
+    fn surely_paused(
+        &self,
+        period: Interval,
+        meter: &Meter<'_>,
+        (runs, unknown): (&[Interval], &[Interval]),
+    ) -> u128 {
         let pauses = self.runs.iter().flat_map(|run| &run.pauses);
         let pauses = merged(pauses.filter_map(|pause| pause.common(period)).collect());
-        let least = pauses.iter().flat_map(|pause| pause.without(&doubtful));
-        let least = least.map(|time| u128::from(time.length())).sum::<u128>();
-        let doubtful = doubtful.iter().filter_map(|time| time.common(period));
-        let doubtful: u128 = doubtful.map(|time| u128::from(time.length())).sum();
-        Range {
-            least,
-            most: least.saturating_add(doubtful),
-        }
+        let sure = |pause: Interval| {
+            let doubtful = pause
+                .common_with(runs)
+                .map(|time| meter.read(time).doubtful.run.most);
+            u128::from(pause.length()) - doubtful.sum::<u128>()
+        };
+        pauses
+            .iter()
+            .flat_map(|pause| pause.without(unknown))
+            .map(sure)
+            .sum()
     }
 
     fn count(&self, period: Interval, measured: &mut Measured) {

@@ -1,12 +1,19 @@
 //! When containers ran, and what that comes to.
 
+mod blocks;
+mod bounds;
+mod capacity;
 mod compare;
+mod gaps;
 mod interval;
 mod life;
 mod life_events;
 mod limits;
 mod lines;
 mod measure;
+mod meter;
+mod steps;
+mod used;
 mod watch;
 
 pub use compare::OtherLimits;
@@ -15,4 +22,6 @@ pub use life::{End, Life, Run, Unknown, Why};
 pub use life_events::LifeEvents;
 pub use lines::{Line, Usage};
 pub use measure::{Measured, Range, Share};
+pub use meter::{Meter, Reading};
+pub use used::Used;
 pub use watch::{Host, Watch, inventory, inventory_with_starts};

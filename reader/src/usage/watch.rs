@@ -1,9 +1,12 @@
 //! What a collector says of itself: until when it watched, what ran then, and when it may have missed something.
 
+use super::capacity::{Capacity, elapsed};
+use super::gaps::Gaps;
 use super::interval::{Interval, held_at};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::{Day, Event, EventKind, Observation};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 /// Action of an inventory.
 const INVENTORY: &str = "inventory";
@@ -41,8 +44,40 @@ pub struct Watch {
     alive: BTreeMap<String, Vec<i64>>,
     paused: BTreeMap<String, Vec<i64>>,
     gaps: Vec<(Interval, String)>,
-    /// What the engine ran on from a moment on, ascending.
+    /// The collector, as its last gap names it.
+    id: String,
+    /// What the engine ran on from a moment on. The second part of the key keeps the order of the ledger within one moment.
+    hosts: BTreeMap<(i64, usize), Host>,
+    /// Made when it is first needed after the last event.
+    index: OnceLock<Index>,
+}
+
+/// Hosts and gaps, arranged once for all containers of the collector.
+#[derive(Debug, Clone)]
+pub(super) struct Index {
     hosts: Vec<(i64, Host)>,
+    pub gaps: Gaps,
+    /// What the host had, on the clock of all time.
+    pub always: Capacity,
+    /// What the host had, on the clock that runs only within gaps.
+    pub in_gaps: Capacity,
+}
+
+impl Index {
+    fn of(watch: &Watch) -> Self {
+        let hosts = watch
+            .hosts
+            .iter()
+            .map(|((since, _), host)| (*since, host.clone()));
+        let hosts: Vec<(i64, Host)> = hosts.collect();
+        let gaps = Gaps::of(&watch.gaps, &watch.id);
+        Self {
+            always: Capacity::of(&hosts, elapsed),
+            in_gaps: Capacity::of(&hosts, |moment| gaps.length_before(moment)),
+            hosts,
+            gaps,
+        }
+    }
 }
 
 impl Watch {
@@ -51,12 +86,14 @@ impl Watch {
         if event.kind != EventKind::Collector {
             return;
         }
+        self.index.take();
         let attribute = |name: &str| event.attributes.get(name).map(String::as_str);
         if event.observation == Observation::Gap {
             let reason = attribute("reason").unwrap_or_default();
             let bounds = number(attribute("from")).zip(number(attribute("to")));
             if let Some((from, to)) = bounds.filter(|_| reason != NOTHING_LOST) {
                 self.gaps.push((Interval::new(from, to), reason.to_owned()));
+                self.id.clone_from(&event.actor_id);
             }
             return;
         }
@@ -83,13 +120,20 @@ impl Watch {
                     cpus: number(attribute("cpus")).and_then(|cpus| u64::try_from(cpus).ok()),
                     memory: number(attribute("memory")).and_then(|memory| u64::try_from(memory).ok()),
                 };
-                if self.hosts.last().is_none_or(|(_, before)| *before != host) {
-                    self.hosts.push((event.time_nano, host));
-                    self.hosts.sort_by_key(|(since, _)| *since);
+                if self
+                    .hosts
+                    .last_key_value()
+                    .is_none_or(|(_, before)| *before != host)
+                {
+                    self.hosts.insert((event.time_nano, self.hosts.len()), host);
                 }
             }
             _ => {}
         }
+    }
+
+    pub(super) fn index(&self) -> &Index {
+        self.index.get_or_init(|| Index::of(self))
     }
 
     /// When it spoke first of itself: what ended before it cannot know. `None` if it never did.
@@ -109,17 +153,17 @@ impl Watch {
 
     /// What its engine runs on, as it was told last.
     pub fn host(&self) -> &Host {
-        self.hosts.last().map_or(&UNKNOWN, |(_, host)| host)
+        self.hosts.last_key_value().map_or(&UNKNOWN, |(_, host)| host)
     }
 
     /// What its engine ran on at a moment. What was told first holds for the time before, too.
     pub fn host_at(&self, nano: i64) -> &Host {
-        held_at(&self.hosts, nano).unwrap_or(&UNKNOWN)
+        held_at(self.hosts(), nano).unwrap_or(&UNKNOWN)
     }
 
     /// What its engine ran on from each moment on, ascending.
     pub fn hosts(&self) -> &[(i64, Host)] {
-        &self.hosts
+        &self.index().hosts
     }
 
     /// When events may be missing, and why: of any container of its engine, also of one that came and went meanwhile.

@@ -1,0 +1,186 @@
+//! The lowest and the highest limits that a container may have had, over time.
+
+use super::interval::{Interval, held_at};
+use super::life::Life;
+use super::measure::{Range, Share};
+use super::steps::{Steps, times};
+use super::watch::Host;
+use e2l_ledger::event::Resources;
+use std::collections::BTreeSet;
+
+/// The limits of CPUs or of memory that may have held.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Bound {
+    /// The lowest and the highest of the container's own limits.
+    own: Option<(u64, u64)>,
+    /// Whether the container may have had no limit. Then all that its host has counts.
+    pub may_be_unlimited: bool,
+}
+
+impl Bound {
+    /// The one limit that held; `None` is no limit.
+    fn of(limit: Option<u64>) -> Self {
+        Self {
+            own: limit.map(|limit| (limit, limit)),
+            may_be_unlimited: limit.is_none(),
+        }
+    }
+
+    fn or(self, other: Self) -> Self {
+        let both = self.own.into_iter().chain(other.own);
+        Self {
+            own: both.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1))),
+            may_be_unlimited: self.may_be_unlimited || other.may_be_unlimited,
+        }
+    }
+
+    /// The limit times nanoseconds, within a time on the clock of `host`.
+    pub fn sum(self, host: &Steps, time: &std::ops::Range<u64>) -> Range {
+        let fixed = |limit: u64| times(limit, time.end - time.start);
+        let (least, most) = match self.own {
+            None => (host.sum(time), host.sum(time)),
+            Some((lowest, highest)) if self.may_be_unlimited => {
+                let above = host.sum(time) - host.capped_sum(time, highest);
+                (host.capped_sum(time, lowest), fixed(highest) + above)
+            }
+            Some((lowest, highest)) => (fixed(lowest), fixed(highest)),
+        };
+        Range { least, most }
+    }
+}
+
+/// The limits that may have held at one moment.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Bounds {
+    /// CPUs, in billionths of one.
+    pub cpu: Bound,
+    /// Memory, bytes.
+    pub memory: Bound,
+}
+
+impl Bounds {
+    fn of(limits: Option<&Resources>) -> Self {
+        let share = Share::of(limits, &Host::default());
+        Self {
+            cpu: Bound::of((!share.all_cpus).then_some(share.nano_cpus)),
+            memory: Bound::of((!share.all_memory).then_some(share.memory)),
+        }
+    }
+
+    /// Limits that are not known may be anything from nothing to the whole host.
+    fn unknown() -> Self {
+        let any = Bound::of(Some(0)).or(Bound::of(None));
+        Self {
+            cpu: any,
+            memory: any,
+        }
+    }
+
+    fn or(self, other: Self) -> Self {
+        Self {
+            cpu: self.cpu.or(other.cpu),
+            memory: self.memory.or(other.memory),
+        }
+    }
+}
+
+/// Walks through time, and keeps the values whose intervals contain the present moment.
+struct Sweep<T> {
+    /// When each value comes (true) or goes, with the place of its interval. The next change is the last.
+    changes: Vec<(i64, bool, T, usize)>,
+    present: BTreeSet<(T, usize)>,
+}
+
+impl<T: Ord + Copy> Sweep<T> {
+    fn of(values: impl Iterator<Item = (Interval, T)>) -> Self {
+        let values = values.filter(|(time, _)| time.length() > 0).enumerate();
+        let changes = values.flat_map(|(place, (time, value))| {
+            [(time.from, true, value, place), (time.to, false, value, place)]
+        });
+        let mut changes: Vec<_> = changes.collect();
+        changes.sort_unstable_by(|a, b| b.cmp(a));
+        Self {
+            changes,
+            present: BTreeSet::new(),
+        }
+    }
+
+    /// The lowest and the highest value at a moment. The moments must ascend from call to call.
+    fn range_at(&mut self, moment: i64) -> Option<(T, T)> {
+        while let Some((_, comes, value, place)) = self.changes.pop_if(|(at, ..)| *at <= moment) {
+            match comes {
+                true => self.present.insert((value, place)),
+                false => self.present.remove(&(value, place)),
+            };
+        }
+        Some((self.present.first()?.0, self.present.last()?.0))
+    }
+}
+
+/// What other collectors say of one limit, over time.
+struct Others {
+    own: Sweep<u64>,
+    unlimited: Sweep<()>,
+}
+
+impl Others {
+    fn of(said: &[(Interval, Bounds)], pick: fn(&Bounds) -> Bound) -> Self {
+        let said = said.iter().map(|(time, bounds)| (*time, pick(bounds).own));
+        let unlimited = said.clone().filter(|(_, own)| own.is_none());
+        Self {
+            own: Sweep::of(said.filter_map(|(time, own)| Some((time, own?.0)))),
+            unlimited: Sweep::of(unlimited.map(|(time, _)| (time, ()))),
+        }
+    }
+
+    fn at(&mut self, moment: i64) -> Bound {
+        Bound {
+            own: self.own.range_at(moment),
+            may_be_unlimited: self.unlimited.range_at(moment).is_some(),
+        }
+    }
+}
+
+impl Life {
+    /// The moments at which its bounds may change, in no order.
+    pub(super) fn changes_of_bounds(&self) -> impl Iterator<Item = i64> {
+        let unknown = self.unknown_limits.iter().map(|unknown| unknown.time);
+        let times = unknown.chain(self.other_limits.iter().map(|other| other.time));
+        let told = self.resources.iter().map(|(since, _)| *since);
+        told.chain(times.flat_map(|time| [time.from, time.to]))
+    }
+
+    /// Its bounds at each of the ascending moments. What was told first holds for the time before, too.
+    pub(super) fn bounds_at(&self, moments: &[i64]) -> Vec<Bounds> {
+        let held = self.held_bounds();
+        let told = |moment: i64| {
+            held_at(&held, moment)
+                .copied()
+                .unwrap_or_else(|| Bounds::of(None))
+        };
+        let unknown = self.unknown_limits.iter().enumerate();
+        let mut unknown = Sweep::of(unknown.map(|(place, one)| (one.time, (place, one.time.to))));
+        let said = self.other_limits.iter();
+        let said: Vec<_> = said
+            .map(|other| (other.time, Bounds::of(Some(&other.limits))))
+            .collect();
+        let (mut cpu, mut memory) = (Others::of(&said, |of| of.cpu), Others::of(&said, |of| of.memory));
+        let at = |moment: &i64| {
+            // The limits changed at an unknown moment: what holds afterwards may have held all the time.
+            let after = unknown.range_at(*moment).map_or(*moment, |((_, end), _)| end);
+            let others = Bounds {
+                cpu: cpu.at(*moment),
+                memory: memory.at(*moment),
+            };
+            told(*moment).or(told(after)).or(others)
+        };
+        moments.iter().map(at).collect()
+    }
+
+    fn held_bounds(&self) -> Vec<(i64, Bounds)> {
+        let of = |limits: Option<&Resources>| limits.map_or_else(Bounds::unknown, |_| Bounds::of(limits));
+        let held = self.resources.iter();
+        held.map(|(since, limits)| (*since, of(limits.as_ref())))
+            .collect()
+    }
+}

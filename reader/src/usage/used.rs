@@ -1,0 +1,61 @@
+//! What a stretch of time comes to, if a container ran then.
+
+use super::measure::Range;
+use std::ops::{Add, Sub};
+
+/// See the module. Pauses count like other time.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Used {
+    /// Nanoseconds.
+    pub run: Range,
+    /// CPUs that the container might use, in billionths, times nanoseconds.
+    pub cpu: Range,
+    /// Memory that it might use, bytes times nanoseconds.
+    pub memory: Range,
+    /// The time without a limit of CPUs, nanoseconds.
+    pub without_cpu_limit: u128,
+    /// The same of memory.
+    pub without_memory_limit: u128,
+}
+
+impl Used {
+    /// The same where it is not certain that the container ran: the lowest is nothing.
+    #[must_use]
+    pub fn uncertain(mut self) -> Self {
+        for range in [&mut self.run, &mut self.cpu, &mut self.memory] {
+            range.least = 0;
+        }
+        self
+    }
+
+    fn combine(self, other: Self, how: fn(u128, u128) -> u128) -> Self {
+        let range = |one: Range, other: Range| Range {
+            least: how(one.least, other.least),
+            most: how(one.most, other.most),
+        };
+        Self {
+            run: range(self.run, other.run),
+            cpu: range(self.cpu, other.cpu),
+            memory: range(self.memory, other.memory),
+            without_cpu_limit: how(self.without_cpu_limit, other.without_cpu_limit),
+            without_memory_limit: how(self.without_memory_limit, other.without_memory_limit),
+        }
+    }
+}
+
+impl Add for Used {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        self.combine(other, u128::saturating_add)
+    }
+}
+
+/// Takes away a part of the same time.
+impl Sub for Used {
+    type Output = Self;
+
+    fn sub(self, part: Self) -> Self {
+        self.combine(part, u128::saturating_sub)
+    }
+}
