@@ -277,8 +277,8 @@ class Reader:
         return b"\1" + bytes([kind]) + statement + (b"" if kind else struct.pack("<I", count)) + calls + signature
 
     def proposal_header(self):
-        return dict(network=self.hash(), leader=self.member(), term=self.u64(), height=self.u64(),
-                    previous=self.hash(), time=self.i64(), certificates_root=self.hash(),
+        return dict(network=self.hash(), leader=self.member(), term=self.u64(), raft_index=self.u64(),
+                    height=self.u64(), previous=self.hash(), time=self.i64(), certificates_root=self.hash(),
                     envelopes_root=self.hash(), envelopes=self.u32())
 
     def proposal(self):

@@ -192,6 +192,7 @@ impl Block {
         header.proposal == proposal.header.digest()
             && header.height == proposal.header.height
             && header.time_nano == proposal.header.time_nano
+            && header.raft_index == proposal.header.raft_index
             && usize::try_from(header.transactions) == Ok(self.results.len())
             && self.has_true_transactions()
     }

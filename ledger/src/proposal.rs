@@ -143,7 +143,7 @@ impl Envelope {
     }
 }
 
-/// What the leader's signature covers. It has no log index: Raft assigns it at the append.
+/// What the leader's signature covers. It determines the whole block.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct ProposalHeader {
     /// Hash of the genesis.
@@ -152,6 +152,8 @@ pub struct ProposalHeader {
     pub leader: Member,
     /// Raft term in which it leads.
     pub term: u64,
+    /// Index of its entry in the Raft log. In any other entry it is void.
+    pub raft_index: u64,
     /// Height of the block it proposes.
     pub height: u64,
     /// Digest of the proposal below; of the genesis for the first.

@@ -332,6 +332,7 @@ impl World {
             network,
             leader: self.peer.certificate.member().clone(),
             term: 5,
+            raft_index: 3,
             height: 1,
             previous: network,
             time_nano: START + 3_000_000,

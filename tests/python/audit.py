@@ -128,7 +128,7 @@ class Audit:
         hold(finality["header"][1] == encoded, "its header is not the one that was endorsed")
         self.unproven.append(finality)
         below = self.tip
-        self.height, self.time = header["height"], header["time"]
+        self.height, self.time, self.raft_index = header["height"], header["time"], header["raft_index"]
         self.epoch = self.anchor.at(self.height)
         hold(header["network"] == self.anchor.network and header["config_root"] == self.epoch.root,
              "it is of another network, or of another configuration than the blocks below have made")
@@ -325,6 +325,7 @@ class Audit:
         hold(ordered["network"] == self.anchor.network and ordered["previous"] == self.tip["proposal"],
              "its proposal does not follow that of the block below")
         hold((ordered["height"], ordered["time"]) == (self.height, self.time), "header and proposal differ")
+        hold(ordered["raft_index"] == self.raft_index, "header and proposal name different Raft entries")
         hold(ordered["certificates_root"] == merkle([digest("certificate", der) for der in certificates]),
              "its certificates are not those that were signed")
         hold(envelopes or self.governance.queue, "it is empty, and no preparation is under way that needs it")

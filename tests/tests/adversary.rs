@@ -7,6 +7,7 @@ mod equivocation;
 mod malicious_peer;
 mod messages;
 mod outvoted;
+mod split_logs;
 mod stage;
 mod stalling;
 mod times;

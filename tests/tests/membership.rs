@@ -345,14 +345,14 @@ fn a_peer_is_restored_after_an_actor_has_lost_its_vote_and_got_it_back() {
         let logs = Network::actors().map(|actor| network.peer_log(actor));
         logs.concat().matches("the Raft group has the voters").count()
     };
-    wait_until("two vote", PATIENCE, || (changes(&network) >= 1).then_some(()));
+    wait_until("two vote", PATIENCE, || (changes(&network) >= 3).then_some(()));
     let id = proposed(
         &network,
         "provider",
         &["proposal", "create", "vote", "user", "yes"],
     );
     approved(&network, &["developer"], &id);
-    wait_until("three vote", PATIENCE, || (changes(&network) >= 2).then_some(()));
+    wait_until("three vote", PATIENCE, || (changes(&network) >= 6).then_some(()));
     network.stop_peer("developer");
     network.set_ledger_aside("developer");
     network.try_start_peer("developer", &["--rejoin"]).unwrap();
@@ -362,4 +362,30 @@ fn a_peer_is_restored_after_an_actor_has_lost_its_vote_and_got_it_back() {
             .contains("has caught up and votes again")
             .then_some(())
     });
+}
+
+#[test]
+fn an_actor_loses_its_vote_while_one_of_four_is_down() {
+    let mut network = Network::laid_out(&free_addresses(), 1, &["--lifecycle", "majority"]);
+    network.start_peers();
+    let mut fourth = Newcomer::of(&network, "fourth", &[]);
+    fourth.start_peer();
+    let id = proposed(&network, "provider", &["peer", "join", &fourth.file()]);
+    approved(&network, &["developer"], &id);
+    wait_until("the fourth peer votes", PATIENCE, || {
+        fourth
+            .log()
+            .contains("the Raft group has the voters")
+            .then_some(())
+    });
+    network.kill_peer("user");
+    // Two of the three that stay are a majority. Two of the four before are not.
+    let id = proposed(
+        &network,
+        "provider",
+        &["proposal", "create", "vote", "fourth", "no"],
+    );
+    approved(&network, &["developer"], &id);
+    assert_eq!(proposal(&fourth.e2l(&["proposal", "approve", &id])), id);
+    record(&network, 1, "eventdb", event("after-the-change", "start"));
 }

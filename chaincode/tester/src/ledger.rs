@@ -135,7 +135,7 @@ impl TestLedger {
         let view = Arc::new(self.store.view());
         let done = self
             .executor
-            .execute(inspected, tip.height + 1, &tip.header, &self.config, view)?;
+            .execute(inspected, &tip.header, &self.config, view)?;
         self.store.write_block(&BlockWrite {
             block: &done.block,
             state: done.writes.state,

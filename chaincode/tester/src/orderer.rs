@@ -65,6 +65,7 @@ impl Orderer {
             network: place.network,
             leader: self.leader.clone(),
             term: 1,
+            raft_index: place.height,
             height: place.height,
             previous: place.previous,
             time_nano: place.time_nano,

@@ -796,6 +796,26 @@ pub struct FetchProposalReply {
     #[prost(message, optional, tag = "3")]
     pub standpoint: ::core::option::Option<Standpoint>,
 }
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CrossCheckRequest {
+    /// Height of the first proposal. 0 only asks whether the receiver answers.
+    #[prost(uint64, tag = "1")]
+    pub height: u64,
+    /// Digests of at most 256 proposals, one for each height from there on. With none, the caller asks which proposal the
+    /// receiver has executed at that height.
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub proposals: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+/// Empty if the receiver has no other proposal at any of these heights.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CrossCheckReply {
+    /// The lowest proposal that differs. Canonical encoding of its header, with its leader's signature and certificate.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub rival: ::prost::bytes::Bytes,
+    /// Whether the receiver has executed it. Otherwise it is about to, and may still give way.
+    #[prost(bool, tag = "2")]
+    pub executed: bool,
+}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ConfigChangesRequest {
     /// Those that are in force from a height above this one.
@@ -2496,6 +2516,31 @@ pub mod peering_client {
                 .insert(GrpcMethod::new("event2ledger.v1.Peering", "FetchProposal"));
             self.inner.unary(req, path, codec).await
         }
+        /// Asked before the caller executes proposals: whether the receiver was told others for the same heights.
+        pub async fn cross_check(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CrossCheckRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CrossCheckReply>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::BoundedCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/event2ledger.v1.Peering/CrossCheck",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("event2ledger.v1.Peering", "CrossCheck"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -2565,6 +2610,11 @@ pub mod peering_server {
             tonic::Response<super::FetchProposalReply>,
             tonic::Status,
         >;
+        /// Asked before the caller executes proposals: whether the receiver was told others for the same heights.
+        async fn cross_check(
+            &self,
+            request: tonic::Request<super::CrossCheckRequest>,
+        ) -> std::result::Result<tonic::Response<super::CrossCheckReply>, tonic::Status>;
     }
     /// Between peers.
     #[derive(Debug)]
@@ -2939,6 +2989,51 @@ pub mod peering_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = FetchProposalSvc(inner);
+                        let codec = crate::codec::BoundedCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/event2ledger.v1.Peering/CrossCheck" => {
+                    #[allow(non_camel_case_types)]
+                    struct CrossCheckSvc<T: Peering>(pub Arc<T>);
+                    impl<
+                        T: Peering,
+                    > tonic::server::UnaryService<super::CrossCheckRequest>
+                    for CrossCheckSvc<T> {
+                        type Response = super::CrossCheckReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CrossCheckRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Peering>::cross_check(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CrossCheckSvc(inner);
                         let codec = crate::codec::BoundedCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

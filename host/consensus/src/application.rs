@@ -2,27 +2,17 @@
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
-
-/// A voter, as the membership names it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct NodeInfo {
-    /// The actor whose peer it is.
-    pub actor: String,
-    /// Where it listens.
-    pub address: String,
-}
 
 /// Who votes from a height on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Electorate {
     /// First height.
     pub from: u64,
-    /// The voters, by Raft id.
-    pub voters: BTreeMap<u64, NodeInfo>,
+    /// Raft ids of the voters.
+    pub voters: BTreeSet<u64>,
 }
 
 /// An entry that is committed.
@@ -30,12 +20,8 @@ pub struct Electorate {
 pub enum Committed {
     /// A proposal.
     Proposal {
-        /// Its place in the log.
-        index: u64,
-        /// Term in which it was appended.
-        term: u64,
-        /// Raft id of the leader that the entry names.
-        leader: u64,
+        /// Its entry.
+        ordered: OrderedAt,
         /// Its canonical bytes.
         bytes: Bytes,
         /// Where Raft stands after it; to be stored in one write with its effects.
@@ -46,6 +32,16 @@ pub enum Committed {
         /// Where Raft stands after it.
         marker: Vec<u8>,
     },
+}
+
+/// What became of committed entries.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Applied {
+    /// All are applied.
+    All,
+    /// The application stopped before a proposal, because other peers were told something else. The log must be
+    /// [rewound](crate::RaftNode::rewind).
+    Contested,
 }
 
 /// A proposal that a leader wants to append.
@@ -75,8 +71,8 @@ pub struct Refusal {
     pub is_early: bool,
 }
 
-/// The entry of the log that held a block's proposal, as the block says.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The entry of the log that held a block's proposal, as the block says. The default is the genesis's entry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct OrderedAt {
     /// Index of the entry.
     pub index: u64,
@@ -86,11 +82,27 @@ pub struct OrderedAt {
     pub leader: u64,
 }
 
-/// A final height that a snapshot points to.
+impl OrderedAt {
+    /// Whether it can come after another entry in one log.
+    pub fn follows(&self, earlier: &Self) -> bool {
+        let has_same_leader = (self.term, self.leader) == (earlier.term, earlier.leader);
+        self.index > earlier.index && (self.term > earlier.term || has_same_leader)
+    }
+}
+
+impl fmt::Display for OrderedAt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "entry {} of node {} in term {}",
+            self.index, self.leader, self.term
+        )
+    }
+}
+
+/// A block after which the log can begin.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SnapshotPoint {
-    /// Where Raft stood there, or later.
-    pub marker: Vec<u8>,
     /// The height.
     pub height: u64,
     /// Digest of its header.
@@ -123,13 +135,16 @@ pub trait Application: Send + Sync + 'static {
     ///
     /// # Errors
     /// The ledger failed; the peer stops.
-    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>>;
+    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<Applied, ApplicationError>>;
 
-    /// The newest final height; the log may be purged up to there.
-    ///
-    /// # Errors
-    /// It cannot be read.
-    fn snapshot_point(&self) -> Result<Option<SnapshotPoint>, ApplicationError>;
+    /// The newest final block; the log may be purged up to there.
+    fn snapshot_point(&self) -> Option<SnapshotPoint>;
+
+    /// The newest block, final or not. It is the genesis at first.
+    fn newest_block(&self) -> SnapshotPoint;
+
+    /// Whether the block of a height was made from this payload.
+    fn is_proposal_of(&self, height: u64, payload: &[u8]) -> bool;
 
     /// Brings the ledger to a height by fetching and executing blocks, and stores the marker.
     ///
@@ -152,13 +167,6 @@ pub trait Application: Send + Sync + 'static {
     /// two stories. May block.
     fn contradiction(&self, held: &[u8], sent: &[u8]);
 
-    /// Whether no block came of the entry that is applied at a place in the log, and none would have come of this payload. May block.
-    fn is_void(&self, index: u64, payload: &[u8]) -> bool;
-
-    /// The height that the ledger had before the entry at `index`, if it has a block from that entry or a later one. That happens when it
-    /// has fetched blocks, and is ahead of its log. May block.
-    fn height_before(&self, index: u64) -> Option<u64>;
-
     /// Where a height was ordered that a pointer names. It must be final with that header: a forged pointer would stop this
     /// node, keep it waiting for blocks that nobody has, or have it skip entries.
     ///
@@ -168,6 +176,9 @@ pub trait Application: Send + Sync + 'static {
 
     /// Raft ids of the other nodes whose signatures this node has that they have voted for `leader` in `term`, or followed it.
     fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64>;
+
+    /// Raft ids of the peers that vote about the block after the newest one.
+    fn voters(&self) -> BTreeSet<u64>;
 
     /// The voters that governance has decided on, as far as is known here: those of the genesis first. Asked with every
     /// message.

@@ -23,6 +23,8 @@ use tokio::time::Instant;
 const ANSWERS: Duration = Duration::from_secs(1);
 /// An election takes a few times as long as the question before it: asking the others, and two writes to disks.
 const ELECTION: u32 = 3;
+/// How long a node does not stand after it has rewound its log: time for a few elections.
+const HOLD_BACK: Duration = Duration::from_secs(3);
 
 /// Asks another node whether it would vote for the sender.
 #[derive(Debug, Serialize, Deserialize)]
@@ -34,6 +36,8 @@ pub(crate) struct Poll {
 /// What a node knows of its leader, and whether it may lead itself.
 pub(crate) struct Elections {
     patience: Mutex<Patience>,
+    /// This node does not stand before that time.
+    held_back: Mutex<Instant>,
     /// Whether enough of the others call this node.
     reached: AtomicBool,
     leaderless: watch::Sender<bool>,
@@ -46,6 +50,7 @@ impl Elections {
     pub fn new(lease: Duration, pause: (Duration, Duration)) -> Self {
         Self {
             patience: Mutex::new(Patience::new(Instant::now(), lease, pause)),
+            held_back: Mutex::new(Instant::now()),
             reached: AtomicBool::new(true),
             leaderless: watch::Sender::new(false),
             begun: Notify::new(),
@@ -65,6 +70,11 @@ impl Elections {
 
     fn wait(&self, least: Duration) {
         self.patience.lock().wait(Instant::now(), least, chance());
+    }
+
+    /// This node has given up a part of its log. It lets the nodes that have more stand first.
+    pub fn hold_back(&self) {
+        *self.held_back.lock() = Instant::now() + HOLD_BACK;
     }
 
     /// This node votes from now on.
@@ -114,15 +124,10 @@ fn chance() -> f64 {
     drawn as f64 / 1000.0
 }
 
-/// Whether these nodes are a majority of each set of voters.
-fn is_majority(sets: &[BTreeSet<u64>], nodes: &BTreeSet<u64>) -> bool {
-    let agree = |set: &BTreeSet<u64>| 2 * set.intersection(nodes).count() > set.len();
-    sets.iter().all(agree)
-}
-
 /// A node that stands for election when it is needed.
 pub(crate) struct Candidate {
     pub node_id: u64,
+    pub voters: BTreeSet<u64>,
     pub raft: Raft<TypeConfig>,
     pub participation: Arc<SharedParticipation>,
     pub elections: Arc<Elections>,
@@ -143,13 +148,14 @@ impl Candidate {
                 continue;
             }
             self.elections.tell(true);
-            let sets = metrics.membership_config.membership().get_joint_config();
-            if !self.may_stand(sets) {
+            // The founder stands first: see `RaftNode::initialize`.
+            let is_founded = metrics.current_term > 0 || metrics.last_log_index > Some(0);
+            if !is_founded || !self.may_stand() {
                 self.elections.wait(Duration::ZERO);
                 continue;
             }
             let asked = Instant::now();
-            let would_win = self.ask(sets).await && !self.elections.hears_leader();
+            let would_win = self.ask().await && !self.elections.hears_leader();
             let least = if would_win {
                 asked.elapsed() * ELECTION
             } else {
@@ -162,22 +168,24 @@ impl Candidate {
         }
     }
 
-    fn may_stand(&self, sets: &[BTreeSet<u64>]) -> bool {
+    fn may_stand(&self) -> bool {
         self.participation.get() == Participation::Voting
             && self.elections.reached.load(Ordering::Acquire)
-            && sets.iter().any(|set| set.contains(&self.node_id))
+            && *self.elections.held_back.lock() <= Instant::now()
+            && self.voters.contains(&self.node_id)
     }
 
     /// Whether a majority would vote for this node.
-    async fn ask(&self, sets: &[BTreeSet<u64>]) -> bool {
+    async fn ask(&self) -> bool {
         let last = self.raft.data_metrics().borrow().last_log;
         let Ok(poll) = encode(&Poll { last }) else {
             return false;
         };
         let poll = Bytes::from(poll);
-        let others: BTreeSet<u64> = sets.iter().flatten().copied().collect();
-        let mut answers: FuturesUnordered<_> = others
-            .into_iter()
+        let mut answers: FuturesUnordered<_> = self
+            .voters
+            .iter()
+            .copied()
             .filter(|id| *id != self.node_id)
             .map(|id| {
                 let answer = self.transport.call(id, MessageKind::Poll, poll.clone(), ANSWERS);
@@ -188,28 +196,12 @@ impl Candidate {
             })
             .collect();
         let mut agree = BTreeSet::from([self.node_id]);
-        while !is_majority(sets, &agree) {
+        while 2 * agree.len() <= self.voters.len() {
             match answers.next().await {
                 Some(answer) => agree.extend(answer),
                 None => return false,
             }
         }
         true
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_majority_is_one_of_the_voters_before_a_change_and_after_it() {
-        let set = |ids: &[u64]| ids.iter().copied().collect::<BTreeSet<u64>>();
-        assert!(is_majority(&[set(&[1])], &set(&[1])));
-        assert!(!is_majority(&[set(&[1, 2])], &set(&[1])));
-        assert!(is_majority(&[set(&[1, 2, 3])], &set(&[1, 3, 9])));
-        let joint = [set(&[1, 2, 3]), set(&[3, 4, 5])];
-        assert!(!is_majority(&joint, &set(&[1, 2, 3])));
-        assert!(is_majority(&joint, &set(&[2, 3, 4])));
     }
 }

@@ -18,9 +18,9 @@ pub enum ConsensusError {
     /// The system.
     #[error("the system gives no thread: {0}")]
     Thread(#[from] std::io::Error),
-    /// The group's voters cannot be changed now.
-    #[error("the voters of the Raft group cannot be changed now: {0}")]
-    Membership(String),
+    /// A record of the log has an unknown form.
+    #[error("a record of the Raft log cannot be read or written: {0}; start this peer once with --rejoin")]
+    Record(#[from] postcard::Error),
     /// Raft does not start.
     #[error("ordering does not start: {0}")]
     Start(String),

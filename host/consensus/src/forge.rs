@@ -1,13 +1,11 @@
 //! Raft's messages as a malicious peer would alter or make them, for tests that stand in one: only this crate knows
 //! their form.
 
-use crate::application::NodeInfo;
 use crate::network::SnapshotMessage;
-use crate::types::{Marker, Payload, Pointer, TypeConfig, decode, encode};
+use crate::types::{Payload, Pointer, TypeConfig, decode, encode};
 use bytes::Bytes;
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
-use openraft::{CommittedLeaderId, EntryPayload, LogId, Membership, SnapshotMeta, StoredMembership, Vote};
-use std::collections::{BTreeMap, BTreeSet};
+use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Vote};
 
 /// Puts other payloads into the proposals of an append message.
 ///
@@ -63,33 +61,43 @@ pub fn heartbeat(term: u64, leader: u64) -> Result<Bytes, postcard::Error> {
     encode(&request).map(Bytes::from)
 }
 
-/// A pointer to a height, with the configured membership.
+/// A message that appends entries of the leader's own term after `previous`, and commits up to the last of them if asked to.
+/// `previous` is term, leader and index of an entry. `None` among the payloads is an empty entry.
+///
+/// # Errors
+/// It cannot be encoded.
+pub fn append(
+    (term, leader): (u64, u64),
+    previous: (u64, u64, u64),
+    payloads: Vec<Option<Bytes>>,
+    commits: bool,
+) -> Result<Bytes, postcard::Error> {
+    let id = |term, leader, index| LogId::new(CommittedLeaderId::new(term, leader), index);
+    let entry = |(index, payload): (u64, Option<Bytes>)| Entry {
+        log_id: id(term, leader, index),
+        payload: payload.map_or(EntryPayload::Blank, |bytes| EntryPayload::Normal(Payload(bytes))),
+    };
+    let entries: Vec<Entry<TypeConfig>> = (previous.2 + 1..).zip(payloads).map(entry).collect();
+    let request: AppendEntriesRequest<TypeConfig> = AppendEntriesRequest {
+        vote: Vote::new_committed(term, leader),
+        prev_log_id: Some(id(previous.0, previous.1, previous.2)),
+        leader_commit: entries.last().map(|last| last.log_id).filter(|_| commits),
+        entries,
+    };
+    encode(&request).map(Bytes::from)
+}
+
+/// A pointer to a height.
 ///
 /// # Errors
 /// It cannot be encoded.
 pub fn pointer(
     (term, leader): (u64, u64),
-    index: u64,
-    voters: BTreeMap<u64, NodeInfo>,
     (height, header): (u64, [u8; 32]),
 ) -> Result<Bytes, postcard::Error> {
-    let ids: BTreeSet<u64> = voters.keys().copied().collect();
-    let marker = Marker {
-        last: Some(LogId::new(CommittedLeaderId::new(term, leader), index)),
-        membership: StoredMembership::new(Some(LogId::default()), Membership::new(vec![ids], voters)),
-    };
     let message = SnapshotMessage {
         vote: Vote::new_committed(term, leader),
-        meta: SnapshotMeta {
-            last_log_id: marker.last,
-            last_membership: marker.membership.clone(),
-            snapshot_id: format!("height-{height}"),
-        },
-        pointer: Pointer {
-            marker: encode(&marker)?,
-            height,
-            header,
-        },
+        pointer: Pointer { height, header },
     };
     encode(&message).map(Bytes::from)
 }

@@ -1,31 +1,31 @@
-//! Judges a message before Raft sees it. openraft trusts its leader: it compares log ids only, takes membership
+//! Judges a message before Raft sees it. openraft trusts its leader: it compares log ids only, takes voters
 //! from entries and truncates without asking.
 
+mod entries;
 mod error;
-mod memberships;
 
 pub use error::HandleError;
 
-use crate::application::{Application, Incoming, NodeInfo};
+use crate::application::Application;
 use crate::elections::Poll;
-use crate::electorates::{Electorates, MAX_TEXT};
+use crate::electorates::Electorates;
+use crate::instance::Lasting;
 use crate::network::SnapshotMessage;
 use crate::participation::{Participation, SharedParticipation};
-use crate::recent_entries::RecentEntries;
 use crate::refused_leaders::RefusedLeaders;
-use crate::types::{Marker, TypeConfig, decode, encode_entry, log_id};
+use crate::state_machine::Progress;
+use crate::types::{TypeConfig, decode, log_id};
 use e2l_store::RaftLog;
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
-use openraft::{Entry, EntryPayload, LeaderId, LogId, Membership, Vote};
+use openraft::{Entry, LeaderId, LogId, Vote};
 use parking_lot::Mutex;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Instant, UNIX_EPOCH};
 
 /// Largest message, bytes.
 pub const MAX_BODY: usize = 64 << 20;
-/// Largest proposal, in bytes. It is below [`MAX_BODY`] so that a later leader can send it on in one message.
-const MAX_PROPOSAL: usize = MAX_BODY - (4 << 20);
 
 /// The highest term that is accepted: the milliseconds since the Unix epoch. A huge term would end all elections. The bound must not depend on a
 /// node's own term, or a liar could lift one honest node out of the others' reach step by step.
@@ -38,27 +38,15 @@ pub(crate) fn highest_term() -> u64 {
 pub struct Guard {
     application: Arc<dyn Application>,
     log: RaftLog,
-    applied: Arc<AtomicU64>,
+    progress: Arc<Progress>,
     /// Index up to which Raft was told to commit. It notes that in the log only after it has answered.
     told_committed: AtomicU64,
     refused: RefusedLeaders,
     participation: Arc<SharedParticipation>,
-    /// Height from which on those vote that the last membership led to.
+    /// First height of the electorate that Raft has.
     electorate: AtomicU64,
     /// The last leader that has shown who voted for it.
     elected: Mutex<Option<LeaderId<u64>>>,
-    recent: Arc<Mutex<RecentEntries>>,
-}
-
-/// What a node has of an entry that it is sent.
-#[derive(PartialEq, Eq)]
-enum Held {
-    /// The same, or nothing that matters any more.
-    Same,
-    /// Nothing, or one that Raft cuts off.
-    Nothing,
-    /// Another content from the same leader.
-    OtherStory,
 }
 
 /// Entries for Raft, and how many of the message's were left out.
@@ -67,16 +55,9 @@ pub struct Judged {
     pub request: AppendEntriesRequest<TypeConfig>,
     /// Whether the rest can be judged only when this node has executed more.
     pub is_partial: bool,
-    /// Height from which on those vote that its memberships lead to.
-    electorate: u64,
 }
 
 impl Judged {
-    /// What the guard is told when Raft has [`taken`](Guard::taken) it.
-    pub fn electorate(&self) -> u64 {
-        self.electorate
-    }
-
     /// Up to where the log has what was sent, if Raft takes it.
     pub fn reaches(&self) -> Option<LogId<u64>> {
         let last = self.request.entries.last().map(|entry| entry.log_id);
@@ -85,41 +66,26 @@ impl Judged {
 }
 
 impl Guard {
-    /// Over the node's log and application, with the membership that its log has.
-    pub fn new(
-        application: Arc<dyn Application>,
-        log: RaftLog,
-        applied: Arc<AtomicU64>,
-        participation: Arc<SharedParticipation>,
-        recent: Arc<Mutex<RecentEntries>>,
-    ) -> Self {
+    /// The guard of a node.
+    pub(crate) fn new(node: &Lasting) -> Self {
         Self {
-            recent,
-            electorate: AtomicU64::new(0),
-            elected: Mutex::default(),
-            participation,
-            application,
-            log,
-            applied,
+            application: node.application.clone(),
+            log: node.log.clone(),
+            progress: node.progress.clone(),
             told_committed: AtomicU64::new(0),
             refused: RefusedLeaders::default(),
+            participation: node.participation.clone(),
+            electorate: AtomicU64::new(0),
+            elected: Mutex::default(),
         }
     }
 
-    /// How far this node takes part.
-    pub fn participation(&self) -> Participation {
+    fn participation(&self) -> Participation {
         self.participation.get()
     }
 
-    /// Changes how far this node takes part.
-    pub fn participate(&self, participation: Participation) {
-        self.participation.set(participation);
-    }
-
-    /// Raft has taken what was judged. Only now no older membership may come: a leader that looks for the end of this node's log
-    /// sends later entries first, which Raft does not take.
-    pub fn taken(&self, electorate: u64) {
-        self.electorate.fetch_max(electorate, Ordering::AcqRel);
+    fn applied(&self) -> u64 {
+        self.progress.applied.load(Ordering::Acquire)
     }
 
     /// Raft has taken a message that commits the log up to this entry.
@@ -128,11 +94,11 @@ impl Guard {
             .fetch_max(commit.map_or(0, |id| id.index), Ordering::AcqRel);
     }
 
-    /// Tells the guard the membership that Raft has.
-    pub fn saw_membership(&self, membership: &Membership<u64, NodeInfo>) {
-        let target = membership.get_joint_config().last();
-        if let Some(from) = target.and_then(|ids| self.electorates().of(ids)) {
-            self.electorate.fetch_max(from, Ordering::AcqRel);
+    /// Raft was started with these voters. It knows of no commit but the one in the log.
+    pub fn restarted(&self, voters: &BTreeSet<u64>) {
+        self.told_committed.store(0, Ordering::Release);
+        if let Some(from) = self.electorates().of(voters) {
+            self.electorate.store(from, Ordering::Release);
         }
     }
 
@@ -203,38 +169,31 @@ impl Guard {
         self.check_vote(sender, &message.vote)?;
         self.check_elected(&message.vote)?;
         self.check_heard(sender, message.vote.leader_id.term)?;
-        let marker: Marker = parse(&message.pointer.marker)?;
-        let same =
-            marker.last == message.meta.last_log_id && marker.membership == message.meta.last_membership;
-        let index = marker.last.map_or(0, |last| last.index);
-        if same && message.meta.snapshot_id.len() <= MAX_TEXT {
-            return Ok(message);
-        }
-        Err(HandleError::Membership(index))
+        Ok(message)
     }
 
-    /// Whether what a pointer names is final, and lies where it says. Returns what is [`taken`](Self::taken) with it.
-    pub async fn point(&self, message: &SnapshotMessage) -> Result<u64, HandleError> {
+    /// Checks that the block which a pointer names is final, and returns the id of its entry.
+    pub async fn point(&self, message: &SnapshotMessage) -> Result<LogId<u64>, HandleError> {
         let (height, header) = (message.pointer.height, message.pointer.header);
         let checked = self.application.check_point(height, header).await;
-        let ordered = checked.map_err(|why| HandleError::Pointer { height, why })?;
-        let (named, ordered) = (message.meta.last_log_id, log_id(&ordered));
-        if named != Some(ordered) {
-            return Err(HandleError::Place {
-                named: named.map_or_else(|| "none".to_owned(), |named| named.to_string()),
-                ordered: ordered.to_string(),
-            });
+        Ok(log_id(
+            &checked.map_err(|why| HandleError::Pointer { height, why })?,
+        ))
+    }
+
+    /// Checks that a snapshot up to this entry of a final block does not move the committed part of the log back.
+    pub fn check_ahead(&self, last: LogId<u64>) -> Result<(), HandleError> {
+        if last.index <= self.known_committed()? && Some(last) > self.committed_id()? {
+            return Err(self.diverged(last.index));
         }
-        let last_membership = &message.meta.last_membership;
-        // What is final there may have changed who votes; now it is known.
-        let electorate = self.electorates().sanction(
-            last_membership.membership(),
-            self.applied_membership().as_ref(),
-            self.electorate.load(Ordering::Acquire),
-        );
-        electorate
-            .filter(|_| last_membership.log_id().is_none_or(|since| since <= ordered))
-            .ok_or(HandleError::Membership(ordered.index))
+        Ok(())
+    }
+
+    /// Reports that this node has committed another entry than the leader has, or holds another content under the same id.
+    fn diverged(&self, index: u64) -> HandleError {
+        let error = HandleError::Diverged(index);
+        self.progress.divergence.report(error.to_string());
+        error
     }
 
     /// Entries or a heartbeat. May block: it reads the log and asks the application.
@@ -248,7 +207,7 @@ impl Guard {
         let mut is_cut = false;
         if let Err(HandleError::Proposal(refusal)) = &checked
             && refusal.is_early
-            && refusal.index > self.applied.load(Ordering::Acquire).saturating_add(1)
+            && refusal.index > self.applied().saturating_add(1)
         {
             // Those below it are taken. It is sent again, until they are applied.
             let first_early = refusal.index;
@@ -257,21 +216,18 @@ impl Guard {
             checked = self.check_entries(&request);
         }
         match checked {
-            Err(error) if !matches!(error, HandleError::Store(_)) => {
+            Err(error) if !matches!(error, HandleError::Store(_) | HandleError::Diverged(_)) => {
                 let for_now = matches!(&error, HandleError::Proposal(refusal) if refusal.for_now);
                 self.refused.refuse(sender, term, for_now, Instant::now());
                 tracing::warn!(leader = sender, term, %error, "what this leader sends is refused: it is not heard for now");
                 Err(error)
             }
             checked => {
-                let (acceptable, electorate) = checked?;
-                let is_partial = is_cut || acceptable < request.entries.len();
-                request.entries.truncate(acceptable);
+                checked?;
                 request.leader_commit = self.committed(&request)?;
                 Ok(Judged {
                     request,
-                    is_partial,
-                    electorate,
+                    is_partial: is_cut,
                 })
             }
         }
@@ -319,92 +275,11 @@ impl Guard {
         Ok(())
     }
 
-    fn check_entries(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(usize, u64), HandleError> {
-        if let Some(previous) = &request.prev_log_id
-            && self
-                .held(previous.index)?
-                .is_some_and(|held| held.log_id != *previous)
-        {
-            self.check_cut(previous.index, &request.vote)?;
-        }
-        let mut index = request
-            .prev_log_id
-            .map_or(Some(0), |previous| previous.index.checked_add(1))
-            .ok_or(HandleError::Order {
-                index: u64::MAX,
-                term: request.vote.leader_id.term,
-                why: "there is no index after it",
-            })?;
-        let mut below = request.prev_log_id.map(|previous| previous.leader_id);
-        let committed = self.committed_id()?;
-        let (mut fresh, mut retold) = (Vec::new(), Vec::new());
-        let mut electorate = self.electorate.load(Ordering::Acquire);
-        let mut acceptable = request.entries.len();
-        for (place, entry) in request.entries.iter().enumerate() {
-            let (found, found_term) = (entry.log_id.index, entry.log_id.leader_id.term);
-            let order = |why| {
-                Err(HandleError::Order {
-                    index: found,
-                    term: found_term,
-                    why,
-                })
-            };
-            if found != index {
-                return order("the index before it is missing");
-            }
-            let (leader, present) = (entry.log_id.leader_id, request.vote.leader_id);
-            // Raft accepts any id for a committed entry, so the message may have lied about the entry below.
-            let held_below = committed.filter(|id| id.index.saturating_add(1) == found);
-            below = below.max(held_below.map(|id| id.leader_id));
-            if proposal(entry).is_some_and(|bytes| bytes.len() > MAX_PROPOSAL) {
-                return order("it is too large to be passed on");
-            }
-            if below.is_some_and(|below| found_term < below.term) || found_term > present.term {
-                return order("its term lies before that of the entry below, or after the leader's");
-            }
-            // openraft ends when it finds a term with two leaders.
-            let is_other = |known: LeaderId<u64>| known.term == found_term && known != leader;
-            if below.is_some_and(is_other) || is_other(present) {
-                return order("its term had another leader");
-            }
-            (index, below) = (index.saturating_add(1), Some(leader));
-            let held = self.compare(entry, &request.vote)?;
-            if held == Held::OtherStory {
-                retold.push(entry);
-            }
-            if held != Held::Same {
-                let Some(from) = self.led_to(entry, &request.entries[..place], electorate)? else {
-                    acceptable = place;
-                    break;
-                };
-                electorate = from;
-                fresh.push(entry);
-            }
-        }
-        self.check_fresh(request.vote.leader_id, &fresh)?;
-        self.retell(&retold)?;
-        Ok((acceptable, electorate))
-    }
-
-    /// Overwrites entries with the current leader's version, where an earlier leader sent this node a different one.
-    /// The log ids do not change, so Raft does not notice.
-    fn retell(&self, entries: &[&Entry<TypeConfig>]) -> Result<(), HandleError> {
-        for entry in entries {
-            let bytes = encode_entry(entry).map_err(|error| HandleError::Malformed(error.to_string()))?;
-            // The lock makes the disk and the cache change together.
-            let mut recent = self.recent.lock();
-            self.log.replace(entry.log_id.index, &bytes)?;
-            recent.replace((*entry).clone());
-            tracing::warn!(entry = %entry.log_id, "an earlier leader told this peer another story: the present one's counts");
-        }
-        Ok(())
-    }
-
     /// Up to where the log is committed, as far as this node knows.
     fn known_committed(&self) -> Result<u64, HandleError> {
         let noted = self.noted_commit()?.map_or(0, |noted| noted.index);
         Ok(noted
-            .max(self.applied.load(Ordering::Acquire))
+            .max(self.applied())
             .max(self.told_committed.load(Ordering::Acquire)))
     }
 
@@ -422,109 +297,6 @@ impl Guard {
             Some(entry) => Ok(Some(entry.log_id)),
             None => self.log.purged()?.map(|(_, id)| parse(&id)).transpose(),
         }
-    }
-
-    /// Refuses to truncate entries that the current leader sent in its own term. An honest leader never asks for that.
-    /// This node would lose entries that it has already confirmed.
-    fn check_cut(&self, index: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
-        let last = self.log.last_index().map(|last| self.held(last)).transpose()?;
-        let is_own = last
-            .flatten()
-            .is_some_and(|last| last.log_id.leader_id == vote.leader_id);
-        if is_own && index > self.applied.load(Ordering::Acquire) {
-            let term = vote.leader_id.term;
-            return Err(HandleError::Cut { index, term });
-        }
-        Ok(())
-    }
-
-    /// What this node has at an entry's place.
-    fn compare(&self, entry: &Entry<TypeConfig>, vote: &Vote<u64>) -> Result<Held, HandleError> {
-        let index = entry.log_id.index;
-        let applied = self.applied.load(Ordering::Acquire);
-        if self.log.last_index().is_none_or(|last| index > last) {
-            return Ok(Held::Nothing);
-        }
-        let Some(held) = self.held(index)? else {
-            // Purged: it was applied, and Raft ignores it.
-            return Ok(Held::Same);
-        };
-        if held.log_id == entry.log_id {
-            if held.payload == entry.payload {
-                return Ok(Held::Same);
-            }
-            return self.other_story(&held, entry, vote);
-        }
-        if index <= applied {
-            let (held, sent) = (proposal(&held), proposal(entry));
-            if (held.is_some() || sent.is_some())
-                && !self.application.is_void(index, sent.unwrap_or_default())
-            {
-                return Err(HandleError::Applied { index, applied });
-            }
-            // A leader that lies can have nodes commit different entries in one place. Those of which no block comes change no ledger, and
-            // Raft passes over what is committed.
-            return Ok(Held::Same);
-        }
-        self.check_cut(index, vote)?;
-        Ok(Held::Nothing)
-    }
-
-    /// One place in the log, and two contents: the leader of that term has lied to somebody. The present leader's story counts if it is another
-    /// leader, and if nothing came of the story here. Otherwise two honest nodes would refuse each other for good.
-    fn other_story(
-        &self,
-        held: &Entry<TypeConfig>,
-        sent: &Entry<TypeConfig>,
-        vote: &Vote<u64>,
-    ) -> Result<Held, HandleError> {
-        let (index, told) = (sent.log_id.index, proposal(sent));
-        if let Some((held, sent)) = proposal(held).zip(told) {
-            self.application.contradiction(held, sent);
-        }
-        // Raft has noted the membership of the one that is held.
-        let is_membership = |entry: &Entry<TypeConfig>| matches!(entry.payload, EntryPayload::Membership(_));
-        let is_retold = sent.log_id.leader_id != vote.leader_id;
-        if is_retold && !is_membership(held) && !is_membership(sent) {
-            if index > self.known_committed()? {
-                return Ok(Held::OtherStory);
-            }
-            let is_applied = index <= self.applied.load(Ordering::Acquire);
-            if is_applied && self.application.is_void(index, told.unwrap_or_default()) {
-                return Ok(Held::Same);
-            }
-        }
-        Err(HandleError::TwoStories {
-            index,
-            term: sent.log_id.leader_id.term,
-        })
-    }
-
-    fn check_fresh(&self, leader: LeaderId<u64>, fresh: &[&Entry<TypeConfig>]) -> Result<(), HandleError> {
-        let mut proposals = Vec::new();
-        for entry in fresh {
-            match &entry.payload {
-                EntryPayload::Blank | EntryPayload::Membership(_) => {}
-                EntryPayload::Normal(payload) => proposals.push(Incoming {
-                    term: entry.log_id.leader_id.term,
-                    index: entry.log_id.index,
-                    payload: &payload.0,
-                    is_inherited: entry.log_id.leader_id != leader,
-                }),
-            }
-        }
-        if proposals.is_empty() {
-            return Ok(());
-        }
-        Ok(self.application.validate(leader.node_id, &proposals)?)
-    }
-}
-
-/// The proposal that an entry holds, if it holds one.
-fn proposal(entry: &Entry<TypeConfig>) -> Option<&[u8]> {
-    match &entry.payload {
-        EntryPayload::Normal(payload) => Some(&payload.0),
-        EntryPayload::Blank | EntryPayload::Membership(_) => None,
     }
 }
 

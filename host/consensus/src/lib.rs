@@ -2,7 +2,10 @@
 //!
 //! Raft is crash-fault tolerant and trusts its leader; [`RaftNode::handle`] therefore judges every message
 //! before Raft sees it. The ledger behind it is an [`Application`], the network a [`Transport`]. A Raft snapshot
-//! is only a pointer to a final height (DESIGN section 3).
+//! is only a pointer to a final height.
+//!
+//! The ledger has the last word. It says who votes, and a log that contradicts it is given up
+//! (docs/decisions/0041-the-ledger-has-the-last-word.md).
 
 // openraft's errors are large, and its traits fix them.
 #![allow(clippy::result_large_err)]
@@ -15,10 +18,10 @@ mod electorates;
 mod error;
 mod flusher;
 mod followers;
-mod force_voters;
 #[doc(hidden)]
 pub mod forge;
 mod guard;
+mod instance;
 mod leadership;
 mod log_standing;
 mod log_store;
@@ -30,6 +33,7 @@ mod patience;
 mod reached;
 mod recent_entries;
 mod refused_leaders;
+mod rewind;
 mod runtime;
 mod state_machine;
 mod tasks;
@@ -37,11 +41,10 @@ mod transport;
 mod types;
 
 pub use application::{
-    Application, ApplicationError, Committed, Electorate, Incoming, NodeInfo, OrderedAt, Refusal,
+    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal,
     SnapshotPoint,
 };
 pub use error::{ConsensusError, ProposeError};
-pub use force_voters::force_voters;
 pub use guard::HandleError;
 pub use leadership::{Leadership, RaftRole};
 pub use log_standing::{BadMarker, LogStanding, begin_rejoining, marker_index};

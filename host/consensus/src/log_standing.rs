@@ -1,11 +1,9 @@
 //! Where a node's log stands before Raft is started on it, and markers compared.
 
-use crate::application::NodeInfo;
 use crate::error::ConsensusError;
 use crate::types::{Marker, decode, encode};
 use e2l_store::{RaftLog, StoreError};
-use openraft::{LogId, Membership, StoredMembership, Vote};
-use std::collections::{BTreeMap, BTreeSet};
+use openraft::{LogId, Vote};
 use std::path::Path;
 
 /// Where a log stands.
@@ -47,7 +45,7 @@ impl LogStanding {
             rejoining: log.is_rejoining()?,
             purged_id,
         };
-        // The founder appends entry 0 before it votes; nobody appends another without a vote.
+        // Each node appends entry 0 before it votes; nobody appends another without a vote.
         if standing.reach > Some(0) && !standing.rejoining {
             let why = "it is missing, and the log has entries that came after it";
             if log.vote()?.is_none() {
@@ -60,23 +58,14 @@ impl LogStanding {
         Ok(standing)
     }
 
-    /// Where a ledger that was restored up to [`height`](Self::height) goes on: where this node's own log begins, with
-    /// the voters of the configuration. What Raft offers again below is executed already; nobody else is asked, since
-    /// whoever names the place or the membership could have this node skip entries, or elect itself alone.
+    /// Where a ledger that was restored up to [`height`](Self::height) goes on: where this node's own log begins. The
+    /// ledger has already executed what Raft offers again. No other node is asked, because it could make this one skip
+    /// entries.
     ///
     /// # Errors
     /// It cannot be encoded.
-    pub fn resume(&self, voters: BTreeMap<u64, NodeInfo>) -> Result<Vec<u8>, BadMarker> {
-        let ids: BTreeSet<u64> = voters.keys().copied().collect();
-        // An empty log has no membership yet: the leader sends it.
-        let membership = match self.purged_id {
-            Some(_) => StoredMembership::new(Some(LogId::default()), Membership::new(vec![ids], voters)),
-            None => StoredMembership::default(),
-        };
-        Ok(encode(&Marker {
-            last: self.purged_id,
-            membership,
-        })?)
+    pub fn resume(&self) -> Result<Vec<u8>, BadMarker> {
+        Ok(encode(&Marker { last: self.purged_id })?)
     }
 }
 
@@ -102,11 +91,10 @@ pub(crate) fn step_down(log: &RaftLog, node_id: u64) -> Result<(), ConsensusErro
     let Some(bytes) = log.vote()? else {
         return Ok(());
     };
-    let error = |error: &postcard::Error| ConsensusError::Start(format!("the vote cannot be read: {error}"));
-    let mut vote: Vote<u64> = decode(&bytes).map_err(|found| error(&found))?;
+    let mut vote: Vote<u64> = decode(&bytes)?;
     if vote.committed && vote.leader_id.node_id == node_id {
         vote.committed = false;
-        log.save_vote(&encode(&vote).map_err(|found| error(&found))?)?;
+        log.save_vote(&encode(&vote)?)?;
     }
     Ok(())
 }

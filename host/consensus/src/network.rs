@@ -5,7 +5,7 @@
 //! that takes longer than a moment.
 
 use crate::answers::{FalseAnswer, check_append, check_election, check_vote};
-use crate::application::{Application, NodeInfo};
+use crate::application::Application;
 use crate::followers::Followers;
 use crate::leadership::Leadership;
 use crate::reached::Reached;
@@ -16,7 +16,7 @@ use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
 };
-use openraft::{LeaderId, OptionalSend, Snapshot, SnapshotMeta, Vote};
+use openraft::{EmptyNode, LeaderId, OptionalSend, Snapshot, Vote};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -50,9 +50,7 @@ fn patience(bytes: usize) -> Duration {
 pub struct SnapshotMessage {
     /// The leader's vote.
     pub vote: Vote<u64>,
-    /// What it points to, for Raft.
-    pub meta: SnapshotMeta<u64, NodeInfo>,
-    /// What it points to, for the ledger.
+    /// The final block. The receiver reads from that block where the log goes on.
     pub pointer: Pointer,
 }
 
@@ -84,7 +82,7 @@ pub struct Connection {
 impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Connection;
 
-    async fn new_client(&mut self, target: u64, _node: &NodeInfo) -> Connection {
+    async fn new_client(&mut self, target: u64, _node: &EmptyNode) -> Connection {
         Connection {
             network: self.clone(),
             target,
@@ -112,7 +110,7 @@ enum CallError {
     Outnumbered(u64),
 }
 
-impl<E: std::error::Error> From<CallError> for RPCError<u64, NodeInfo, E> {
+impl<E: std::error::Error> From<CallError> for RPCError<u64, EmptyNode, E> {
     fn from(error: CallError) -> Self {
         Self::Unreachable(Unreachable::new(&error))
     }
@@ -125,7 +123,7 @@ enum Ended<A> {
     Outvoted(Vote<u64>),
 }
 
-type RpcResult<T> = Result<T, RPCError<u64, NodeInfo, RaftError<u64>>>;
+type RpcResult<T> = Result<T, RPCError<u64, EmptyNode, RaftError<u64>>>;
 
 impl Connection {
     async fn call<A: DeserializeOwned>(
@@ -159,7 +157,7 @@ impl Connection {
     fn believe(&self, own: &Vote<u64>, later: &Vote<u64>) -> Result<(), CallError> {
         let electorates = self.network.application.electorates();
         let newest = electorates.last();
-        let voters = newest.map_or_else(BTreeSet::new, |newest| newest.voters.keys().copied().collect());
+        let voters = newest.map_or_else(BTreeSet::new, |newest| newest.voters.clone());
         let followers = &self.network.followers;
         if later <= own || followers.believes(self.target, own, &voters, Instant::now()) {
             return Ok(());
@@ -270,7 +268,6 @@ impl RaftNetwork<TypeConfig> for Connection {
     ) -> Result<SnapshotResponse<u64>, StreamingError<TypeConfig, Fatal<u64>>> {
         let message = SnapshotMessage {
             vote,
-            meta: snapshot.meta,
             pointer: *snapshot.snapshot,
         };
         let call = async {

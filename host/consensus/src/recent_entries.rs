@@ -49,15 +49,6 @@ impl RecentEntries {
         Some(self.entries.range(from..to).cloned().collect())
     }
 
-    /// Replaces the entry that has the same index, if it is in memory.
-    pub fn replace(&mut self, entry: Entry<TypeConfig>) {
-        let index = entry.log_id.index;
-        if let Some(held) = self.entries.iter_mut().find(|held| held.log_id.index == index) {
-            self.bytes = self.bytes - size(held) + size(&entry);
-            *held = entry;
-        }
-    }
-
     /// Forgets entry `index` and all after it.
     pub fn truncate_from(&mut self, index: u64) {
         while self

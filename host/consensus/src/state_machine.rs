@@ -1,13 +1,15 @@
 //! openraft's state machine over the application.
 
-use crate::application::{Application, ApplicationError, Committed, NodeInfo};
-use crate::types::{Marker, Pointer, TypeConfig, decode, encode};
+use crate::application::{Application, ApplicationError, Applied, Committed, OrderedAt};
+use crate::rewind::Divergence;
+use crate::types::{Marker, Pointer, TypeConfig, encode, log_id};
 use e2l_store::RaftLog;
 use openraft::storage::RaftStateMachine;
 use openraft::{
-    AnyError, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, OptionalSend, RaftSnapshotBuilder,
-    Snapshot, SnapshotMeta, StorageError, StorageIOError, StoredMembership,
+    AnyError, EmptyNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, Membership, OptionalSend,
+    RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StorageIOError, StoredMembership,
 };
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -17,9 +19,22 @@ type Result<T> = std::result::Result<T, StorageError<u64>>;
 #[derive(Clone)]
 pub struct StateMachine {
     application: Arc<dyn Application>,
-    marker: Marker,
-    applied_index: Arc<AtomicU64>,
+    last: Option<LogId<u64>>,
+    /// It is not stored: the ledger says who votes.
+    membership: StoredMembership<u64, EmptyNode>,
     log: RaftLog,
+    progress: Arc<Progress>,
+    /// Whether entries are ignored from now on. It is locked while the application works.
+    retired: Arc<tokio::sync::Mutex<bool>>,
+}
+
+/// What the state machine tells the rest of the node.
+#[derive(Default)]
+pub(crate) struct Progress {
+    /// Index of the last entry applied.
+    pub applied: AtomicU64,
+    /// Reported when the application does not go on with this log.
+    pub divergence: Divergence,
 }
 
 fn failed(error: &dyn std::fmt::Display, verb: ErrorVerb) -> StorageError<u64> {
@@ -31,8 +46,16 @@ fn failed(error: &dyn std::fmt::Display, verb: ErrorVerb) -> StorageError<u64> {
     .into()
 }
 
+/// These voters, as if entry 0 had named them.
+pub(crate) fn membership(voters: &BTreeSet<u64>) -> StoredMembership<u64, EmptyNode> {
+    StoredMembership::new(
+        Some(LogId::default()),
+        Membership::new(vec![voters.clone()], None),
+    )
+}
+
 impl StateMachine {
-    /// Goes on where the application stands.
+    /// Goes on where the application stands, without any voters.
     ///
     /// # Errors
     /// Its marker cannot be read.
@@ -42,55 +65,92 @@ impl StateMachine {
     ) -> std::result::Result<Self, ApplicationError> {
         let stored = application.applied()?.unwrap_or_default();
         let marker = Marker::read(&stored).map_err(|error| ApplicationError::new(&error))?;
-        let index = marker.last.map_or(0, |last| last.index);
         Ok(Self {
             application,
-            marker,
-            applied_index: Arc::new(AtomicU64::new(index)),
+            last: marker.last,
+            membership: StoredMembership::default(),
             log,
+            progress: Arc::default(),
+            retired: Arc::default(),
         })
     }
 
-    /// Index of the last entry applied, for the guard; 0 before the first.
-    pub fn applied_index(&self) -> Arc<AtomicU64> {
-        self.applied_index.clone()
+    /// Makes it the state machine of a group with these voters. Entry 0, which every node has, counts as applied.
+    pub(crate) fn of_group(self, voters: &BTreeSet<u64>, progress: Arc<Progress>) -> Self {
+        let last = self.last.unwrap_or_default();
+        progress.applied.store(last.index, Ordering::Release);
+        Self {
+            last: Some(last),
+            membership: membership(voters),
+            progress,
+            ..self
+        }
+    }
+
+    /// Waits until the application has finished its work. Entries that openraft has queued are ignored from then on.
+    pub(crate) async fn retire(&self) {
+        *self.retired.lock().await = true;
     }
 
     /// A pointer to the newest final height. Raft may purge what it covers, so the log notes the height first.
     fn current(&self) -> Result<Option<Snapshot<TypeConfig>>> {
-        let point = self
-            .application
-            .snapshot_point()
-            .map_err(|error| failed(&error, ErrorVerb::Read))?;
-        let Some(point) = point else { return Ok(None) };
+        let Some(point) = self.application.snapshot_point() else {
+            return Ok(None);
+        };
         self.log
             .note_height(point.height)
             .map_err(|error| failed(&error, ErrorVerb::Write))?;
-        let marker: Marker = decode(&point.marker).map_err(|error| failed(&error, ErrorVerb::Read))?;
-        let marker = marker.at(&point.ordered);
-        let encoded = encode(&marker).map_err(|error| failed(&error, ErrorVerb::Write))?;
-        let meta = SnapshotMeta {
-            last_log_id: marker.last,
-            last_membership: marker.membership,
-            snapshot_id: format!("height-{}", point.height),
-        };
         let pointer = Pointer {
-            marker: encoded,
             height: point.height,
             header: point.header,
         };
-        Ok(Some(Snapshot {
-            meta,
-            snapshot: Box::new(pointer),
-        }))
+        Ok(Some(snapshot(
+            pointer,
+            log_id(&point.ordered),
+            self.membership.clone(),
+        )))
     }
+
+    fn reached(&mut self, last: Option<LogId<u64>>) {
+        self.last = last;
+        let index = last.map_or(0, |last| last.index);
+        self.progress.applied.store(index, Ordering::Release);
+    }
+}
+
+/// The snapshot of a block whose entry is `last`.
+pub(crate) fn snapshot(
+    pointer: Pointer,
+    last: LogId<u64>,
+    membership: StoredMembership<u64, EmptyNode>,
+) -> Snapshot<TypeConfig> {
+    Snapshot {
+        meta: SnapshotMeta {
+            last_log_id: Some(last),
+            last_membership: membership,
+            snapshot_id: format!("height-{}", pointer.height),
+        },
+        snapshot: Box::new(pointer),
+    }
+}
+
+/// The snapshot before anything is final. It purges nothing, and no follower takes it.
+fn empty_snapshot() -> Snapshot<TypeConfig> {
+    Snapshot {
+        meta: SnapshotMeta::default(),
+        snapshot: Box::default(),
+    }
+}
+
+fn marker(last: Option<LogId<u64>>) -> Result<Vec<u8>> {
+    encode(&Marker { last }).map_err(|error| failed(&error, ErrorVerb::Write))
 }
 
 impl RaftStateMachine<TypeConfig> for StateMachine {
     type SnapshotBuilder = Self;
 
-    async fn applied_state(&mut self) -> Result<(Option<LogId<u64>>, StoredMembership<u64, NodeInfo>)> {
-        Ok((self.marker.last, self.marker.membership.clone()))
+    async fn applied_state(&mut self) -> Result<(Option<LogId<u64>>, StoredMembership<u64, EmptyNode>)> {
+        Ok((self.last, self.membership.clone()))
     }
 
     async fn apply<I>(&mut self, entries: I) -> Result<Vec<()>>
@@ -98,33 +158,43 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         I: IntoIterator<Item = Entry<TypeConfig>> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let mut committed = Vec::new();
-        let mut marker = self.marker.clone();
+        let (mut committed, mut last) = (Vec::new(), self.last);
         for entry in entries {
-            marker.last = Some(entry.log_id);
-            if let EntryPayload::Membership(membership) = &entry.payload {
-                marker.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
-            }
-            let encoded = encode(&marker).map_err(|error| failed(&error, ErrorVerb::Write))?;
+            last = Some(entry.log_id);
+            let marker = marker(last)?;
             committed.push(match entry.payload {
                 EntryPayload::Normal(payload) => Committed::Proposal {
-                    leader: entry.log_id.leader_id.node_id,
-                    index: entry.log_id.index,
-                    term: entry.log_id.leader_id.term,
+                    ordered: OrderedAt {
+                        index: entry.log_id.index,
+                        term: entry.log_id.leader_id.term,
+                        leader: entry.log_id.leader_id.node_id,
+                    },
                     bytes: payload.0,
-                    marker: encoded,
+                    marker,
                 },
-                EntryPayload::Blank | EntryPayload::Membership(_) => Committed::Other { marker: encoded },
+                EntryPayload::Blank => Committed::Other { marker },
+                // openraft's contract asks for this. The guard lets no such entry into a log.
+                EntryPayload::Membership(membership) => {
+                    self.membership = StoredMembership::new(last, membership);
+                    Committed::Other { marker }
+                }
             });
         }
-        let count = committed.len();
-        let applied = self.application.apply(committed).await;
-        applied.map_err(|error| failed(&error, ErrorVerb::Write))?;
-        if let Some(last) = marker.last {
-            self.applied_index.store(last.index, Ordering::Release);
+        let answers = vec![(); committed.len()];
+        let mut retired = self.retired.clone().lock_owned().await;
+        if *retired {
+            return Ok(answers);
         }
-        self.marker = marker;
-        Ok(vec![(); count])
+        let applied = self.application.apply(committed).await;
+        match applied.map_err(|error| failed(&error, ErrorVerb::Write))? {
+            Applied::All => self.reached(last),
+            Applied::Contested => {
+                *retired = true;
+                let why = "another peer was told another block than the next one in this peer's log";
+                self.progress.divergence.report(why.to_owned());
+            }
+        }
+        Ok(answers)
     }
 
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
@@ -132,57 +202,40 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn begin_receiving_snapshot(&mut self) -> Result<Box<Pointer>> {
-        Ok(Box::new(Pointer {
-            marker: Vec::new(),
-            height: 0,
-            header: [0; 32],
-        }))
+        Ok(Box::default())
     }
 
     async fn install_snapshot(
         &mut self,
-        _meta: &SnapshotMeta<u64, NodeInfo>,
+        meta: &SnapshotMeta<u64, EmptyNode>,
         snapshot: Box<Pointer>,
     ) -> Result<()> {
-        let marker: Marker = decode(&snapshot.marker).map_err(|error| failed(&error, ErrorVerb::Read))?;
-        let Pointer {
-            marker: encoded,
-            height,
-            header,
-        } = *snapshot;
-        if let Some(last) = marker.last {
+        let _working = self.retired.clone().lock_owned().await;
+        if let Some(last) = meta.last_log_id {
             // The ledger gets there before the log does: a crash in between is no loss of entries.
             self.log
                 .point_to(last.index)
-                .and_then(|()| self.log.note_height(height))
+                .and_then(|()| self.log.note_height(snapshot.height))
                 .map_err(|error| failed(&error, ErrorVerb::Write))?;
         }
         self.application
-            .install(height, header, encoded)
+            .install(snapshot.height, snapshot.header, marker(meta.last_log_id)?)
             .await
             .map_err(|error| failed(&error, ErrorVerb::Write))?;
-        if let Some(last) = marker.last {
-            self.applied_index.store(last.index, Ordering::Release);
-        }
-        self.marker = marker;
+        self.membership = meta.last_membership.clone();
+        self.reached(meta.last_log_id);
         Ok(())
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>> {
-        self.current()
+        // openraft ends if a follower needs purged entries and there is no snapshot.
+        let is_purged = self.log.purged_index().is_some();
+        Ok(self.current()?.or_else(|| is_purged.then(empty_snapshot)))
     }
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>> {
-        // Before anything is final the snapshot is of nothing, and purges nothing.
-        Ok(self.current()?.unwrap_or_else(|| Snapshot {
-            meta: SnapshotMeta::default(),
-            snapshot: Box::new(Pointer {
-                marker: Vec::new(),
-                height: 0,
-                header: [0; 32],
-            }),
-        }))
+        Ok(self.current()?.unwrap_or_else(empty_snapshot))
     }
 }

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::task::JoinSet;
+use tokio::task::{JoinHandle, JoinSet};
 
 /// How often it is looked whether the log is too large.
 const LOG_CHECK: Duration = Duration::from_millis(250);
@@ -55,16 +55,15 @@ pub(crate) async fn hand_over(raft: Raft<TypeConfig>, mut queue: mpsc::Receiver<
     }
 }
 
-/// Turns Raft's metrics, which change with every entry, into what others wait for. Returns why ordering has stopped, once it
-/// has: because Raft has, or a part of the work beside it has panicked. That work ends with it.
+/// Turns Raft's metrics, which change with every entry, into what others wait for. Says in `fatal` why ordering has stopped:
+/// because Raft has, or a part of the work beside it has panicked. That work ends with the returned task.
 pub(crate) fn follow(
     raft: &Raft<TypeConfig>,
     mut leaderless: watch::Receiver<bool>,
-    leadership: watch::Sender<Leadership>,
+    (leadership, fatal): (watch::Sender<Leadership>, watch::Sender<Option<String>>),
     mut work: JoinSet<()>,
-) -> watch::Receiver<Option<String>> {
+) -> JoinHandle<()> {
     let mut metrics = raft.metrics();
-    let (fatal, fatal_watch) = watch::channel(None);
     tokio::spawn(async move {
         loop {
             let leaderless_now = *leaderless.borrow_and_update();
@@ -100,8 +99,7 @@ pub(crate) fn follow(
                 return;
             }
         }
-    });
-    fatal_watch
+    })
 }
 
 /// Waits until one of these tasks panics, and says how.

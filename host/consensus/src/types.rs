@@ -1,10 +1,10 @@
 //! The types Raft is made for.
 
-use crate::application::{NodeInfo, OrderedAt};
+use crate::application::OrderedAt;
 use crate::runtime::Runtime;
 use bytes::Bytes;
 use openraft::raft::AppendEntriesRequest;
-use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, StoredMembership};
+use openraft::{CommittedLeaderId, EmptyNode, Entry, EntryPayload, LogId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -19,10 +19,8 @@ impl fmt::Debug for Payload {
 }
 
 /// A snapshot: a pointer to a final height.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pointer {
-    /// Where Raft stands there.
-    pub marker: Vec<u8>,
     /// The height.
     pub height: u64,
     /// Digest of its header.
@@ -35,7 +33,7 @@ openraft::declare_raft_types!(
         D = Payload,
         R = (),
         NodeId = u64,
-        Node = NodeInfo,
+        Node = EmptyNode,
         SnapshotData = Pointer,
         AsyncRuntime = Runtime,
 );
@@ -45,8 +43,6 @@ openraft::declare_raft_types!(
 pub struct Marker {
     /// Last entry applied.
     pub last: Option<LogId<u64>>,
-    /// Membership in force.
-    pub membership: StoredMembership<u64, NodeInfo>,
 }
 
 impl Marker {
@@ -57,16 +53,13 @@ impl Marker {
             bytes => decode(bytes),
         }
     }
+}
 
-    /// This marker, moved back to the entry of a block. The membership stays. If its own entry comes after the block's, it gets the block's log id:
-    /// a marker must not name an entry above its own, and the membership's entry follows in the log anyway.
-    pub fn at(self, ordered: &OrderedAt) -> Self {
-        let last = log_id(ordered);
-        let since = self.membership.log_id().map(|since| since.min(last));
-        Self {
-            last: Some(last),
-            membership: StoredMembership::new(since, self.membership.membership().clone()),
-        }
+/// The proposal that an entry holds, if it holds one.
+pub fn proposal(entry: &Entry<TypeConfig>) -> Option<&[u8]> {
+    match &entry.payload {
+        EntryPayload::Normal(payload) => Some(&payload.0),
+        EntryPayload::Blank | EntryPayload::Membership(_) => None,
     }
 }
 

@@ -1,18 +1,16 @@
 //! Messages that a correct node never sends: each is refused before Raft sees it, for its own reason.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
+mod rewinding;
+
 use crate::support;
 
 use bytes::Bytes;
 use e2l_consensus::conformance::{Marker, Payload, Pointer, SnapshotMessage, TypeConfig, encode};
-use e2l_consensus::{
-    Application, Electorate, HandleError, MessageKind, NodeInfo, RaftNode, RaftOptions, Reached,
-};
+use e2l_consensus::{HandleError, MessageKind, RaftNode, RaftOptions, Reached};
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
-use openraft::{
-    CommittedLeaderId, Entry, EntryPayload, LogId, Membership, SnapshotMeta, StoredMembership, Vote,
-};
-use std::collections::{BTreeMap, BTreeSet};
+use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Membership, Vote};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use support::{MemoryLedger, Wires, eventually};
 
@@ -43,15 +41,6 @@ fn proposal(term: u64, index: u64, text: &'static str) -> Entry<TypeConfig> {
     )
 }
 
-/// Those that every ledger here has.
-fn voters() -> BTreeMap<u64, NodeInfo> {
-    MemoryLedger::new(&[1, 2, 3]).electorates()[0].voters.clone()
-}
-
-fn membership(nodes: BTreeMap<u64, NodeInfo>) -> Membership<u64, NodeInfo> {
-    Membership::new(vec![nodes.keys().copied().collect::<BTreeSet<_>>()], nodes)
-}
-
 /// A message of the leader of a term, which is the node of the same number, to append after `previous`.
 fn append(
     term: u64,
@@ -68,7 +57,7 @@ fn append(
 }
 
 impl Follower {
-    /// Holds the membership, a blank and two proposals; up to the first proposal all is committed.
+    /// Holds entry 0, a blank and two proposals; up to the first proposal all is committed.
     async fn new() -> Self {
         let directory = tempfile::tempdir().unwrap();
         let ledger = MemoryLedger::new(&[1, 2, 3]);
@@ -82,19 +71,13 @@ impl Follower {
             ledger,
             _directory: directory,
         };
-        let configured = membership(voters());
-        let founding = Entry {
-            log_id: LogId::default(),
-            payload: EntryPayload::Membership(configured),
-        };
         let entries = vec![
-            founding,
             entry(1, 1, EntryPayload::Blank),
             proposal(1, 2, "first"),
             proposal(1, 3, "second"),
         ];
         let accepted = follower
-            .append(&append(1, None, entries, Some(log_id(1, 1, 2))))
+            .append(&append(1, Some(LogId::default()), entries, Some(log_id(1, 1, 2))))
             .await;
         assert_eq!(accepted.unwrap(), AppendEntriesResponse::Success);
         eventually("the first proposal is applied", || async {
@@ -260,7 +243,7 @@ async fn who_says_that_it_leads_shows_who_voted_for_it() {
             matches!(error, HandleError::NotElected { leader: 3, term: 3 }),
             "{error}"
         );
-        let body = pointer(Some(log_id(1, 1, 2)), [7; 32]);
+        let body = pointer([7; 32]);
         let changed = encode(&Vote::<u64>::new_committed(3, 3)).unwrap();
         let of_other = [&changed[..], &body[changed.len()..]].concat().into();
         let answer = follower.node.handle(3, 3, MessageKind::Snapshot, of_other).await;
@@ -283,27 +266,6 @@ async fn no_candidate_ends_the_lead_of_a_leader_that_is_heard() {
     let answer: VoteResponse<u64> = e2l_consensus::conformance::decode(&answer).unwrap();
     assert!(!answer.vote_granted && answer.vote == Vote::new_committed(1, 1));
     follower.append(&Follower::heartbeat(1)).await.unwrap();
-}
-
-#[tokio::test]
-async fn nodes_that_were_told_different_empty_entries_go_on() {
-    let follower = Follower::new().await;
-    let blank = entry(2, 4, EntryPayload::Blank);
-    let previous = Some(log_id(1, 1, 3));
-    let one = append(2, previous, vec![blank.clone()], Some(blank.log_id));
-    follower.append(&one).await.unwrap();
-    eventually("it is applied", || async { follower.node.reach().applied == 4 }).await;
-    // The others have applied another one there.
-    let entries = vec![entry(1, 4, EntryPayload::Blank), proposal(3, 5, "third")];
-    let other = append(3, previous, entries, Some(log_id(3, 3, 5)));
-    assert_eq!(
-        follower.append(&other).await.unwrap(),
-        AppendEntriesResponse::Success
-    );
-    eventually("ordering goes on", || async {
-        follower.ledger.proposals() == ["first", "second", "third"]
-    })
-    .await;
 }
 
 #[tokio::test]
@@ -394,95 +356,13 @@ async fn entries_follow_each_other() {
 }
 
 #[tokio::test]
-async fn a_leader_may_look_for_the_end_of_a_newcomers_log_across_a_change_of_the_voters() {
-    let directory = tempfile::tempdir().unwrap();
-    let ledger = MemoryLedger::new(&[1, 2, 3]);
-    let mut more = voters();
-    more.insert(4, NodeInfo::default());
-    *ledger.later.lock() = Some(Electorate {
-        from: 40,
-        voters: more.clone(),
-    });
-    let options = RaftOptions::new(4, directory.path().join("log"));
-    let transport = Arc::new(Wires::default()).end(4);
-    let newcomer = Follower {
-        reached: options.reached.clone(),
-        node: RaftNode::start(options, ledger.clone(), transport).await.unwrap(),
-        ledger,
-        _directory: directory,
-    };
-    let member = |index, nodes| entry(1, index, EntryPayload::Membership(membership(nodes)));
-    // It begins in the middle, where the newcomer has nothing.
-    let middle = append(1, Some(log_id(1, 1, 49)), vec![member(50, more.clone())], None);
-    assert_eq!(
-        newcomer.append(&middle).await.unwrap(),
-        AppendEntriesResponse::Conflict
-    );
-    let founding = Entry {
-        log_id: LogId::default(),
-        payload: EntryPayload::Membership(membership(voters())),
-    };
-    let beginning = append(1, None, vec![founding, member(1, more)], None);
-    assert_eq!(
-        newcomer.append(&beginning).await.unwrap(),
-        AppendEntriesResponse::Success
-    );
-    // What was taken is not taken back, unless a block that is still to be executed decides on it.
-    let back = append(1, Some(log_id(1, 1, 1)), vec![member(2, voters())], None);
-    assert_eq!(
-        newcomer.append(&back).await.unwrap(),
-        AppendEntriesResponse::PartialSuccess(Some(log_id(1, 1, 1)))
-    );
-}
-
-#[tokio::test]
-async fn membership_is_what_governance_decided() {
-    let mut without = voters();
-    without.remove(&2);
-    let mut stranger = voters();
-    stranger.insert(4, NodeInfo::default());
-    for nodes in [without, stranger] {
+async fn no_leader_says_who_votes() {
+    for (term, voters) in [(1, [1, 2, 3]), (3, [1, 2, 4])] {
         let follower = Follower::new().await;
-        let payload = EntryPayload::Membership(membership(nodes.clone()));
-        let request = append(1, Some(log_id(1, 1, 3)), vec![entry(1, 4, payload)], None);
-        // A block that is still to be executed might have decided on it.
-        let taken = follower.append(&request).await.unwrap();
-        assert_eq!(
-            taken,
-            AppendEntriesResponse::PartialSuccess(Some(log_id(1, 1, 3)))
-        );
-        let committed = append(1, Some(log_id(1, 1, 3)), Vec::new(), Some(log_id(1, 1, 3)));
-        follower.append(&committed).await.unwrap();
-        eventually("all below is executed", || async {
-            follower.ledger.proposals() == ["first", "second"]
-        })
-        .await;
-        let error = follower.append(&request).await.unwrap_err();
-        assert!(matches!(error, HandleError::Membership(4)), "{error}");
-
-        let follower = Follower::new().await;
-        let marker = Marker {
-            last: Some(log_id(1, 1, 2)),
-            membership: StoredMembership::new(Some(LogId::default()), membership(nodes)),
-        };
-        let message = SnapshotMessage {
-            vote: Vote::new_committed(1, 1),
-            meta: SnapshotMeta {
-                last_log_id: marker.last,
-                last_membership: marker.membership.clone(),
-                snapshot_id: "height-1".to_owned(),
-            },
-            pointer: Pointer {
-                marker: encode(&marker).unwrap(),
-                height: 1,
-                header: [7; 32],
-            },
-        };
-        let body = encode(&message).unwrap().into();
-        let answer = follower.node.handle(1, 1, MessageKind::Snapshot, body).await;
-        let error = answer.unwrap_err();
-        assert!(matches!(error, HandleError::Membership(2)), "{error}");
-        assert_eq!(follower.ledger.proposals(), ["first"]);
+        let payload = EntryPayload::Membership(Membership::new(vec![voters.into()], None));
+        let request = append(term, Some(log_id(1, 1, 3)), vec![entry(1, 4, payload)], None);
+        let error = follower.refused(&request).await;
+        assert!(error.to_string().contains("it names voters"), "{error}");
     }
 }
 
@@ -496,66 +376,19 @@ async fn a_proposal_that_the_ledger_refuses_is_not_appended() {
     assert!(matches!(error, HandleError::RefusedLeader { .. }), "{error}");
 }
 
-/// A pointer of node 1, which leads in term 1, with the configured voters.
-fn pointer(last: Option<LogId<u64>>, header: [u8; 32]) -> Bytes {
-    let marker = Marker {
-        last,
-        membership: StoredMembership::new(Some(LogId::default()), membership(voters())),
-    };
+/// A pointer to height 1 of node 1, which leads in term 1.
+fn pointer(header: [u8; 32]) -> Bytes {
     let message = SnapshotMessage {
         vote: Vote::new_committed(1, 1),
-        meta: SnapshotMeta {
-            last_log_id: marker.last,
-            last_membership: marker.membership.clone(),
-            snapshot_id: "height-9".to_owned(),
-        },
-        pointer: Pointer {
-            marker: encode(&marker).unwrap(),
-            height: 1,
-            header,
-        },
+        pointer: Pointer { height: 1, header },
     };
     encode(&message).unwrap().into()
 }
 
 #[tokio::test]
-async fn a_pointer_to_an_invented_place_in_the_log_is_refused() {
-    let follower = Follower::new().await;
-    // Height 1 was ordered by entry 2.
-    let mut places = vec![None];
-    places.extend([log_id(1, 1, 1), log_id(1, 1, 3), log_id(1, 2, 2), log_id(2, 1, 2)].map(Some));
-    places.extend([log_id(1, 1, 1 << 40), log_id(u64::MAX, 1, u64::MAX)].map(Some));
-    for place in places {
-        let body = pointer(place, [7; 32]);
-        let answer = follower.node.handle(1, 1, MessageKind::Snapshot, body).await;
-        let error = answer.unwrap_err();
-        assert!(matches!(error, HandleError::Place { .. }), "{place:?}: {error}");
-    }
-    assert_eq!(
-        follower
-            .ledger
-            .installed
-            .load(std::sync::atomic::Ordering::SeqCst),
-        0
-    );
-    // It goes on where it was.
-    let more = append(
-        1,
-        Some(log_id(1, 1, 3)),
-        vec![proposal(1, 4, "third")],
-        Some(log_id(1, 1, 4)),
-    );
-    follower.append(&more).await.unwrap();
-    eventually("the third is applied", || async {
-        follower.ledger.proposals() == ["first", "second", "third"]
-    })
-    .await;
-}
-
-#[tokio::test]
 async fn a_pointer_that_nobody_proves_is_refused() {
     let follower = Follower::new().await;
-    let body = pointer(Some(log_id(1, 1, 9)), [8; 32]);
+    let body = pointer([8; 32]);
     let answer = follower.node.handle(1, 1, MessageKind::Snapshot, body).await;
     let error = answer.unwrap_err();
     assert!(matches!(error, HandleError::Pointer { height: 1, .. }), "{error}");
@@ -590,20 +423,6 @@ async fn mutated_messages_neither_stop_a_node_nor_change_what_is_applied() {
     );
     let marker = Marker {
         last: Some(log_id(1, 1, 2)),
-        membership: StoredMembership::new(Some(LogId::default()), membership(voters())),
-    };
-    let pointer = SnapshotMessage {
-        vote: Vote::new_committed(1, 1),
-        meta: SnapshotMeta {
-            last_log_id: marker.last,
-            last_membership: marker.membership.clone(),
-            snapshot_id: "height-1".to_owned(),
-        },
-        pointer: Pointer {
-            marker: encode(&marker).unwrap(),
-            height: 1,
-            header: [7; 32],
-        },
     };
     let bodies = [
         (
@@ -615,7 +434,7 @@ async fn mutated_messages_neither_stop_a_node_nor_change_what_is_applied() {
             MessageKind::Vote,
             encode(&VoteRequest::new(Vote::new(2, 1), Some(log_id(1, 1, 3)))).unwrap(),
         ),
-        (MessageKind::Snapshot, encode(&pointer).unwrap()),
+        (MessageKind::Snapshot, pointer([7; 32]).to_vec()),
     ];
     let marker = encode(&marker).unwrap();
     let mut state = 0x9e37_79b9_7f4a_7c15;
@@ -681,40 +500,6 @@ async fn a_node_notes_how_far_it_is_before_it_tells_others() {
         .await
         .unwrap_err();
     assert_eq!(place(), (5, 0));
-}
-
-#[tokio::test]
-async fn the_next_leaders_story_counts_where_nothing_came_of_the_other() {
-    let follower = Follower::new().await;
-    // Leader 1 has given another content to node 3 at entry 3, and one at entry 1, of which nothing came.
-    let retold = vec![proposal(1, 3, "another"), entry(3, 4, EntryPayload::Blank)];
-    let retold = append(3, Some(log_id(1, 1, 2)), retold, Some(log_id(1, 1, 3)));
-    assert_eq!(
-        follower.append(&retold).await.unwrap(),
-        AppendEntriesResponse::Success
-    );
-    eventually("the story of the present leader is applied", || async {
-        follower.ledger.proposals() == ["first", "another"]
-    })
-    .await;
-    let nothing = append(3, Some(LogId::default()), vec![proposal(1, 1, "void")], None);
-    assert_eq!(
-        follower.append(&nothing).await.unwrap(),
-        AppendEntriesResponse::Success
-    );
-    // Also if it was told in another term.
-    let nothing = append(3, Some(LogId::default()), vec![proposal(2, 1, "void")], None);
-    assert_eq!(
-        follower.append(&nothing).await.unwrap(),
-        AppendEntriesResponse::Success
-    );
-    // What the ledger has stays.
-    let changed = append(3, Some(log_id(1, 1, 2)), vec![proposal(1, 3, "void")], None);
-    let error = follower.append(&changed).await.unwrap_err();
-    assert!(
-        matches!(error, HandleError::TwoStories { index: 3, .. }),
-        "{error}"
-    );
 }
 
 #[tokio::test]
@@ -825,35 +610,5 @@ async fn messages_that_come_together_are_judged_one_after_the_other() {
             follower.ledger.proposals().len() == 3
         })
         .await;
-    }
-}
-
-#[tokio::test]
-async fn a_membership_is_compared_with_the_one_before_it_in_the_log() {
-    let mut remaining = voters();
-    remaining.remove(&3);
-    let new = entry(1, 4, EntryPayload::Membership(membership(remaining.clone())));
-    let joint = Membership::new(vec![[1, 2, 3].into(), [1, 2].into()], voters());
-    let back = entry(1, 5, EntryPayload::Membership(joint));
-    let follower = Follower::new().await;
-    *follower.ledger.later.lock() = Some(Electorate {
-        from: 2,
-        voters: remaining,
-    });
-    // A node that has applied entry 4 refuses entry 5. This one has not, and must not take it either.
-    let cases = [
-        (3, vec![new, back.clone()], None),
-        (4, vec![back.clone()], None),
-        (4, vec![back], Some(2)),
-    ];
-    for (previous, entries, ahead_from) in cases {
-        *follower.ledger.ahead_from.lock() = ahead_from;
-        let taken = follower
-            .append(&append(1, Some(log_id(1, 1, previous)), entries, None))
-            .await;
-        assert_eq!(
-            taken.unwrap(),
-            AppendEntriesResponse::PartialSuccess(Some(log_id(1, 1, 4)))
-        );
     }
 }

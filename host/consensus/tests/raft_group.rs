@@ -4,6 +4,7 @@
 use crate::support;
 
 use bytes::Bytes;
+use e2l_consensus::Electorate;
 use e2l_consensus::conformance::encode;
 use openraft::raft::AppendEntriesResponse;
 use openraft::{CommittedLeaderId, LogId, Vote};
@@ -201,4 +202,48 @@ async fn who_cannot_show_the_votes_it_got_does_not_lead() {
         *group.ledger(*id).supporters.lock() = None;
     }
     propose_all(&group, 1..2).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn voters_change_without_a_leader_and_without_the_old_majority() {
+    let mut group = Group::found().await;
+    propose_all(&group, 0..1).await;
+    group.agreed(1).await;
+    let leader = group.leader().await;
+    let stays = group.ids().into_iter().find(|id| *id != leader).unwrap();
+    for id in group.ids().into_iter().filter(|id| *id != stays) {
+        group.stop(id).await;
+    }
+    decide_on(&group, stays, &[stays]).await;
+    propose_all(&group, 1..2).await;
+    assert!(is_in_order(&group.agreed(2).await));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_keeps_the_lead_when_the_voters_change() {
+    let mut group = Group::found().await;
+    propose_all(&group, 0..1).await;
+    group.agreed(1).await;
+    let leader = group.leader().await;
+    let before = group.node(leader).reach();
+    group
+        .stop(group.ids().into_iter().find(|id| *id != leader).unwrap())
+        .await;
+    for id in group.ids() {
+        decide_on(&group, id, &group.ids()).await;
+    }
+    propose_all(&group, 1..2).await;
+    group.agreed(2).await;
+    let after = group.node(leader).reach();
+    // A leader signs the index of its next entry, so the change must not add one.
+    assert_eq!((after.term, after.last), (before.term, before.last + 1));
+}
+
+/// A node's ledger names these voters from now on.
+async fn decide_on(group: &Group, id: u64, voters: &[u64]) {
+    let voters = voters.iter().copied().collect();
+    *group.ledger(id).later.lock() = Some(Electorate { from: 2, voters });
+    assert!(!group.node(id).has_ledgers_voters());
+    group.node(id).adopt_voters().await;
+    assert!(group.node(id).has_ledgers_voters());
 }

@@ -177,15 +177,13 @@ impl Executor {
     }
 
     /// Executes a proposal that [`crate::check_proposal`] and [`crate::check_chain`] accepted, on top of
-    /// `previous`, whose state is `base`. `raft_index` is the index of the Raft log's entry that held it. The caller must write the
-    /// result before it executes the next.
+    /// `previous`, whose state is `base`. The caller must write the result before it executes the next.
     ///
     /// # Errors
     /// See [`ExecutionError`]; the executor must not be used after one.
     pub fn execute(
         &mut self,
         inspected: InspectedProposal,
-        raft_index: u64,
         previous: &Header,
         config: &InForce,
         base: Arc<View>,
@@ -234,7 +232,7 @@ impl Executor {
             config_root,
             next_config_root,
             time_nano: proposal.header.time_nano,
-            raft_index,
+            raft_index: proposal.header.raft_index,
         };
         Ok(Execution {
             block: Block {

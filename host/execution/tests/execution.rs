@@ -357,7 +357,7 @@ fn a_state_that_does_not_hash_to_the_header_is_refused() {
         let view = Arc::new(peer.store.view());
         let mut done = peer
             .executor
-            .execute(InspectedProposal::of(proposal), 1, &tip.header, config, view)
+            .execute(InspectedProposal::of(proposal), &tip.header, config, view)
             .unwrap();
         // A disk, or its owner, changes one value.
         let value = StateKey::value("hostile", b"count");
@@ -403,7 +403,7 @@ fn a_state_that_lacks_a_key_has_too_few() {
         let view = Arc::new(peer.store.view());
         let mut done = peer
             .executor
-            .execute(InspectedProposal::of(proposal), 1, &tip.header, config, view)
+            .execute(InspectedProposal::of(proposal), &tip.header, config, view)
             .unwrap();
         // A disk, or its owner, loses one value.
         let value = StateKey::value("hostile", b"count");

@@ -1,30 +1,31 @@
 //! What Raft drives: validates what a leader wants to append, applies what is committed.
 
 use crate::admission::inspect;
-use crate::catch_up::{catch_up, check_point, ordered_at};
+use crate::catch_up::{catch_up, check_point};
 use crate::chain::{ChainError, check_calls, leader_certificate};
 use crate::chain_thread::ChainThread;
+use crate::cross_check::cross_check;
 use crate::election::supporters;
 use crate::evidence::check_proposals;
 use crate::links::Links;
 use crate::node::{Executed, Node};
 use crate::out_of_turn::{Account, OutOfTurn, check_signed};
 use crate::proposal_cache::Kept;
+use crate::unfinal::Unfinal;
 use crate::votes_in::now_nano;
 use e2l_consensus::{
-    Application, ApplicationError, Committed, Electorate, Incoming, NodeInfo, OrderedAt, Refusal,
+    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal,
     SnapshotPoint,
 };
 use e2l_execution::{VoidProposal, check_proposal, is_preparing};
 use e2l_ledger::{
-    ActorConfig, Canonical, Certificate, InForce, NetworkConfig, PackedProposal, PackedProposalError,
-    PeerConfig, ProposalHeader, SignedProposal,
+    Canonical, Certificate, Digest, InForce, NetworkConfig, PackedProposal, PackedProposalError,
+    ProposalHeader, SignedProposal,
 };
-use e2l_store::StoreError;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
@@ -80,6 +81,7 @@ pub struct LedgerApplication {
     /// Those of the configurations that are known.
     electorates: Mutex<Arc<[Electorate]>>,
     out_of_turn: OutOfTurn,
+    unfinal: Unfinal,
 }
 
 impl LedgerApplication {
@@ -92,6 +94,24 @@ impl LedgerApplication {
             latest_nano: AtomicI64::new(i64::MIN),
             electorates: Mutex::new(Arc::new([])),
             out_of_turn: OutOfTurn::default(),
+            unfinal: Unfinal::default(),
+        }
+    }
+
+    /// Executes committed entries, each proposal after the other peers were asked about it.
+    async fn execute(&self, mut entries: Vec<Committed>) -> Result<Applied, ChainError> {
+        loop {
+            let checked = cross_check(&self.node, &self.links, &entries).await;
+            let executed = self
+                .chain
+                .run(move |chain| chain.apply(entries, &checked.proposals));
+            let unchecked = executed.await.map_err(|_| ChainError::Stopped);
+            self.node.intentions.withdraw();
+            match unchecked?? {
+                None => return Ok(Applied::All),
+                Some(rest) if checked.contested == Some(rest.first) => return Ok(Applied::Contested),
+                Some(rest) => entries = rest.entries,
+            }
         }
     }
 
@@ -103,10 +123,14 @@ impl LedgerApplication {
             // A block that was executed meanwhile may have changed the rules, also so that nothing is wrong any more.
             if judged.is_ok() || Arc::ptr_eq(&config, &self.node.config()) {
                 let checked = judged.and_then(|header| self.check_room(leader, &header, entry.payload.len()));
-                return match checked {
+                match checked {
                     Err(_) if entry.is_inherited => self.leave_to_chain(leader, entry, &config),
                     checked => checked,
-                };
+                }?;
+                return self
+                    .unfinal
+                    .take(&self.node, leader, entry.payload)
+                    .map_err(early);
             }
         }
     }
@@ -295,36 +319,27 @@ impl Application for LedgerApplication {
         Ok(marker)
     }
 
-    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>> {
-        let done = self.chain.run(move |chain| chain.apply(entries));
-        async move {
-            match done.await {
-                Ok(result) => result.map_err(|error| ApplicationError::new(&error)),
-                Err(_) => Err(ApplicationError::new(&ChainError::Stopped)),
-            }
+    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
+        async {
+            self.execute(entries)
+                .await
+                .map_err(|error| ApplicationError::new(&error))
         }
         .boxed()
     }
 
-    fn snapshot_point(&self) -> Result<Option<SnapshotPoint>, ApplicationError> {
-        let Some(finalized) = self.node.finalized() else {
-            return Ok(None);
-        };
-        let at = &finalized.at;
-        if at.marker.is_empty() || at.header.height == 0 {
-            return Ok(None);
-        }
-        let block = at.view.block(at.header.height);
-        let Some(block) = block.map_err(|error| ApplicationError::new(&error))? else {
-            return Ok(None);
-        };
-        let ordered = ordered_at(&self.node, &block).map_err(|why| ApplicationError::new(&why))?;
-        Ok(Some(SnapshotPoint {
-            marker: at.marker.clone(),
-            height: at.header.height,
-            header: at.header.digest().0,
-            ordered,
-        }))
+    fn snapshot_point(&self) -> Option<SnapshotPoint> {
+        let finalized = self.node.finalized()?;
+        Some(point_of(&finalized.at)).filter(|point| point.height > 0)
+    }
+
+    fn newest_block(&self) -> SnapshotPoint {
+        point_of(&self.node.newest())
+    }
+
+    fn is_proposal_of(&self, height: u64, payload: &[u8]) -> bool {
+        let executed = self.node.own_at(height);
+        executed.is_some_and(|executed| is_valid_copy(&self.node, payload, executed.proposal))
     }
 
     fn install(
@@ -369,30 +384,16 @@ impl Application for LedgerApplication {
         }
     }
 
-    fn is_void(&self, index: u64, payload: &[u8]) -> bool {
-        let found = is_void(&self.node, index, payload);
-        found.unwrap_or_else(|error| {
-            tracing::error!(%error, "a block's header cannot be read");
-            false
-        })
-    }
-
-    fn height_before(&self, index: u64) -> Option<u64> {
-        let newest = self.node.newest();
-        if index > newest.header.raft_index {
-            return None;
-        }
-        let found = search(&newest, index)
-            .inspect_err(|error| tracing::error!(%error, "a block's header cannot be read"));
-        found.ok().map(|(below, _)| below)
-    }
-
     fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
         check_point(&self.node, &self.links, height, e2l_ledger::Digest(header)).boxed()
     }
 
     fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64> {
         supporters(&self.node, leader, term)
+    }
+
+    fn voters(&self) -> BTreeSet<u64> {
+        voters(&self.node.config())
     }
 
     fn electorates(&self) -> Arc<[Electorate]> {
@@ -411,38 +412,34 @@ impl Application for LedgerApplication {
     }
 }
 
-/// See [`Application::is_void`].
-fn is_void(node: &Node, index: u64, payload: &[u8]) -> Result<bool, StoreError> {
-    let (below, has_block) = search(&node.newest(), index)?;
-    // A proposal for any other height than the next one is void.
-    Ok(!has_block && PackedProposal::decode(payload).map_or(true, |sent| sent.header.height != below + 1))
-}
-
-/// The height of the last block that was ordered before an entry, and whether a block came of the entry itself.
-fn search(newest: &Executed, index: u64) -> Result<(u64, bool), StoreError> {
-    let (mut below, mut above) = (0, newest.header.height.saturating_add(1));
-    while above - below > 1 {
-        let middle = below + (above - below) / 2;
-        let ordered = newest.view.header(middle)?.map_or(0, |header| header.raft_index);
-        match ordered.cmp(&index) {
-            std::cmp::Ordering::Less => below = middle,
-            std::cmp::Ordering::Equal => return Ok((middle - 1, true)),
-            std::cmp::Ordering::Greater => above = middle,
-        }
+fn point_of(block: &Executed) -> SnapshotPoint {
+    SnapshotPoint {
+        height: block.header.height,
+        header: block.header.digest().0,
+        ordered: block.ordered,
     }
-    Ok((below, false))
 }
 
-/// The voters of a configuration, by Raft id.
-pub fn voters(config: &NetworkConfig) -> BTreeMap<u64, NodeInfo> {
-    let info = |(actor, peer): (&ActorConfig, &PeerConfig)| {
-        let info = NodeInfo {
-            actor: actor.name.clone(),
-            address: peer.address.clone(),
-        };
-        (peer.raft_id, info)
+/// Whether a payload is the proposal with this digest, and has the content that was signed.
+pub fn is_valid_copy(node: &Node, payload: &[u8], digest: Digest) -> bool {
+    let Ok(packed) = PackedProposal::decode(payload) else {
+        return false;
     };
-    config.voters().map(info).collect()
+    let config = node.anchor.config_at(packed.header.height);
+    packed.header.digest() == digest
+        && inspect(node, payload, &config.limits).is_ok_and(|inspected| {
+            let proposal = &inspected.proposal;
+            let certificate = leader_certificate(node, proposal).ok().flatten();
+            let is_signed = certificate.is_some_and(|certificate| {
+                check_proposal(proposal, &certificate, &node.network, &config, &node.signatures).is_ok()
+            });
+            is_signed && check_calls(&inspected).is_ok()
+        })
+}
+
+/// Raft ids of a configuration's voters.
+fn voters(config: &NetworkConfig) -> BTreeSet<u64> {
+    config.voters().map(|(_, peer)| peer.raft_id).collect()
 }
 
 #[cfg(test)]

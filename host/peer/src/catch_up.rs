@@ -8,8 +8,8 @@ use crate::links::{Link, Links};
 use crate::node::Node;
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::OrderedAt;
-use e2l_ledger::proof::{FinalHeaderProof, ProofError};
-use e2l_ledger::{Block, Canonical, Certificate, Digest};
+use e2l_ledger::proof::{Anchor, FinalHeaderProof, ProofError};
+use e2l_ledger::{Block, Canonical, Certificate, Digest, ProposalHeader};
 use e2l_reader::learn_changes_from;
 use e2l_store::StoreError;
 use std::error::Error;
@@ -105,30 +105,22 @@ pub async fn check_point(
     };
     let found = block.header.digest();
     if found == expected {
-        return ordered_at(node, &block);
+        return Ok(ordered_at(&node.anchor, &block.proposal.header));
     }
     Err(format!("its header is {found}, the pointer names {expected}"))
 }
 
-/// Where the proposal of a block was ordered: its index is in the header, which is endorsed, and leader and term are in the proposal that the
-/// header names.
-///
-/// # Errors
-/// The configuration of that height is not known here, or the leader has no peer in it.
-pub fn ordered_at(node: &Node, block: &Block) -> Result<OrderedAt, String> {
-    let proposal = &block.proposal.header;
-    let config = node.anchor.config_at(block.header.height);
-    let Some((_, peer)) = config.peer_of(&proposal.leader) else {
-        return Err(format!(
-            "block {} was proposed by {}, which is no peer then",
-            block.header.height, proposal.leader
-        ));
-    };
-    Ok(OrderedAt {
-        index: block.header.raft_index,
+/// The entry of the Raft log that a proposal was signed for. The leader's id is 0, which no node has, if the signer is no peer at
+/// that height.
+pub fn ordered_at(anchor: &Anchor, proposal: &ProposalHeader) -> OrderedAt {
+    let config = anchor.config_at(proposal.height);
+    OrderedAt {
+        index: proposal.raft_index,
         term: proposal.term,
-        leader: peer.raft_id,
-    })
+        leader: config
+            .peer_of(&proposal.leader)
+            .map_or(0, |(_, peer)| peer.raft_id),
+    }
 }
 
 /// A block with its proof, from whichever of these peers has it here first.

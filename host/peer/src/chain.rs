@@ -2,9 +2,10 @@
 //! runs on one thread with a stack that deep contract calls need.
 
 use crate::admission::inspect;
+use crate::catch_up::ordered_at;
 use crate::evidence::check_ledger_batch;
 use crate::node::{Executed, HeadError, Node};
-use e2l_consensus::Committed;
+use e2l_consensus::{Committed, OrderedAt};
 use e2l_execution::{
     ChainTip, Execution, ExecutionError, Executor, VoidProposal, check_chain, check_proposal, is_preparing,
 };
@@ -66,10 +67,10 @@ pub(crate) enum Void {
     Encoding(#[from] PackedProposalError),
     #[error(transparent)]
     Rule(#[from] VoidProposal),
-    #[error("it was signed for term {signed} and appended in term {appended}")]
-    Term { signed: u64, appended: u64 },
-    #[error("its entry names node {0} as leader, which has not signed it")]
-    Leader(u64),
+    #[error("it was signed for {signed}, and appended as {appended}")]
+    Entry { signed: OrderedAt, appended: OrderedAt },
+    #[error("it was signed for {signed}, which does not come after that of the newest block, {newest}")]
+    Behind { signed: OrderedAt, newest: OrderedAt },
     #[error("an envelope has other calls than its sender has signed")]
     Calls,
 }
@@ -81,6 +82,14 @@ pub(crate) fn check_calls(inspected: &InspectedProposal) -> Result<(), Void> {
         true => Ok(()),
         false => Err(Void::Calls),
     }
+}
+
+/// Committed entries that are not applied, because the first is a valid proposal that the other peers were not asked about.
+pub struct Unchecked {
+    /// Digest of that proposal.
+    pub first: Digest,
+    /// The entries.
+    pub entries: Vec<Committed>,
 }
 
 /// The chain.
@@ -99,63 +108,72 @@ pub struct Chain {
 
 impl Chain {
     /// Goes on from the newest executed height.
-    pub fn new(node: Arc<Node>, executor: Executor) -> Self {
-        let newest = node.newest();
-        Self {
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn new(node: Arc<Node>, executor: Executor) -> Result<Self, StoreError> {
+        let tip = node.store.tip()?;
+        Ok(Self {
             config: node.config(),
             node,
             executor,
-            tip: newest.header,
-            marker: newest.marker,
+            tip: tip.header,
+            marker: tip.raft_applied.unwrap_or_default(),
             quick: true,
             signed_before: Cell::new(0),
-        }
+        })
     }
 
-    /// Executes committed entries in order.
+    /// Executes committed entries in order. Stops before the first valid proposal whose digest is not among the `checked`.
     ///
     /// # Errors
     /// The store or the engine failed; the peer must stop.
-    pub fn apply(&mut self, entries: Vec<Committed>) -> Result<(), ChainError> {
-        let mut saved = true;
-        for entry in entries {
-            match entry {
-                Committed::Other { marker } => {
-                    self.marker = marker;
-                    saved = false;
-                }
-                Committed::Proposal {
-                    index,
-                    term,
-                    leader,
-                    bytes,
-                    marker,
-                } => {
-                    self.marker = marker;
-                    saved = match self.judge(&bytes, term, leader) {
-                        Ok(inspected) => {
-                            self.acknowledge_and_execute(inspected, index)?;
-                            true
-                        }
-                        // So are those that a restored ledger has executed: Raft resumes below its height.
-                        Err(Judged::Void(why)) => {
-                            if self.is_executed(&bytes) {
-                                tracing::debug!(index, term, "a committed proposal is executed already");
-                            } else {
-                                tracing::warn!(index, term, %why, "a committed proposal is void: no block comes of it");
-                            }
-                            self.node.pool.unpropose();
-                            false
-                        }
-                        Err(Judged::Failed(error)) => return Err(error),
-                    };
-                }
+    pub fn apply(
+        &mut self,
+        entries: Vec<Committed>,
+        checked: &[Digest],
+    ) -> Result<Option<Unchecked>, ChainError> {
+        let (mut entries, mut saved, mut unchecked) = (entries.into_iter(), true, None);
+        while let Some(entry) = entries.next() {
+            let valid = self.valid_proposal(&entry)?;
+            let digest = valid.as_ref().map(|valid| valid.proposal.header.digest());
+            if let Some(first) = digest.filter(|digest| !checked.contains(digest)) {
+                let entries = [entry].into_iter().chain(entries).collect();
+                unchecked = Some(Unchecked { first, entries });
+                break;
+            }
+            let (Committed::Proposal { marker, .. } | Committed::Other { marker }) = entry;
+            self.marker = marker;
+            // The marker is written with a block.
+            saved = valid.is_some();
+            if let Some(inspected) = valid {
+                self.acknowledge_and_execute(inspected)?;
             }
         }
         if !saved {
             self.node.store.save_raft_applied(&self.marker)?;
         }
-        Ok(())
+        Ok(unchecked)
+    }
+
+    /// The proposal of an entry, if the next block can come of it.
+    fn valid_proposal(&self, entry: &Committed) -> Result<Option<InspectedProposal>, ChainError> {
+        let Committed::Proposal { ordered, bytes, .. } = entry else {
+            return Ok(None);
+        };
+        let why = match self.judge(bytes, *ordered) {
+            Ok(inspected) => return Ok(Some(inspected)),
+            Err(Judged::Failed(error)) => return Err(error),
+            Err(Judged::Void(why)) => why,
+        };
+        // A restored ledger is ahead of Raft, which offers its proposals again.
+        if self.is_executed(bytes) {
+            tracing::debug!(%ordered, "a committed proposal is executed already");
+        } else {
+            tracing::warn!(%ordered, %why, "a committed proposal is void: no block comes of it");
+        }
+        self.node.pool.unpropose();
+        Ok(None)
     }
 
     /// Whether a proposal is of a height that this peer has executed before Raft came to it.
@@ -163,29 +181,24 @@ impl Chain {
         PackedProposal::decode(bytes).is_ok_and(|packed| packed.header.height <= self.tip.height)
     }
 
-    fn judge(&self, bytes: &[u8], term: u64, leader: u64) -> Result<InspectedProposal, Judged> {
+    fn judge(&self, bytes: &[u8], appended: OrderedAt) -> Result<InspectedProposal, Judged> {
         // What was inspected under other limits is inspected again: every peer must come to the same end.
         let inspected = match self.node.proposals.take(bytes) {
             Some(kept) if kept.limits == self.config.limits => kept.inspected,
             _ => inspect(&self.node, bytes, &self.config.limits).map_err(Void::from)?,
         };
         let proposal = &inspected.proposal;
-        if proposal.header.term != term {
-            return Err(Void::Term {
-                signed: proposal.header.term,
-                appended: term,
-            }
-            .into());
-        }
         self.check(proposal)?;
         check_calls(&inspected)?;
-        // Snapshots name the entry by the block's signer.
-        if self
-            .config
-            .peer_of(&proposal.header.leader)
-            .is_none_or(|(_, peer)| peer.raft_id != leader)
-        {
-            return Err(Void::Leader(leader).into());
+        let (signed, newest) = (
+            ordered_at(&self.node.anchor, &proposal.header),
+            self.node.newest().ordered,
+        );
+        if signed != appended {
+            return Err(Void::Entry { signed, appended }.into());
+        }
+        if !signed.follows(&newest) {
+            return Err(Void::Behind { signed, newest }.into());
         }
         Ok(inspected)
     }
@@ -268,11 +281,7 @@ impl Chain {
     /// A large block, or one after a slow one, is acknowledged before it is executed, so that nobody waits for the slowest
     /// peer's execution. For any other that would only be one more sync and one more message: the acknowledgement goes
     /// with the endorsement.
-    fn acknowledge_and_execute(
-        &mut self,
-        inspected: InspectedProposal,
-        raft_index: u64,
-    ) -> Result<(), ChainError> {
+    fn acknowledge_and_execute(&mut self, inspected: InspectedProposal) -> Result<(), ChainError> {
         self.node.engine.check(&self.config)?;
         let votes = self.node.me.votes_under(&self.config);
         let together = self.quick && inspected.proposal.transactions() <= SMALL_BLOCK;
@@ -281,9 +290,7 @@ impl Chain {
         }
         let base = self.node.newest().view;
         let begun = Instant::now();
-        let execution = self
-            .executor
-            .execute(inspected, raft_index, &self.tip, &self.config, base)?;
+        let execution = self.executor.execute(inspected, &self.tip, &self.config, base)?;
         self.quick = begun.elapsed() < QUICK;
         self.write(execution, votes && together)
     }
@@ -331,7 +338,7 @@ impl Chain {
         let executed = Executed {
             header: block.header.clone(),
             view: Arc::new(self.node.store.view()),
-            marker: self.marker.clone(),
+            ordered: ordered_at(&self.node.anchor, &block.proposal.header),
             transactions: self.node.newest().transactions + u64::from(block.header.transactions),
         };
         for rival in self.node.on_executed(&block, executed, vote.is_some()) {
@@ -407,7 +414,6 @@ impl Chain {
         let base = self.node.newest().view;
         let execution = self.executor.execute(
             InspectedProposal::of(block.proposal),
-            block.header.raft_index,
             &self.tip,
             &self.config,
             base,

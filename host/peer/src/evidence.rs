@@ -286,7 +286,7 @@ pub fn receive(node: &Node, pieces: &[Bytes]) -> Result<(), StoreError> {
 }
 
 /// Keeps evidence that holds for anybody who has the genesis; anything else convicts nobody.
-fn convict(node: &Node, evidence: &Evidence) -> Result<(), StoreError> {
+pub fn convict(node: &Node, evidence: &Evidence) -> Result<(), StoreError> {
     let Some(piece) = Piece::of(evidence, &node.anchor) else {
         return Ok(());
     };

@@ -80,7 +80,7 @@ impl Mender {
         }
         drop(inside);
         Ok(Self {
-            chain: ChainThread::start(Chain::new(node.clone(), executor))?,
+            chain: ChainThread::start(Chain::new(node.clone(), executor)?)?,
             queries: QueryThreads::new(Arc::new(runner), node.clone()),
             node,
             links,

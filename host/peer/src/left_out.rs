@@ -3,13 +3,9 @@
 //! A peer that lies can take the lead again and again, or keep a rejoining peer waiting. The others could then never remove its actor. The option
 //! only helps where the others are a majority of the voters that the ledger names.
 
-use crate::application::voters;
-use crate::chain_thread::ChainThread;
 use crate::node::Node;
 use anyhow::{Result, ensure};
-use e2l_consensus::force_voters;
 use std::collections::BTreeSet;
-use std::path::Path;
 
 impl Node {
     /// Leaves these actors out until the process ends. Call it once, before links are made.
@@ -44,23 +40,4 @@ impl Node {
     pub fn is_left_out(&self, actor: &str) -> bool {
         self.left_out.get().is_some_and(|actors| actors.contains(actor))
     }
-}
-
-/// Gives Raft the ledger's voters, if it could not elect a leader otherwise. Does nothing unless an actor is left out. Call it before Raft starts.
-///
-/// # Errors
-/// The ledger, or the Raft log in `dir`, cannot be read or written.
-pub async fn adopt_voters(node: &Node, chain: &ChainThread, dir: &Path) -> Result<()> {
-    if node.left_out.get().is_none_or(BTreeSet::is_empty) {
-        return Ok(());
-    }
-    let marker = node.store.tip()?.raft_applied.unwrap_or_default();
-    let forced = force_voters(dir, &marker, &voters(&node.config()), |voter| {
-        !node.is_left_out(&voter.actor)
-    })?;
-    if let Some(marker) = forced {
-        chain.run(move |chain| chain.save_marker(marker)).await??;
-        tracing::warn!("the last leader did not finish a change of voters: Raft now has those of the ledger");
-    }
-    Ok(())
 }

@@ -7,6 +7,7 @@
 //! | `node` | what the parts share |
 //! | `admission`, `pool`, `forwarder`, `proposer` | an envelope's way to the leader's proposal |
 //! | `application`, `chain`, `chain_thread`, `catch_up` | a proposal's way to a block |
+//! | `cross_check`, `mend_log`, `unfinal`, `out_of_turn` | what a leader that lies cannot leave behind |
 //! | `finality`, `vote_log`, `votes_in`, `announcer`, `standpoint` | a block's way to finality |
 //! | `inquiry`, `evidence`, `evidence_book`, `dispute`, `dispute_book`, `lone_dispute` | who told two stories, and what comes of it |
 //! | `api`, `waiters`, `chain_query` | what callers see |
@@ -32,6 +33,7 @@ mod chain_thread;
 mod collector_code;
 mod collectors;
 mod components;
+mod cross_check;
 mod daemon;
 mod dispute;
 mod dispute_book;
@@ -61,6 +63,7 @@ mod log_roots;
 mod lone_dispute;
 mod lookout;
 mod membership;
+mod mend_log;
 mod metrics;
 mod missed_proofs;
 mod node;
@@ -90,6 +93,7 @@ mod standing;
 mod standpoint;
 mod take_part;
 mod told_standing;
+mod unfinal;
 mod vote_log;
 mod votes_in;
 mod waiters;

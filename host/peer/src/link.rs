@@ -5,9 +5,10 @@ use e2l_client::wire::ledger_client::LedgerClient;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::wire::submit_reply::Outcome;
 use e2l_client::wire::{
-    AnnounceReply, AnnounceRequest, ConfigChangesReply, ConfigChangesRequest, FetchBlocksRequest,
-    FetchLogReply, FetchLogRequest, FetchProposalReply, FetchProposalRequest, ForwardReply, ForwardRequest,
-    GetBlockReply, RaftReply, RaftRequest, StandingReply, StandingRequest, SubmitRequest,
+    AnnounceReply, AnnounceRequest, ConfigChangesReply, ConfigChangesRequest, CrossCheckReply,
+    CrossCheckRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, FetchProposalReply,
+    FetchProposalRequest, ForwardReply, ForwardRequest, GetBlockReply, RaftReply, RaftRequest, StandingReply,
+    StandingRequest, SubmitRequest,
 };
 use e2l_client::{ClientError, MAX_MESSAGE_BYTES, Target, connect_lazy};
 use e2l_ledger::{ActorConfig, PeerConfig, StateKey};
@@ -286,6 +287,18 @@ impl Link {
     /// No link, or the other side refuses.
     pub async fn standing(&self) -> Result<StandingReply, Status> {
         within(CALL_TIMEOUT, self.quick().standing(StandingRequest {})).await
+    }
+
+    /// Asks whether the peer was told other proposals, and waits at most `limit` for its answer.
+    ///
+    /// # Errors
+    /// No link, or the other side refuses.
+    pub async fn cross_check(
+        &self,
+        request: CrossCheckRequest,
+        limit: Duration,
+    ) -> Result<CrossCheckReply, Status> {
+        within(limit, self.quick().cross_check(request)).await
     }
 
     /// Asks what the peer was told about a height, and says what this one was told.

@@ -14,8 +14,10 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
-/// How often a leader looks whether the group has the voters that were decided on.
+/// How often a peer looks whether it knows a leader.
 const TICK: Duration = Duration::from_millis(250);
+/// Longest time for which the old voters go on after a block that has changed them. They tell each other that it is committed.
+const HAND_OVER: Duration = Duration::from_secs(2);
 /// How long a peer that was removed goes on telling the others what it has signed before.
 const LINGER: Duration = Duration::from_secs(5);
 /// How long it waits to hear that they are final.
@@ -84,27 +86,24 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
     }
 }
 
-/// As long as this peer leads it brings in the voters that were decided on. Runs until the process ends.
-pub async fn bring_in_voters(node: Arc<Node>, raft: Arc<RaftNode>) {
-    let mut leadership = raft.leadership();
-    let mut ticks = tokio::time::interval(TICK);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+/// Gives Raft the voters that the ledger names. No leader has a say in that. Runs until the process ends.
+pub async fn follow_voters(node: Arc<Node>, raft: Arc<RaftNode>) {
+    let mut config = node.configs.watch_next();
     loop {
-        tokio::select! {
-            _ = ticks.tick() => {}
-            changed = leadership.changed() => if changed.is_err() {
-                return;
-            },
+        if !raft.has_ledgers_voters() {
+            hand_over(&node).await;
+            raft.adopt_voters().await;
+            tracing::info!("the Raft group has the voters that the actors have decided on");
         }
-        if !leadership.borrow_and_update().is_leader() || !node.me.votes_under(&node.config()) {
-            continue;
-        }
-        match raft.bring_in_voters().await {
-            Ok(true) => tracing::info!("the Raft group has the voters that the actors have decided on"),
-            Ok(false) => {}
-            Err(error) => tracing::info!(%error, "the Raft group's voters are not changed yet"),
+        if config.changed().await.is_err() {
+            return;
         }
     }
+}
+
+/// Waits until the newest block is final, for at most [`HAND_OVER`].
+async fn hand_over(node: &Node) {
+    let _ = tokio::time::timeout(HAND_OVER, node.until_final(node.newest().header.height)).await;
 }
 
 /// Votes while the configuration says so, and observes otherwise. Runs until the process ends.
@@ -133,6 +132,7 @@ pub async fn serve_in_role(
             },
         }
         tracing::warn!("this peer does not vote any more");
+        hand_over(&node).await;
         raft.resign().await;
     }
 }
@@ -147,11 +147,7 @@ pub async fn leave_when_removed(node: Arc<Node>) {
     let from = node.anchor.newest_from();
     let before = node.anchor.config_at(from.saturating_sub(1));
     if node.me.votes_under(&before) {
-        let mut finalized = node.watch_finalized();
-        let reached = finalized.wait_for(|at| {
-            at.as_ref()
-                .is_some_and(|at| at.at.header.height.saturating_add(1) >= from)
-        });
+        let reached = node.until_final(from.saturating_sub(1));
         // The others need not tell it: to them it is a stranger.
         let _ = tokio::time::timeout(FAREWELL, reached).await;
         tokio::time::sleep(LINGER).await;

@@ -12,6 +12,7 @@ mod start;
 mod stopping;
 
 use crate::alarms::Alarms;
+use crate::cross_check::Intentions;
 use crate::dispute_book::DisputeBook;
 use crate::engine::Engine;
 use crate::evidence_book::EvidenceBook;
@@ -73,6 +74,8 @@ pub struct Node {
     pub pool: Pool,
     /// Proposals on their way to execution.
     pub proposals: ProposalCache,
+    /// Proposals that this peer is about to execute.
+    pub intentions: Intentions,
     /// Callers that wait.
     pub waiters: Waiters,
     /// This peer's own votes, for the others.
@@ -201,6 +204,17 @@ impl Node {
     /// Follows the newest final height.
     pub fn watch_finalized(&self) -> watch::Receiver<Option<Finalized>> {
         self.heights.watch_finalized()
+    }
+
+    /// Waits until a height is final.
+    pub async fn until_final(&self, height: u64) {
+        let is_final = |known: &Option<Finalized>| {
+            known
+                .as_ref()
+                .is_some_and(|known| known.at.header.height >= height)
+        };
+        // The sender is a part of `self`, so the channel stays open.
+        let _ = self.watch_finalized().wait_for(is_final).await;
     }
 
     /// Where a sender of batches stands on the ledger, executed heights included.

@@ -6,15 +6,16 @@ use crate::chain::Chain;
 use crate::chain_query::QueryThreads;
 use crate::chain_thread::ChainThread;
 use crate::components::ComponentDirectory;
+use crate::cross_check::recall_silent;
 use crate::divergence::report_divergence;
 use crate::expired::drop_expired;
 use crate::forwarder::forward;
 use crate::join::join;
-use crate::left_out::adopt_voters;
 use crate::links::Links;
 use crate::lone_dispute::end_lone_disputes;
 use crate::lookout::look_out;
-use crate::membership::{bring_in_voters, keep_company, keep_up, leave_when_removed, serve_in_role};
+use crate::membership::{follow_voters, keep_company, keep_up, leave_when_removed, serve_in_role};
+use crate::mend_log::mend_log;
 use crate::metrics::Watched;
 use crate::missed_proofs::prove_missed;
 use crate::node::Node;
@@ -28,6 +29,7 @@ use crate::restore::restore;
 use crate::rotation::{get_introduced, rotate, tell_expiry};
 use crate::scrubber::scrub;
 use crate::silence::watch_silence;
+use crate::unfinal::learn_finality;
 use crate::votes_in::now_nano;
 use anyhow::{Context, Result, bail};
 use e2l_client::{TlsIncoming, ledger_server, peering_server, serve, serve_metrics};
@@ -117,7 +119,7 @@ impl Peer {
         } = ledger;
         node.engine.check(&node.config())?;
         warn_if_not_trusted(&node);
-        let chain = ChainThread::start(Chain::new(node.clone(), executor))?;
+        let chain = ChainThread::start(Chain::new(node.clone(), executor)?)?;
         let queries = QueryThreads::new(Arc::new(QueryRunner::new(runtime, components)), node.clone());
 
         let trust: Arc<dyn e2l_identity::Trust> = node.clone();
@@ -138,7 +140,6 @@ impl Peer {
             chain.run(|chain| chain.endorse_tip()).await??;
         }
         let raft_dir = options.data_dir.join("raft");
-        adopt_voters(&node, &chain, &raft_dir).await?;
         let application = LedgerApplication::new(node.clone(), chain.clone(), links.clone());
         let raft = RaftNode::start(
             RaftOptions {
@@ -191,6 +192,7 @@ impl Peer {
         }
         node.run(scrub(node.clone(), chain.clone(), options.scrub.clone()));
         node.run(keep_up(node.clone(), raft.clone(), links.clone(), chain.clone()));
+        node.run(mend_log(node.clone(), raft.clone(), links.clone(), chain.clone()));
         node.run(rotate(node.clone(), links.clone(), source));
         node.run(tell_engines(node.clone(), options.releases.clone()));
         let role = serve_in_role(node.clone(), raft.clone(), links, chain, log.rejoining);
@@ -281,7 +283,7 @@ pub fn open_ledger(options: &PeerOptions) -> Result<OpenLedger> {
 
 fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(keep_company(node.clone(), links.clone(), raft.leadership()));
-    node.run(bring_in_voters(node.clone(), raft.clone()));
+    node.run(follow_voters(node.clone(), raft.clone()));
     node.run(leave_when_removed(node.clone()));
     node.run(report_divergence(node.clone(), links.clone()));
     node.run(end_lone_disputes(node.clone(), links.clone()));
@@ -290,6 +292,8 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(tell_expiry(node.clone()));
     node.run(watch_silence(node.clone()));
     node.run(prove_missed(node.clone(), links.clone()));
+    node.run(recall_silent(node.clone(), links.clone()));
+    node.run(learn_finality(node.clone(), links.clone()));
     node.run(watch_reach(node.clone(), raft.clone()));
     node.run(propose(node.clone(), raft.clone(), raft.leadership()));
     node.run(forward(node.clone(), links.clone(), raft.leadership()));

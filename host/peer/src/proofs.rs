@@ -15,9 +15,10 @@ use e2l_ledger::{
     Block, Certificate, Digest, Domain, Envelope, Header, Member, Quorum, SenderHead, SignedVote, StateKey,
     Vote,
 };
-use e2l_store::{StoreError, View};
+use e2l_store::{LedgerStore, StoreError, View};
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Headers above one that are looked at for endorsements that cover it, besides as many as may wait to be final.
@@ -139,7 +140,7 @@ fn not_proven(height: u64, error: &ProofError) -> NoProof {
 /// See [`NoProof`].
 pub fn final_header(node: &Node, height: u64) -> Result<FinalHeaderProof, NoProof> {
     let view = node.newest().view;
-    let found = final_header_with(&view, &node.anchor, height, |height, digest| {
+    let found = final_header_with((&node.store, &view), &node.anchor, height, |height, digest| {
         endorsements(node, height, digest)
     });
     found?.ok_or(NoProof::NotEndorsed(height))
@@ -179,7 +180,7 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
 /// # Errors
 /// See [`NoProof`].
 pub async fn state_value(
-    node: &std::sync::Arc<Node>,
+    node: &Arc<Node>,
     chain: &ChainThread,
     key: StateKey,
 ) -> Result<StateValueProof, NoProof> {
@@ -209,7 +210,7 @@ pub(crate) type Endorsements = BTreeMap<String, (SignedVote, Certificate)>;
 /// # Errors
 /// The store cannot be read.
 pub(crate) fn final_header_with(
-    view: &View,
+    (store, view): (&LedgerStore, &View),
     anchor: &Anchor,
     height: u64,
     endorsements: impl Fn(u64, &Digest) -> Result<Endorsements, StoreError>,
@@ -219,15 +220,23 @@ pub(crate) fn final_header_with(
     let header_at = |height| view.header(height)?.ok_or_else(|| missing(height));
     let header = header_at(height)?;
     let mut descendants: Vec<Header> = Vec::new();
-    // Where all must endorse, a leader can order any number of blocks without endorsing them. Only the block that removes it proves them.
+    // Where all must endorse, only the block that removes a leader proves the blocks that it has not endorsed.
     let reach = match quorum.required() == quorum.voters().count() {
         true => u64::MAX,
         false => DESCENDANTS + config.limits.max_unfinal_blocks,
     };
     let last = view.height().min(height.saturating_add(reach));
     for endorsed in height..=last {
+        let next = anchor.config_at(endorsed.saturating_add(1));
+        let changed = (!Arc::ptr_eq(&next, &config)).then(|| Quorum::of(&next));
+        let after = changed.as_ref().unwrap_or(&quorum);
         if endorsed > height {
             descendants.push(header_at(endorsed)?);
+            // Signatures are costly, and most of these heights lack an actor's vote altogether.
+            let votes = store.votes(endorsed)?;
+            if !quorum.is_met(after, |actor| votes.iter().any(|(voter, _)| voter == actor)) {
+                continue;
+            }
         }
         let digest = descendants.last().unwrap_or(&header).digest();
         let mut found = endorsements(endorsed, &digest)?;
@@ -236,8 +245,7 @@ pub(crate) fn final_header_with(
             let member = certificate.member();
             config.is_voting_peer(member) && above.is_voting_peer(member)
         });
-        let after = Quorum::of(&anchor.config_at(endorsed.saturating_add(1)));
-        if quorum.is_met(&after, |actor| found.contains_key(actor)) {
+        if quorum.is_met(after, |actor| found.contains_key(actor)) {
             let found = found.into_values();
             let found = found.map(|(vote, certificate)| (vote, certificate.der().to_vec()));
             let (endorsements, certificates) = found.unzip();
@@ -352,7 +360,7 @@ fn certificate_of(node: &Node, block: &Block, envelope: &Envelope) -> Result<Opt
 /// # Errors
 /// See [`NoProof`].
 pub async fn log_pages(
-    node: &std::sync::Arc<Node>,
+    node: &Arc<Node>,
     chain: &ChainThread,
     chaincode: String,
     logs: impl IntoIterator<Item = Vec<u8>>,
@@ -406,7 +414,7 @@ pub async fn log_pages(
 /// # Errors
 /// See [`NoProof`].
 pub async fn sender_head(
-    node: &std::sync::Arc<Node>,
+    node: &Arc<Node>,
     chain: &ChainThread,
     sender: Member,
 ) -> Result<SenderHeadProof, NoProof> {
@@ -444,7 +452,7 @@ pub async fn checked_head(chain: &ChainThread, sender: &Member) -> Result<(u64, 
 /// # Errors
 /// See [`NoProof`].
 pub async fn ancestry(
-    node: &std::sync::Arc<Node>,
+    node: &Arc<Node>,
     chain: &ChainThread,
     ranges: Vec<Range<u64>>,
 ) -> Result<AncestryProof, NoProof> {
@@ -505,16 +513,8 @@ async fn final_state(
 }
 
 async fn until_final(node: &Node, height: u64) -> Result<(), NoProof> {
-    let mut finalized = node.watch_finalized();
-    let is_final = finalized.wait_for(|known| {
-        known
-            .as_ref()
-            .is_some_and(|known| known.at.header.height >= height)
-    });
-    match tokio::time::timeout(FINALITY_WAIT, is_final).await {
-        Ok(Ok(_)) => Ok(()),
-        _ => Err(NoProof::NotFinal(height)),
-    }
+    let waited = tokio::time::timeout(FINALITY_WAIT, node.until_final(height));
+    waited.await.map_err(|_| NoProof::NotFinal(height))
 }
 
 struct Page {

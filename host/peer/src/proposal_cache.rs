@@ -2,7 +2,7 @@
 //! once, and not on the thread that executes.
 
 use bytes::Bytes;
-use e2l_ledger::{InspectedProposal, Limits};
+use e2l_ledger::{Canonical, InspectedProposal, Limits, PackedProposal, SignedProposal};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 
@@ -41,6 +41,25 @@ impl ProposalCache {
         {
             held -= size(&oldest);
         }
+    }
+
+    /// The proposal with these bytes, without its envelopes. `None` if they are not a proposal.
+    pub fn statement(&self, bytes: &Bytes) -> Option<SignedProposal> {
+        let kept = self.kept.lock();
+        // Raft hands on the very buffer, so its address finds it without a comparison of megabytes.
+        let Some((_, found)) = kept.iter().find(|(known, _)| std::ptr::eq(&**known, &**bytes)) else {
+            drop(kept);
+            return PackedProposal::decode(bytes)
+                .ok()
+                .map(PackedProposal::into_statement);
+        };
+        let proposal = &found.inspected.proposal;
+        Some(SignedProposal {
+            header: proposal.header.clone(),
+            certificates: proposal.certificates.clone(),
+            envelopes: Vec::new(),
+            signature: proposal.signature.clone(),
+        })
     }
 
     /// The proposal with exactly these bytes, which is forgotten.

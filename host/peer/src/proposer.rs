@@ -94,6 +94,8 @@ impl Head {
 #[derive(Clone, Copy)]
 struct Next {
     term: u64,
+    /// Index that Raft will give its entry.
+    raft_index: u64,
     height: u64,
     time_nano: i64,
     /// How many blocks this peer has proposed since it began to lead.
@@ -125,6 +127,8 @@ async fn lead(
         decides: false,
     };
     warn_of_time(&head);
+    // Nothing but proposals is appended for the rest of this term.
+    let last_entry = raft.reach().last;
     let mut in_flight = FuturesUnordered::new();
     let mut changes = node.pool.changes();
     let mut finalized = node.watch_finalized();
@@ -135,14 +139,18 @@ async fn lead(
         finalized.mark_unchanged();
         let next = Next {
             term,
+            raft_index: last_entry + 1 + (head.height - tip.height),
             height: head.height + 1,
             time_nano: now_nano().max(head.time_nano),
             own_blocks: head.height - tip.height,
         };
-        let cut = if in_flight.len() < IN_FLIGHT && !head.is_undecided(node) {
-            cut(node, next, in_flight.len(), &head, &mut oldest)
-        } else {
+        let cut = if in_flight.len() >= IN_FLIGHT || head.is_undecided(node) {
             Cut::Wait
+        } else if !raft.has_ledgers_voters() {
+            // The old voters must not commit a block that the new ones vote about.
+            Cut::Soon
+        } else {
+            cut(node, next, in_flight.len(), &head, &mut oldest)
         };
         if let Cut::Now(envelopes) = cut {
             if !has_quota(node, next) {
@@ -353,6 +361,7 @@ fn build(node: &Node, next: Next, head: &Head, pooled: Vec<Pooled>) -> Inspected
         network: node.network,
         leader: node.me.member().clone(),
         term: next.term,
+        raft_index: next.raft_index,
         height: next.height,
         previous: head.proposal,
         time_nano: next.time_nano,

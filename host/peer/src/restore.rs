@@ -1,7 +1,6 @@
 //! Restores a ledger from the other peers: their proven blocks are executed again, from the genesis or from where a
 //! rolled-back ledger ends.
 
-use crate::application::voters;
 use crate::catch_up::fetch_up_to;
 use crate::chain_thread::ChainThread;
 use crate::incident::Incident;
@@ -63,7 +62,7 @@ pub async fn restore(
         );
         tokio::time::sleep(PAUSE).await;
     };
-    let marker = log.resume(voters(&node.config()))?;
+    let marker = log.resume()?;
     let saved = chain.run(move |chain| chain.save_marker(marker)).await;
     saved.map_err(|_| anyhow!("the execution thread has stopped"))??;
     // Otherwise this peer would wait for the voters of the genesis.

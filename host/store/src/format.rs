@@ -6,7 +6,7 @@ use crate::error::StoreError;
 use rocksdb::WriteBatch;
 
 /// The form that this release writes.
-pub(crate) const FORMAT: u32 = 1;
+pub(crate) const FORMAT: u32 = 2;
 /// Column and record that say it, in every database.
 const COLUMN: &str = "meta";
 const RECORD: &str = "format";
@@ -67,14 +67,14 @@ mod tests {
     fn what_another_release_has_written_is_named_and_is_no_damage() {
         let dir = tempfile::tempdir().unwrap();
         let database = open(dir.path()).unwrap();
-        put(&database, RECORD, &[&2_u32.to_be_bytes()[..], b"0.9.1"].concat());
+        put(&database, RECORD, &[&9_u32.to_be_bytes()[..], b"0.9.1"].concat());
         drop(database);
         let error = open(dir.path()).err().expect("it is refused");
         assert!(!error.is_damage());
         assert!(
             error
                 .to_string()
-                .contains("format 2, written by event2ledger 0.9.1"),
+                .contains("format 9, written by event2ledger 0.9.1"),
             "{error}"
         );
     }

@@ -291,28 +291,6 @@ impl RaftLog {
         Ok(())
     }
 
-    /// Replaces the payload of an entry; durable on return. Does nothing if the log has no entry with this index.
-    ///
-    /// # Errors
-    /// A write or sync that failed, now or before.
-    pub fn replace(&self, index: u64, payload: &[u8]) -> Result<(), StoreError> {
-        let database = &self.0.database;
-        let column = database.column(ENTRIES)?;
-        let bounds = self.0.bounds.write();
-        if !bounds
-            .entries
-            .is_some_and(|(first, last)| (first..=last).contains(&index))
-        {
-            return Ok(());
-        }
-        let (mut batch, mut record, key) = (WriteBatch::default(), Vec::new(), index.to_be_bytes());
-        seal_with(ENTRIES, &key, &mut record, |record| {
-            record.extend_from_slice(payload)
-        });
-        batch.put_cf(column, key, &record);
-        database.write(batch, true)
-    }
-
     /// Syncs: when it returns, everything appended before is durable. Appends may go on meanwhile.
     ///
     /// # Errors
@@ -427,6 +405,29 @@ impl RaftLog {
         if let Err(error) = files {
             tracing::warn!(%error, index, "files of purged Raft entries stay until compaction");
         }
+        Ok(())
+    }
+
+    /// Removes all entries. The next one must have the index after `index`, even if the log was purged further. `marker` is stored as
+    /// by [`purge_to`](Self::purge_to). Atomic, and durable on return.
+    ///
+    /// # Errors
+    /// A write that failed, now or before.
+    pub fn reset_to(&self, index: u64, marker: &[u8]) -> Result<(), StoreError> {
+        let database = &self.0.database;
+        let mut bounds = self.0.bounds.write();
+        let mut batch = WriteBatch::default();
+        batch.delete_range_cf(
+            database.column(ENTRIES)?,
+            0_u64.to_be_bytes(),
+            u64::MAX.to_be_bytes(),
+        );
+        database.put_named(&mut batch, META, PURGED, &[&index.to_be_bytes(), marker].concat())?;
+        database.write(batch, true)?;
+        *bounds = Bounds {
+            entries: None,
+            purged: Some(index),
+        };
         Ok(())
     }
 

@@ -139,6 +139,7 @@ impl Skeleton {
         self.proposal.digest() == header.proposal
             && self.proposal.height == header.height
             && self.proposal.time_nano == header.time_nano
+            && self.proposal.raft_index == header.raft_index
             && self.proposal.certificates_root == merkle_root(&certificates)
             && self.proposal.envelopes_root == merkle_root(&digests)
             && self.envelopes.len() == self.proposal.envelopes as usize

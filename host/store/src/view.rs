@@ -13,7 +13,7 @@ use crate::skeleton_cache::SkeletonCache;
 use crate::snapshot::OwnedSnapshot;
 use crate::transactions::{StoredTransaction, TransactionChunk, read_transactions};
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::{Block, Canonical, Digest, Header, LogHead, Member, StateKey};
+use e2l_ledger::{Block, Canonical, Digest, Header, LogHead, Member, SignedProposal, StateKey};
 use rocksdb::{DBPinnableSlice, DBRawIterator, ReadOptions};
 use std::sync::Arc;
 
@@ -311,6 +311,24 @@ impl View {
         Err(corrupt(
             "its results are not those that the header commits to".to_owned(),
         ))
+    }
+
+    /// The proposal of a block with its signature and certificates, but without envelopes. `None` for the genesis and above the
+    /// newest height.
+    ///
+    /// # Errors
+    /// A record is damaged or cannot be read.
+    pub fn proposal_statement(&self, height: u64) -> Result<Option<SignedProposal>, StoreError> {
+        let Some(header) = self.header(height)?.filter(|_| height > 0) else {
+            return Ok(None);
+        };
+        let skeleton = self.read_skeleton(&header)?;
+        Ok(Some(SignedProposal {
+            header: skeleton.proposal,
+            certificates: skeleton.certificates,
+            envelopes: Vec::new(),
+            signature: skeleton.signature,
+        }))
     }
 
     fn transactions(&self, height: u64) -> Result<Vec<StoredTransaction>, StoreError> {

@@ -207,7 +207,7 @@ impl Ledger {
             config_root: self.config.root(),
             next_config_root: next.root(),
             time_nano: proposal.header.time_nano,
-            raft_index: proposal.header.height,
+            raft_index: proposal.header.raft_index,
         };
         let block = Block {
             header,
@@ -225,6 +225,7 @@ impl Ledger {
             network: self.members.network(),
             leader: self.leader.certificate().member().clone(),
             term: 1,
+            raft_index: height,
             height,
             previous: match self.blocks.last() {
                 Some(block) => block.header.proposal,

@@ -921,7 +921,7 @@ def case_evidence(r):
             s = kind, {"network": net, "height": place, "digest": x}
             d = v.object_digest(("acknowledgement", "endorsement")[kind], v.ABOUT, s[1])
         elif tag == 1:
-            s = {"network": net, "leader": names, "term": 3, "height": place, "previous": x, "time_nano": 1,
+            s = {"network": net, "leader": names, "term": 3, "raft_index": 9, "height": place, "previous": x, "time_nano": 1,
                  "certificates_root": Z, "envelopes_root": Z, "envelopes": 1}
             d = v.object_digest("proposal", v.PROPOSAL, s)
         else:

@@ -224,8 +224,8 @@ BATCH = Struct(("network", DIGEST), ("sender", MEMBER), ("incarnation", U64), ("
                ("created_nano", I64), ("count", U32), ("calls_root", DIGEST), ("component", Opt(DIGEST)),
                ("executable", DIGEST))
 REQUEST = Struct(("network", DIGEST), ("sender", MEMBER), ("nonce", Fixed(16)), ("expires_at", U64), ("call", DIGEST))
-PROPOSAL = Struct(("network", DIGEST), ("leader", MEMBER), ("term", U64), ("height", U64), ("previous", DIGEST),
-                  ("time_nano", I64), ("certificates_root", DIGEST), ("envelopes_root", DIGEST), ("envelopes", U32))
+PROPOSAL = Struct(("network", DIGEST), ("leader", MEMBER), ("term", U64), ("raft_index", U64), ("height", U64),
+                  ("previous", DIGEST), ("time_nano", I64), ("certificates_root", DIGEST), ("envelopes_root", DIGEST), ("envelopes", U32))
 HEADER = Struct(("network", DIGEST), ("height", U64), ("previous", DIGEST), ("proposal", DIGEST),
                 ("transactions_root", DIGEST), ("transactions", U32), ("state_root", DIGEST), ("config_root", DIGEST),
                 ("next_config_root", DIGEST), ("time_nano", I64), ("raft_index", U64))

@@ -19,6 +19,7 @@ async fn a_bad_proposal_that_only_one_peer_took_stops_nobody() {
     stage.liar.be_silent_to(HONEST[1]);
     // One peer takes an empty proposal for height 2, which it cannot judge yet, and then block 1. The other one fetches block 1 first.
     let mut story = stage.liar.beginning.clone();
+    story.entry += 1;
     let batch = stage.batch(0);
     let first = stage.liar.continue_story(&mut story, batch.clone());
     let second = stage.liar.sign(&story, story.time_nano, batch);
@@ -67,7 +68,14 @@ async fn two_peers_go_on_without_a_leader_that_has_split_them() {
             .liar
             .continue_story(&mut stage.liar.beginning.clone(), batch)
     });
+    stage.cut(true);
     stage.liar.propose(one, Some((HONEST[1], other)));
+    stage
+        .until("each has its block", PATIENCE, |all| {
+            all.iter().all(|one| one.applied_height == 1)
+        })
+        .await;
+    stage.cut(false);
     let is_split = |one: &StatusReply| one.alarms.iter().any(|alarm| alarm.contains("--accept-dispute"));
     stage
         .until("finality stops", PATIENCE, |all| all.iter().all(is_split))
@@ -159,7 +167,8 @@ async fn forged_votes_do_not_prolong_a_dispute() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_piles_up_unendorsed_blocks_is_removed_and_they_are_proven() {
-    const BLOCKS: u64 = 400;
+    /// `max_unfinal_blocks`, and what an honest leader may add to change the network.
+    const BLOCKS: u64 = 64 + 320;
     let mut stage = Stage::set("all").await;
     stage.liar.sign_no_votes();
     let mut story = stage.liar.beginning.clone();
@@ -177,6 +186,19 @@ async fn a_leader_that_piles_up_unendorsed_blocks_is_removed_and_they_are_proven
             all.iter().all(|one| one.applied_height == BLOCKS)
         })
         .await;
+    let batch = stage.batch(0);
+    stage
+        .liar
+        .propose(stage.liar.continue_story(&mut story, batch), None);
+    for actor in HONEST {
+        wait_until("one more is refused", PATIENCE, || {
+            stage
+                .network
+                .peer_log(actor)
+                .contains("wait to be final already")
+                .then_some(())
+        });
+    }
     stage.liar.stop().await;
     stage.network.wait_for_leader();
     let (mut proposing, id) = propose_removal(&stage.network, HONEST[0], ACTOR);

@@ -67,19 +67,22 @@ async fn finality_has_stopped(stage: &mut Stage, stories: &mut TwoStories) {
 async fn tell_two_stories_to_linked_peers(finality: &str) {
     let mut stage = Stage::set(finality).await;
     let mut stories = TwoStories::begin(&stage);
-    for _ in 0..5 {
-        stories.go_on(&mut stage);
-        tokio::time::sleep(PACE).await;
-    }
-    finality_has_stopped(&mut stage, &mut stories).await;
-    let outcome = stage.outcome().await;
-    println!("linked, {finality}: {outcome:?}");
-    assert_eq!(outcome.conflicting_finals, NONE, "{outcome:?}");
+    stories.go_on(&mut stage);
     let found = stage.only_the_guilty_is_convicted(&HONEST);
     assert!(
         found.contains(&"proposed two blocks at height 1 in term 1".to_owned()),
         "{found:?}"
     );
+    // At most one story becomes a block, and no operator is needed.
+    stage.liar.stop().await;
+    let has_leader = |one: &StatusReply| HONEST.contains(&one.leader.as_str());
+    let agree =
+        |all: &[StatusReply; 2]| all.iter().all(has_leader) && all[0].applied_height == all[1].applied_height;
+    stage.until("an honest peer leads", PATIENCE, agree).await;
+    assert!(!disputes(&stage.status(0).await) && !disputes(&stage.status(1).await));
+    if finality == "majority" {
+        stage.the_honest_order_a_request().await;
+    }
     stage.the_honest_live();
 }
 
@@ -130,6 +133,7 @@ async fn peers_cut_apart_stop_when_they_meet_however_far_apart_they_are() {
     );
     let stopped = stage.outcome().await;
     assert_eq!(stopped.conflicting_sealed, NONE, "{stopped:?}");
+    short.entry = long.entry;
     // Both stories go on, and neither peer makes more of its own final.
     for _ in 0..5 {
         let (one, other) = (stage.batch(0), stage.batch(1));
@@ -152,7 +156,14 @@ async fn peers_cut_apart_stop_when_they_meet_however_far_apart_they_are() {
 async fn finality_that_has_stopped_stays_so_after_a_restart_until_the_operator_decides() {
     let mut stage = Stage::set("majority").await;
     let mut stories = TwoStories::begin(&stage);
+    stage.cut(true);
     stories.go_on(&mut stage);
+    stage
+        .until("each has its block", PATIENCE, |all| {
+            all.iter().all(|one| one.final_height == 1)
+        })
+        .await;
+    stage.cut(false);
     finality_has_stopped(&mut stage, &mut stories).await;
     let says = |status: &StatusReply| {
         let alarm = status

@@ -4,13 +4,14 @@ use bytes::Bytes;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::wire::peering_server::Peering;
 use e2l_client::wire::{
-    AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, FetchProposalReply,
-    FetchProposalRequest, ForwardReply, ForwardRequest, ForwardedEnvelope, GetBlockReply, RaftReply,
-    RaftRequest, Refusal as WireRefusal, StandingReply, StandingRequest,
+    AnnounceReply, AnnounceRequest, CrossCheckReply, CrossCheckRequest, FetchBlocksRequest, FetchLogReply,
+    FetchLogRequest, FetchProposalReply, FetchProposalRequest, ForwardReply, ForwardRequest,
+    ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal as WireRefusal, StandingReply,
+    StandingRequest,
 };
 use e2l_client::{IncomingLimits, Target, TlsIncoming, connect_lazy, peering_server, serve};
 use e2l_consensus::{
-    Application, ApplicationError, Committed, Electorate, Incoming, MESSAGE_FORMAT, MessageKind, NodeInfo,
+    Application, ApplicationError, Applied, Committed, Electorate, Incoming, MESSAGE_FORMAT, MessageKind,
     OrderedAt, RaftNode, RaftOptions, Refusal, SnapshotPoint, Transport, TransportError, forge,
 };
 use e2l_identity::{Identity, StaticTrust, server_config};
@@ -43,6 +44,8 @@ pub fn now_nano() -> i64 {
 /// One chain of proposals.
 #[derive(Clone)]
 pub struct Story {
+    /// Index of the last entry of the Raft log.
+    pub entry: u64,
     pub height: u64,
     pub previous: Digest,
     pub time_nano: i64,
@@ -69,6 +72,8 @@ struct Lies {
     blocks: Mutex<Vec<GetBlockReply>>,
     /// Votes that it claims to have heard.
     votes: Mutex<Option<Vec<Bytes>>>,
+    /// What it answers to every cross-check.
+    rival: Mutex<CrossCheckReply>,
 }
 
 impl Lies {
@@ -98,7 +103,8 @@ pub struct MaliciousPeer {
     pub identity: Arc<Identity>,
     pub raft_id: u64,
     pub beginning: Story,
-    pub voters: BTreeMap<u64, NodeInfo>,
+    /// Actors by Raft id.
+    voters: BTreeMap<u64, String>,
     network: Digest,
     members: Members,
     addresses: BTreeMap<String, String>,
@@ -113,21 +119,15 @@ impl MaliciousPeer {
     pub async fn start(members: &Members, listen: &str, addresses: &BTreeMap<String, String>) -> Self {
         let identity = members.identity(ACTOR, Role::Peer, "peer").unwrap();
         let config = members.config();
-        let voters: BTreeMap<u64, NodeInfo> = config
+        let voters = config
             .voters()
-            .map(|(actor, peer)| {
-                let info = NodeInfo {
-                    actor: actor.name.clone(),
-                    address: peer.address.clone(),
-                };
-                (peer.raft_id, info)
-            })
-            .collect();
-        let raft_id = *voters.iter().find(|(_, info)| info.actor == ACTOR).unwrap().0;
+            .map(|(actor, peer)| (peer.raft_id, actor.name.clone()));
+        let voters: BTreeMap<u64, String> = voters.collect();
+        let raft_id = *voters.iter().find(|(_, actor)| *actor == ACTOR).unwrap().0;
         let lies = Arc::new(Lies::default());
         let mut channels = BTreeMap::new();
-        for (id, info) in voters.iter().filter(|(id, _)| **id != raft_id) {
-            let target = Target::new(&addresses[&info.actor], members.tls(&identity).unwrap()).unwrap();
+        for (id, actor) in voters.iter().filter(|(id, _)| **id != raft_id) {
+            let target = Target::new(&addresses[actor], members.tls(&identity).unwrap()).unwrap();
             channels.insert(*id, connect_lazy(&target).unwrap());
         }
         let lines = Arc::new(Lines {
@@ -138,7 +138,7 @@ impl MaliciousPeer {
         });
         let directory = tempfile::tempdir().unwrap();
         let application = Arc::new(Nothing {
-            voters: voters.clone(),
+            voters: voters.keys().copied().collect(),
             marker: Mutex::default(),
         });
         let options = RaftOptions::new(raft_id, directory.path().join("raft"));
@@ -168,6 +168,7 @@ impl MaliciousPeer {
             identity,
             raft_id,
             beginning: Story {
+                entry: 1,
                 height: 0,
                 previous: header.proposal,
                 time_nano: header.time_nano,
@@ -227,12 +228,7 @@ impl MaliciousPeer {
     }
 
     pub fn raft_id_of(&self, actor: &str) -> u64 {
-        *self
-            .voters
-            .iter()
-            .find(|(_, info)| info.actor == actor)
-            .unwrap()
-            .0
+        *self.voters.iter().find(|(_, voter)| *voter == actor).unwrap().0
     }
 
     pub fn term(&self) -> u64 {
@@ -248,6 +244,7 @@ impl MaliciousPeer {
         let time_nano = now_nano().max(story.time_nano);
         let proposal = self.sign(story, time_nano, envelope);
         *story = Story {
+            entry: proposal.header.raft_index,
             height: proposal.header.height,
             previous: proposal.header.digest(),
             time_nano,
@@ -262,6 +259,7 @@ impl MaliciousPeer {
             network: self.network,
             leader: self.identity.certificate().member().clone(),
             term: self.term(),
+            raft_index: story.entry + 1,
             height: story.height + 1,
             previous: story.previous,
             time_nano,
@@ -300,6 +298,28 @@ impl MaliciousPeer {
     /// Answers every `FetchProposal` request with these votes.
     pub fn show_votes(&self, votes: Vec<Bytes>) {
         *self.lies.votes.lock().unwrap() = Some(votes);
+    }
+
+    /// Says in every cross-check that it has executed this proposal.
+    pub fn claim(&self, proposal: SignedProposal) {
+        let signed = Signed {
+            statement: proposal.header,
+            signature: proposal.signature,
+            certificate: self.identity.certificate().der().to_vec(),
+        };
+        *self.lies.rival.lock().unwrap() = CrossCheckReply {
+            rival: signed.encode().into(),
+            executed: true,
+        };
+    }
+
+    /// Appends entries after the term's first at one actor's peer, behind the back of its own Raft. `None` is an empty entry.
+    pub async fn append(&self, actor: &str, payloads: Vec<Option<Bytes>>, commits: bool) {
+        let (term, me) = (self.term(), self.raft_id);
+        let body = forge::append((term, me), (term, me, self.beginning.entry), payloads, commits).unwrap();
+        self.send(actor, me, MessageKind::AppendEntries, body)
+            .await
+            .unwrap();
     }
 
     /// Tells an actor's peer of a vote in the name of another peer, whose key it has.
@@ -446,7 +466,7 @@ impl Transport for Lines {
 
 /// It has no ledger: what the others compute is what it signs.
 struct Nothing {
-    voters: BTreeMap<u64, NodeInfo>,
+    voters: BTreeSet<u64>,
     marker: Mutex<Option<Vec<u8>>>,
 }
 
@@ -455,16 +475,28 @@ impl Application for Nothing {
         Ok(self.marker.lock().unwrap().clone())
     }
 
-    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>> {
+    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
         for entry in entries {
             let (Committed::Proposal { marker, .. } | Committed::Other { marker }) = entry;
             *self.marker.lock().unwrap() = Some(marker);
         }
-        futures::future::ready(Ok(())).boxed()
+        futures::future::ready(Ok(Applied::All)).boxed()
     }
 
-    fn snapshot_point(&self) -> Result<Option<SnapshotPoint>, ApplicationError> {
-        Ok(None)
+    fn snapshot_point(&self) -> Option<SnapshotPoint> {
+        None
+    }
+
+    fn newest_block(&self) -> SnapshotPoint {
+        SnapshotPoint {
+            height: 0,
+            header: [0; 32],
+            ordered: OrderedAt::default(),
+        }
+    }
+
+    fn is_proposal_of(&self, _height: u64, _payload: &[u8]) -> bool {
+        false
     }
 
     fn install(
@@ -482,20 +514,16 @@ impl Application for Nothing {
 
     fn contradiction(&self, _held: &[u8], _sent: &[u8]) {}
 
-    fn is_void(&self, _index: u64, _payload: &[u8]) -> bool {
-        false
-    }
-
-    fn height_before(&self, _index: u64) -> Option<u64> {
-        None
-    }
-
     fn check_point(&self, _height: u64, _header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
         futures::future::ready(Err("it follows nobody".to_owned())).boxed()
     }
 
     fn supporters(&self, _leader: u64, _term: u64) -> BTreeSet<u64> {
-        self.voters.keys().copied().collect()
+        self.voters()
+    }
+
+    fn voters(&self) -> BTreeSet<u64> {
+        self.voters.clone()
     }
 
     fn electorates(&self) -> Arc<[Electorate]> {
@@ -583,6 +611,13 @@ impl Peering for Service {
             raft_certificate: self.identity.certificate().der().to_vec().into(),
             ..StandingReply::default()
         }))
+    }
+
+    async fn cross_check(
+        &self,
+        _request: Request<CrossCheckRequest>,
+    ) -> Result<Response<CrossCheckReply>, Status> {
+        Ok(Response::new(self.lies.rival.lock().unwrap().clone()))
     }
 
     async fn fetch_proposal(

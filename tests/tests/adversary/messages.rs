@@ -21,18 +21,12 @@ async fn forged_and_replayed_messages_change_nothing() {
     let stands = |all: &[StatusReply; 2]| all.iter().all(|one| one.sealed_height == 3);
     stage.until("all have endorsed", PATIENCE, stands).await;
     let before = stage.outcome().await;
-    let newest = stage.header(0, 3).await.0;
-    let second = stage.header(0, 2).await.0;
 
     let (me, term) = (stage.liar.raft_id, stage.liar.term());
     for (actor, other_actor) in [(HONEST[0], HONEST[1]), (HONEST[1], HONEST[0])] {
         let (target, other) = (stage.liar.raft_id_of(actor), stage.liar.raft_id_of(other_actor));
         let vote = |term, candidate| forge::vote_request(term, candidate).unwrap();
-        let placed = |index, height, header| {
-            let voters = stage.liar.voters.clone();
-            forge::pointer((term, me), index, voters, (height, header)).unwrap()
-        };
-        let pointer = |height, header| placed(1000, height, header);
+        let pointer = |height, header| forge::pointer((term, me), (height, header)).unwrap();
         use MessageKind::{AppendEntries, Snapshot, Vote};
         let cases = [
             // Another's id, and another's candidacy.
@@ -77,14 +71,6 @@ async fn forged_and_replayed_messages_change_nothing() {
                 "no peer proves that it is final",
             ),
             (me, Snapshot, pointer(2, [9; 32]), "the pointer names"),
-            // Pointers to what is final, at other places in the log than its own: a peer would skip what lies between.
-            (me, Snapshot, placed(4, 2, second), "its height was ordered at"),
-            (
-                me,
-                Snapshot,
-                placed(u64::MAX, 3, newest),
-                "its height was ordered at",
-            ),
             // A lead that nobody has voted for.
             (
                 me,

@@ -34,7 +34,7 @@ fn rejecting(stage: &Stage, proposal: SignedProposal, genesis: &Header) -> Block
         config_root: genesis.config_root,
         next_config_root: genesis.config_root,
         time_nano: proposal.header.time_nano,
-        raft_index: 1,
+        raft_index: proposal.header.raft_index,
     };
     Block {
         header,

@@ -107,13 +107,6 @@ impl Stage {
         genesis.genesis.header()
     }
 
-    /// Digest of the header that an honest peer has made final at a height.
-    pub async fn header(&self, honest: usize, height: u64) -> e2l_ledger::Digest {
-        let genesis = self.genesis_header().digest();
-        let ledger = LedgerCopy::read(&self.readers[honest], genesis, height).await;
-        ledger.unwrap().blocks.pop().unwrap().header.digest()
-    }
-
     /// Compares what the honest peers have made final.
     pub async fn outcome(&self) -> Outcome {
         let statuses = [self.status(0).await, self.status(1).await];
@@ -205,7 +198,21 @@ impl Stage {
     pub async fn the_honest_go_on(&mut self, collector: usize) {
         self.liar.stop().await;
         let submitted = self.collectors[collector].submit(vec![event("web", "die")]).await;
-        let height = submitted.unwrap().height;
+        self.both_have(submitted.unwrap().height).await;
+    }
+
+    /// With the malicious peer gone, the two order what an administrator submits, and agree. It does not matter which of the
+    /// collectors' batches are on the ledger.
+    pub async fn the_honest_order_a_request(&mut self) {
+        self.liar.stop().await;
+        self.network.run(
+            HONEST[1],
+            &["--timeout", "60s", "proposal", "create", "labels", "team"],
+        );
+        self.both_have(self.status(1).await.applied_height).await;
+    }
+
+    async fn both_have(&mut self, height: u64) {
         let heights = |all: &[wire::StatusReply; 2]| all.iter().all(|one| one.final_height == height);
         self.until("both have it", e2l_tests::PATIENCE, heights).await;
         let outcome = self.outcome().await;

@@ -30,6 +30,7 @@ async fn blocks_dated_before_their_parent_or_after_the_clock_do_not_come_to_be()
         });
     }
     assert_eq!(stage.outcome().await.finals, [1, 1]);
+    story.entry += 1;
     let payload = stage.liar.continue_story(&mut story, batch);
     stage.liar.propose(payload, None);
     let second = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == 2);

@@ -87,20 +87,12 @@ pub enum HandleError {
         /// Its term.
         term: u64,
     },
-    /// A membership that governance has not decided on.
-    #[error("entry {0} names a membership that governance has not decided on")]
-    Membership(u64),
+    /// An earlier leader has given this node and the sender different logs.
+    #[error("entry {0} of this node's log is not the leader's, and Raft cannot replace it")]
+    Diverged(u64),
     /// Not a voter.
     #[error("node {0} does not vote under the configuration that this node has come to")]
     NotAVoter(u64),
-    /// A pointer to another place in the log than that of its height.
-    #[error("the snapshot's place in the log is {named}, and its height was ordered at {ordered}")]
-    Place {
-        /// The place that it names.
-        named: String,
-        /// The place that the block says.
-        ordered: String,
-    },
     /// A pointer that nobody proves.
     #[error("the snapshot's pointer to height {height} is not acceptable: {why}")]
     Pointer {

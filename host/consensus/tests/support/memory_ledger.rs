@@ -1,7 +1,7 @@
 use bytes::Bytes;
 use e2l_consensus::conformance::{Marker, decode};
 use e2l_consensus::{
-    Application, ApplicationError, Committed, Electorate, Incoming, NodeInfo, OrderedAt, Refusal,
+    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal,
     SnapshotPoint,
 };
 use futures::FutureExt;
@@ -26,8 +26,6 @@ pub struct MemoryLedger {
     pub supporters: Mutex<Option<BTreeSet<u64>>>,
     /// Who votes later on, if others do.
     pub later: Mutex<Option<Electorate>>,
-    /// Set if the ledger is ahead of its log: the height that the log has reached.
-    pub ahead_from: Mutex<Option<u64>>,
     /// Largest term in which a proposal was judged.
     pub judged_term: AtomicU64,
 }
@@ -56,6 +54,13 @@ impl MemoryLedger {
         self.state.lock().proposals.clone()
     }
 
+    /// Adds a block that was fetched from another peer, not taken from the log.
+    pub fn import(&self, proposal: &'static str, ordered: OrderedAt) {
+        let mut state = self.state.lock();
+        state.proposals.push(proposal.into());
+        state.ordered.push(ordered);
+    }
+
     /// The longest ledger of the group.
     fn longest(&self) -> State {
         let archive = self.archive.lock().clone();
@@ -70,44 +75,57 @@ impl Application for MemoryLedger {
         Ok(self.state.lock().marker.clone())
     }
 
-    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>> {
+    /// No block comes of a proposal that begins with `void`. Others were told something else than one that begins with `contested`.
+    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
         let mut state = self.state.lock();
         for entry in entries {
             state.marker = Some(match entry {
+                Committed::Proposal { bytes, .. } if bytes.starts_with(b"contested") => {
+                    return std::future::ready(Ok(Applied::Contested)).boxed();
+                }
                 Committed::Proposal {
                     bytes,
                     marker,
-                    index,
-                    term,
-                    leader,
-                } => {
+                    ordered,
+                } if !bytes.starts_with(b"void") => {
                     state.proposals.push(bytes);
-                    state.ordered.push(OrderedAt { index, term, leader });
+                    state.ordered.push(ordered);
                     marker
                 }
-                Committed::Other { marker } => marker,
+                Committed::Proposal { marker, .. } | Committed::Other { marker } => marker,
             });
         }
-        std::future::ready(Ok(())).boxed()
+        std::future::ready(Ok(Applied::All)).boxed()
     }
 
-    fn snapshot_point(&self) -> Result<Option<SnapshotPoint>, ApplicationError> {
+    fn snapshot_point(&self) -> Option<SnapshotPoint> {
+        let last = decode::<Marker>(&self.applied().unwrap()?)
+            .unwrap()
+            .last
+            .unwrap_or_default();
+        let mut point = self.newest_block();
+        // The suite of openraft takes snapshots of logs without proposals.
+        if point.height == 0 {
+            point.ordered = OrderedAt {
+                index: last.index,
+                term: last.leader_id.term,
+                leader: last.leader_id.node_id,
+            };
+        }
+        Some(point)
+    }
+
+    fn newest_block(&self) -> SnapshotPoint {
         let state = self.state.lock();
-        Ok(state.marker.clone().map(|marker| {
-            // The suite of openraft takes snapshots of logs without proposals.
-            let last = decode::<Marker>(&marker).unwrap().last.unwrap_or_default();
-            let newest = state.ordered.last().copied();
-            SnapshotPoint {
-                marker,
-                height: state.proposals.len() as u64,
-                header: [7; 32],
-                ordered: newest.unwrap_or(OrderedAt {
-                    index: last.index,
-                    term: last.leader_id.term,
-                    leader: last.leader_id.node_id,
-                }),
-            }
-        }))
+        SnapshotPoint {
+            height: state.proposals.len() as u64,
+            header: [7; 32],
+            ordered: state.ordered.last().copied().unwrap_or_default(),
+        }
+    }
+
+    fn is_proposal_of(&self, height: u64, payload: &[u8]) -> bool {
+        self.proposals()[usize::try_from(height).unwrap() - 1] == payload
     }
 
     fn install(
@@ -151,15 +169,6 @@ impl Application for MemoryLedger {
         self.contradictions.lock().push(pair);
     }
 
-    fn is_void(&self, index: u64, payload: &[u8]) -> bool {
-        let ordered = self.state.lock().ordered.clone();
-        payload.starts_with(b"void") && ordered.iter().all(|ordered| ordered.index != index)
-    }
-
-    fn height_before(&self, _index: u64) -> Option<u64> {
-        *self.ahead_from.lock()
-    }
-
     fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
         let ordered = self.longest().ordered;
         let place = height
@@ -175,12 +184,12 @@ impl Application for MemoryLedger {
         known.unwrap_or_else(|| self.voters.iter().copied().collect())
     }
 
+    fn voters(&self) -> BTreeSet<u64> {
+        self.electorates().last().unwrap().voters.clone()
+    }
+
     fn electorates(&self) -> Arc<[Electorate]> {
-        let info = |id: &u64| NodeInfo {
-            actor: format!("actor-{id}"),
-            address: String::new(),
-        };
-        let voters = self.voters.iter().map(|id| (*id, info(id))).collect();
+        let voters = self.voters.iter().copied().collect();
         let founders = Electorate { from: 0, voters };
         [founders].into_iter().chain(self.later.lock().clone()).collect()
     }

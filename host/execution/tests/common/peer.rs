@@ -97,6 +97,7 @@ impl<'a> Orderer<'a> {
             network: self.members.genesis.digest(),
             leader: self.members.peer.certificate().member().clone(),
             term: 1,
+            raft_index: tip.height + 1,
             height: tip.height + 1,
             previous: tip.proposal_digest,
             time_nano: tip.header.time_nano + 10,
@@ -220,7 +221,7 @@ impl Peer {
         let view = Arc::new(self.store.view());
         let done = self
             .executor
-            .execute(inspected, tip.height + 1, &tip.header, &members.config, view)
+            .execute(inspected, &tip.header, &members.config, view)
             .unwrap();
         // Refused unless header, proposal and results describe each other.
         let write = BlockWrite {

@@ -4,6 +4,7 @@ use super::access::{Action, authorize};
 use super::announcements::Announcements;
 use super::ledger::{block_reply, unsound};
 use crate::admission::{self, Brought};
+use crate::cross_check;
 use crate::evidence::{check_placed_batch, hear_all, told};
 use crate::inquiry;
 use crate::node::Node;
@@ -14,9 +15,9 @@ use bytes::Bytes;
 use e2l_client::wire::peering_server::Peering;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::wire::{
-    AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, FetchProposalReply,
-    FetchProposalRequest, ForwardReply, ForwardRequest, ForwardedEnvelope, GetBlockReply, RaftReply,
-    RaftRequest, Refusal, StandingReply, StandingRequest,
+    AnnounceReply, AnnounceRequest, CrossCheckReply, CrossCheckRequest, FetchBlocksRequest, FetchLogReply,
+    FetchLogRequest, FetchProposalReply, FetchProposalRequest, ForwardReply, ForwardRequest,
+    ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal, StandingReply, StandingRequest,
 };
 use e2l_client::{blocking, caller, refusal, refusal_status};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, RaftNode};
@@ -274,6 +275,14 @@ impl Peering for PeeringApi {
         Ok(Response::new(
             reply.map_err(|error| Status::internal(error.to_string()))?,
         ))
+    }
+
+    async fn cross_check(
+        &self,
+        request: Request<CrossCheckRequest>,
+    ) -> Result<Response<CrossCheckReply>, Status> {
+        let (_, raft_id) = self.caller(&request)?;
+        cross_check::answer(&self.node, raft_id, request.get_ref()).map(Response::new)
     }
 
     async fn fetch_proposal(

@@ -1,6 +1,9 @@
 //! The heights that a peer has executed, and what is read at each.
 
 use super::missing;
+use crate::catch_up::ordered_at;
+use e2l_consensus::OrderedAt;
+use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Block, Header};
 use e2l_store::{LedgerStore, StoreError, Tip, View};
 use parking_lot::{Mutex, RwLock};
@@ -18,8 +21,8 @@ pub struct Executed {
     pub header: Header,
     /// The state right after it.
     pub view: Arc<View>,
-    /// Where Raft stood: opaque to all but the consensus crate.
-    pub marker: Vec<u8>,
+    /// The entry of the Raft log that its block came of.
+    pub ordered: OrderedAt,
     /// Transactions of all blocks up to here.
     pub transactions: u64,
 }
@@ -50,13 +53,21 @@ impl Heights {
     ///
     /// # Errors
     /// The store cannot be read.
-    pub(super) fn load(store: LedgerStore, tip: Tip, view: Arc<View>) -> Result<Self, StoreError> {
+    pub(super) fn load(
+        store: LedgerStore,
+        tip: Tip,
+        view: Arc<View>,
+        anchor: &Anchor,
+    ) -> Result<Self, StoreError> {
         let (transactions, uncounted) = count_transactions(&view, tip.height)?;
+        let proposal = view.proposal_statement(tip.height)?;
         let newest = Executed {
             header: tip.header,
             transactions,
             view,
-            marker: tip.raft_applied.unwrap_or_default(),
+            ordered: proposal.map_or_else(OrderedAt::default, |proposal| {
+                ordered_at(anchor, &proposal.header)
+            }),
         };
         Ok(Self {
             store,

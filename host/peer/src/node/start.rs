@@ -11,6 +11,7 @@ use super::me::Me;
 use super::stopping::Stopping;
 use super::{Node, missing};
 use crate::alarms::Alarms;
+use crate::cross_check::Intentions;
 use crate::dispute_book::DisputeBook;
 use crate::engine::Engine;
 use crate::evidence_book::EvidenceBook;
@@ -49,7 +50,7 @@ impl Node {
         let anchor = Anchor::checked(genesis);
         know_configs(&anchor, &view)?;
         let final_height = store.final_height().min(tip.height);
-        let heights = Heights::load(store.clone(), tip, view)?;
+        let heights = Heights::load(store.clone(), tip, view, &anchor)?;
         let newest = heights.newest();
         let mut finality = Finality::new(
             Era::of(0, &genesis.config),
@@ -74,6 +75,7 @@ impl Node {
             signatures: Arc::default(),
             pool,
             proposals: ProposalCache::default(),
+            intentions: Intentions::new(newest.header.height),
             waiters: Waiters::default(),
             heard_votes: HeardVotes::default(),
             heard_peers: HeardPeers::default(),

@@ -145,7 +145,7 @@ impl Reader {
     }
 
     fn proof(&self, view: &View, height: u64) -> Result<Option<FinalHeaderProof>, Stop> {
-        let found = final_header_with(view, &self.anchor, height, |height, digest| {
+        let found = final_header_with((&self.store, view), &self.anchor, height, |height, digest| {
             self.endorsements(height, digest)
         })?;
         Ok(found)

@@ -74,10 +74,7 @@ impl Replayer {
             )));
         }
         let proposal = InspectedProposal::of(block.proposal);
-        let raft_index = block.header.raft_index;
-        let execution = self
-            .executor
-            .execute(proposal, raft_index, &self.tip, &self.config, base)?;
+        let execution = self.executor.execute(proposal, &self.tip, &self.config, base)?;
         let height = block.header.height;
         let results = execution.block.results.iter().zip(&block.results);
         if let Some((index, (own, recorded))) =

@@ -265,6 +265,7 @@ fn block(batches: &[&Pooled]) -> Block {
                 network: Digest::ZERO,
                 leader: batches[0].certificate.member().clone(),
                 term: 1,
+                raft_index: 1,
                 height: 1,
                 previous: Digest::ZERO,
                 time_nano: 1,

@@ -201,6 +201,7 @@ impl Chain {
             network: self.network,
             leader: self.peer.certificate().member().clone(),
             term: 1,
+            raft_index: tip.height + 1,
             height: tip.height + 1,
             previous: tip.proposal_digest,
             time_nano,

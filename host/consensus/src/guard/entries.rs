@@ -1,0 +1,162 @@
+//! Judges the entries of a message: their order, and how they fit what the log holds.
+
+use super::{Guard, HandleError, MAX_BODY};
+use crate::application::Incoming;
+use crate::types::{TypeConfig, proposal};
+use openraft::raft::AppendEntriesRequest;
+use openraft::{Entry, EntryPayload, LeaderId, LogId, Vote};
+
+/// Largest proposal, in bytes. It is below [`MAX_BODY`] so that a later leader can send it on in one message.
+const MAX_PROPOSAL: usize = MAX_BODY - (4 << 20);
+
+impl Guard {
+    pub(super) fn check_entries(
+        &self,
+        request: &AppendEntriesRequest<TypeConfig>,
+    ) -> Result<(), HandleError> {
+        let present = request.vote.leader_id;
+        let mut index = 0;
+        if let Some(previous) = &request.prev_log_id {
+            self.check_previous(previous, &request.vote)?;
+            index = previous.index.checked_add(1).ok_or(HandleError::Order {
+                index: u64::MAX,
+                term: present.term,
+                why: "there is no index after it",
+            })?;
+        }
+        let mut below = request.prev_log_id.map(|previous| previous.leader_id);
+        let committed = self.committed_id()?;
+        let mut fresh = Vec::new();
+        for entry in &request.entries {
+            // Raft accepts any id for a committed entry, so the message may have lied about the entry below.
+            let held_below = committed.filter(|id| id.index.saturating_add(1) == index);
+            below = below.max(held_below.map(|id| id.leader_id));
+            check_order(entry, index, below, present).map_err(|why| HandleError::Order {
+                index: entry.log_id.index,
+                term: entry.log_id.leader_id.term,
+                why,
+            })?;
+            (index, below) = (index.saturating_add(1), Some(entry.log_id.leader_id));
+            if self.is_fresh(entry, &request.vote)? {
+                fresh.push(entry);
+            }
+        }
+        self.check_fresh(present, &fresh)
+    }
+
+    /// Checks the entry that a message is to follow. Raft truncates the log there if it holds another one that is not committed.
+    fn check_previous(&self, previous: &LogId<u64>, vote: &Vote<u64>) -> Result<(), HandleError> {
+        let index = previous.index;
+        if self.held(index)?.is_none_or(|held| held.log_id == *previous) || self.is_below_blocks(index) {
+            return Ok(());
+        }
+        self.check_replaceable(index, vote)
+    }
+
+    /// Whether Raft will append an entry, because the log does not have it.
+    fn is_fresh(&self, sent: &Entry<TypeConfig>, vote: &Vote<u64>) -> Result<bool, HandleError> {
+        let index = sent.log_id.index;
+        if self.log.last_index().max(self.log.purged_index()) < Some(index) {
+            return Ok(true);
+        }
+        // Raft ignores an entry that is purged.
+        let Some(held) = self.held(index)?.filter(|held| held != sent) else {
+            return Ok(false);
+        };
+        let (has_same_id, is_own) = (
+            held.log_id == sent.log_id,
+            sent.log_id.leader_id == vote.leader_id,
+        );
+        if has_same_id && let Some((held, sent)) = proposal(&held).zip(proposal(sent)) {
+            self.application.contradiction(held, sent);
+        }
+        if has_same_id && is_own {
+            let term = vote.leader_id.term;
+            return Err(HandleError::TwoStories { index, term });
+        }
+        if self.is_below_blocks(index) {
+            // Raft ignores it. An honest leader may have inherited it, but does not write there itself.
+            let applied = self.applied();
+            return if is_own {
+                Err(HandleError::Applied { index, applied })
+            } else {
+                Ok(false)
+            };
+        }
+        if has_same_id {
+            // An earlier leader has told two stories, and Raft cannot tell them apart.
+            return Err(self.diverged(index));
+        }
+        self.check_replaceable(index, vote)?;
+        Ok(true)
+    }
+
+    /// Whether an entry is applied, and the newest block has come of it or of a later one. No rewind gives it up.
+    fn is_below_blocks(&self, index: u64) -> bool {
+        index <= self.applied() && index <= self.application.newest_block().ordered.index
+    }
+
+    /// Checks that Raft can truncate the log at an entry. It cannot if the entry is committed. And no honest leader takes back
+    /// what it has sent in its own term: this node would lose entries that it has already confirmed.
+    fn check_replaceable(&self, index: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
+        if index <= self.known_committed()? {
+            return Err(self.diverged(index));
+        }
+        let last = self.log.last_index().map(|last| self.held(last)).transpose()?;
+        if last
+            .flatten()
+            .is_some_and(|last| last.log_id.leader_id == vote.leader_id)
+        {
+            let term = vote.leader_id.term;
+            return Err(HandleError::Cut { index, term });
+        }
+        Ok(())
+    }
+
+    fn check_fresh(&self, leader: LeaderId<u64>, fresh: &[&Entry<TypeConfig>]) -> Result<(), HandleError> {
+        let mut proposals = Vec::new();
+        for entry in fresh {
+            match &entry.payload {
+                EntryPayload::Blank | EntryPayload::Membership(_) => {}
+                EntryPayload::Normal(payload) => proposals.push(Incoming {
+                    term: entry.log_id.leader_id.term,
+                    index: entry.log_id.index,
+                    payload: &payload.0,
+                    is_inherited: entry.log_id.leader_id != leader,
+                }),
+            }
+        }
+        if proposals.is_empty() {
+            return Ok(());
+        }
+        Ok(self.application.validate(leader.node_id, &proposals)?)
+    }
+}
+
+/// Checks an entry that must have this index. `below` is the leader of the entry before it, and `present` has sent it.
+fn check_order(
+    entry: &Entry<TypeConfig>,
+    index: u64,
+    below: Option<LeaderId<u64>>,
+    present: LeaderId<u64>,
+) -> Result<(), &'static str> {
+    let leader = entry.log_id.leader_id;
+    if entry.log_id.index != index {
+        return Err("the index before it is missing");
+    }
+    if matches!(entry.payload, EntryPayload::Membership(_)) {
+        return Err("it names voters, and only the ledger does that");
+    }
+    if proposal(entry).is_some_and(|bytes| bytes.len() > MAX_PROPOSAL) {
+        return Err("it is too large to be passed on");
+    }
+    if below.is_some_and(|below| leader.term < below.term) || leader.term > present.term {
+        return Err("its term lies before that of the entry below, or after the leader's");
+    }
+    // openraft ends when it finds a term with two leaders.
+    let is_other = |known: LeaderId<u64>| known.term == leader.term && known != leader;
+    if below.is_some_and(is_other) || is_other(present) {
+        return Err("its term had another leader");
+    }
+    Ok(())
+}

@@ -1,0 +1,150 @@
+//! Messages of other nodes: each is judged, and then given to Raft.
+
+use super::RaftNode;
+use crate::guard::{HandleError, MAX_BODY};
+use crate::state_machine::{membership, snapshot};
+use crate::transport::MessageKind;
+use crate::types::{TypeConfig, decode, encode};
+use bytes::Bytes;
+use openraft::Vote;
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteResponse};
+use std::fmt;
+use std::time::Duration;
+
+/// Bytes of entries up to which judging them takes less than handing them to another thread. Raft's own task waits for the
+/// same log besides.
+const JUDGED_AT_ONCE: usize = 8 << 10;
+/// Pause before a leader sends again what this node cannot judge yet.
+const NOT_YET: Duration = Duration::from_millis(20);
+
+impl RaftNode {
+    /// Judges a message, and gives it to Raft.
+    ///
+    /// # Errors
+    /// Why it is refused.
+    pub async fn handle(
+        &self,
+        authenticated: u64,
+        claimed: u64,
+        kind: MessageKind,
+        body: Bytes,
+    ) -> Result<Bytes, HandleError> {
+        if claimed != authenticated {
+            return Err(HandleError::OtherSender {
+                claimed,
+                authenticated,
+            });
+        }
+        if body.len() > MAX_BODY {
+            return Err(HandleError::TooLarge(body.len()));
+        }
+        let answer = match kind {
+            MessageKind::AppendEntries => encode(&self.append(authenticated, body).await?),
+            MessageKind::Vote => {
+                let request = self.guard.vote(authenticated, &body)?;
+                // Who stands has asked before, and a majority has answered that it hears no leader. Who stands all the same would only end a
+                // lead.
+                if self.is_led() {
+                    let (vote, last) = (
+                        self.raft().server_metrics().borrow().vote,
+                        self.raft().data_metrics().borrow().last_log,
+                    );
+                    encode(&VoteResponse::new(vote, last, false))
+                } else {
+                    let vote = request.vote;
+                    let answer = self.raft().vote(request).await.map_err(stopped)?;
+                    if answer.vote_granted {
+                        self.lasting.network.reached.note(&vote, None);
+                        self.lasting.elections.voted();
+                    }
+                    encode(&answer)
+                }
+            }
+            MessageKind::Poll => {
+                let poll = self.guard.poll(authenticated, &body)?;
+                encode(&(!self.is_led() && poll.last >= self.raft().data_metrics().borrow().last_log))
+            }
+            MessageKind::Snapshot => encode(&self.install(authenticated, &body).await?),
+        };
+        answer.map(Bytes::from).map_err(stopped)
+    }
+
+    /// Judges entries and gives them to Raft, one message at a time: the log must not change between the two steps.
+    async fn append(&self, sender: u64, body: Bytes) -> Result<AppendEntriesResponse<u64>, HandleError> {
+        let is_small = body.len() <= JUDGED_AT_ONCE;
+        let turn = match is_small && is_bare_heartbeat(&body) {
+            true => None,
+            false => Some(self.appending.clone().lock_owned().await),
+        };
+        // The turn goes with the work, which a sender cannot end by hanging up.
+        let guard = self.guard.clone();
+        let judge = move || guard.append(sender, &body).map(|judged| (judged, turn));
+        let (judged, turn) = match is_small {
+            true => judge()?,
+            false => tokio::task::spawn_blocking(judge).await.map_err(stopped)??,
+        };
+        let (vote, partial, reaches) = (judged.request.vote, judged.is_partial, judged.reaches());
+        self.heard(&vote);
+        let (raft, guard) = (self.raft(), self.guard.clone());
+        let answer = tokio::spawn(async move {
+            let commit = judged.request.leader_commit;
+            let answer = raft.append_entries(judged.request).await.map_err(stopped);
+            if matches!(answer, Ok(AppendEntriesResponse::Success)) {
+                guard.saw_commit(commit);
+            }
+            drop(turn);
+            answer
+        });
+        let answer = answer.await.map_err(stopped)??;
+        if answer == AppendEntriesResponse::Success {
+            self.lasting.network.reached.note(&vote, reaches);
+            if partial {
+                // The leader sends the rest at once, and it takes a moment to execute what comes before.
+                tokio::time::sleep(NOT_YET).await;
+                return Ok(AppendEntriesResponse::PartialSuccess(reaches));
+            }
+        }
+        Ok(answer)
+    }
+
+    /// Judges a snapshot and gives it to Raft. It changes the log, so it takes its turn as entries do.
+    async fn install(&self, sender: u64, body: &[u8]) -> Result<SnapshotResponse<u64>, HandleError> {
+        let message = self.guard.snapshot(sender, body)?;
+        let last = self.guard.point(&message).await?;
+        self.heard(&message.vote);
+        let turn = self.appending.clone().lock_owned().await;
+        self.guard.check_ahead(last)?;
+        let instance = self.instance();
+        let installed = tokio::spawn(async move {
+            let snapshot = snapshot(message.pointer, last, membership(&instance.voters));
+            let installed = instance.raft.install_full_snapshot(message.vote, snapshot).await;
+            drop(turn);
+            installed.map_err(stopped)
+        });
+        installed.await.map_err(stopped)?
+    }
+
+    /// Whether this node leads and is followed, or has heard a leader lately. One that leads nobody must not keep another from being elected.
+    fn is_led(&self) -> bool {
+        let followed = self.raft().data_metrics().borrow().millis_since_quorum_ack;
+        let is_followed = followed.is_some_and(|since| Duration::from_millis(since) <= self.lease);
+        (self.lasting.leadership.borrow().is_leader() && is_followed) || self.lasting.elections.hears_leader()
+    }
+
+    /// Notes that a leader was heard, unless Raft follows a later one.
+    fn heard(&self, vote: &Vote<u64>) {
+        if *vote >= self.raft().server_metrics().borrow().vote {
+            self.lasting.elections.heard_leader();
+        }
+    }
+}
+
+fn stopped(error: impl fmt::Display) -> HandleError {
+    HandleError::Stopped(error.to_string())
+}
+
+/// Whether a message says nothing about the log. Leaders send these beside slow messages, so they must not wait.
+fn is_bare_heartbeat(body: &[u8]) -> bool {
+    decode::<AppendEntriesRequest<TypeConfig>>(body)
+        .is_ok_and(|request| request.prev_log_id.is_none() && request.entries.is_empty())
+}

@@ -1,0 +1,162 @@
+//! A leader has left a node with a log that the next leader's contradicts. The node rewinds it, and goes on.
+
+use super::{Follower, append, entry, log_id, proposal};
+use crate::support::{MemoryLedger, eventually};
+use e2l_consensus::conformance::{Pointer, SnapshotMessage, TypeConfig, encode};
+use e2l_consensus::{HandleError, MessageKind, OrderedAt};
+use openraft::raft::AppendEntriesResponse;
+use openraft::{Entry, EntryPayload, LogId, Vote};
+
+impl Follower {
+    /// Node 1 appends these entries after the first proposal's successor, and commits them.
+    async fn is_told(&self, entries: Vec<Entry<TypeConfig>>) {
+        let last = entries.last().unwrap().log_id;
+        self.append(&append(1, Some(log_id(1, 1, 3)), entries, Some(last)))
+            .await
+            .unwrap();
+        eventually("they are applied", || async {
+            self.node.reach().applied == last.index
+        })
+        .await;
+    }
+
+    /// Rewinds the log, as a peer does when its node asks for that.
+    async fn rewinds_to(&self, index: u64) {
+        self.node.diverged().await;
+        self.node.rewind().await;
+        let reach = self.node.reach();
+        assert_eq!((reach.last, reach.applied), (index, index));
+    }
+
+    /// Node 3 leads, and commits one proposal after this entry.
+    async fn goes_on_after(&self, previous: LogId<u64>, ledger: &[&str]) {
+        let next = proposal(3, previous.index + 1, "next");
+        let request = append(3, Some(previous), vec![next.clone()], Some(next.log_id));
+        assert_eq!(
+            self.append(&request).await.unwrap(),
+            AppendEntriesResponse::Success
+        );
+        eventually("ordering goes on", || async { self.ledger.proposals() == ledger }).await;
+    }
+}
+
+fn blanks() -> Vec<Entry<TypeConfig>> {
+    (4..9).map(|index| entry(1, index, EntryPayload::Blank)).collect()
+}
+
+#[tokio::test]
+async fn committed_entries_without_blocks_give_way_to_the_next_leaders_log() {
+    let replacing = append(3, Some(log_id(1, 1, 3)), vec![proposal(3, 4, "next")], None);
+    let passing_over = append(3, Some(log_id(3, 3, 4)), Vec::new(), None);
+    for request in [replacing, passing_over] {
+        let follower = Follower::new().await;
+        follower.is_told(blanks()).await;
+        let error = follower.append(&request).await.unwrap_err();
+        assert!(matches!(error, HandleError::Diverged(4)), "{error}");
+        follower.rewinds_to(3).await;
+        follower
+            .goes_on_after(log_id(1, 1, 3), &["first", "second", "next"])
+            .await;
+    }
+}
+
+#[tokio::test]
+async fn another_content_under_the_same_id_gives_way_to_the_next_leaders() {
+    let follower = Follower::new().await;
+    let retold = append(3, Some(log_id(1, 1, 2)), vec![proposal(1, 3, "another")], None);
+    let error = follower.refused(&retold).await;
+    assert!(matches!(error, HandleError::Diverged(3)), "{error}");
+    follower.rewinds_to(2).await;
+    follower.append(&retold).await.unwrap();
+    follower
+        .goes_on_after(log_id(1, 1, 3), &["first", "another", "next"])
+        .await;
+}
+
+#[tokio::test]
+async fn nothing_is_applied_after_a_contested_proposal_and_its_leader_is_left() {
+    let follower = Follower::new().await;
+    follower.is_told(vec![proposal(1, 4, "contested")]).await;
+    let more = append(
+        1,
+        Some(log_id(1, 1, 4)),
+        vec![proposal(1, 5, "more")],
+        Some(log_id(1, 1, 5)),
+    );
+    follower.append(&more).await.unwrap();
+    let confirmed = follower.reached.get();
+    follower.rewinds_to(3).await;
+    assert!(
+        follower.node.place() > confirmed,
+        "after a restart it must not look as if it had lost its files"
+    );
+    let answer = follower.append(&Follower::heartbeat(1)).await.unwrap();
+    assert!(
+        matches!(answer, AppendEntriesResponse::HigherVote(_)),
+        "{answer:?}"
+    );
+    follower
+        .goes_on_after(log_id(1, 1, 3), &["first", "second", "next"])
+        .await;
+}
+
+#[tokio::test]
+async fn a_log_that_contradicts_a_fetched_block_begins_anew_after_it() {
+    let follower = Follower::new().await;
+    let at = |index| OrderedAt {
+        index,
+        term: 1,
+        leader: 1,
+    };
+    let lacks = |index| {
+        follower
+            .node
+            .lacks(&at(index), |held| held == b"fetched")
+            .unwrap()
+    };
+    eventually("it knows its log", || async { lacks(3) }).await;
+    assert!(!lacks(4), "a log that is only short is completed by the leader");
+    follower.ledger.import("fetched", at(3));
+    follower.node.rewind().await;
+    assert!(!lacks(3));
+    follower
+        .goes_on_after(log_id(1, 1, 3), &["first", "fetched", "next"])
+        .await;
+}
+
+#[tokio::test]
+async fn a_pointer_does_not_move_what_is_committed_back() {
+    let follower = Follower::new().await;
+    follower.is_told(blanks()).await;
+    let others = MemoryLedger::new(&[1, 2, 3]);
+    for (text, index, term) in [("first", 2, 1), ("second", 3, 1), ("third", 5, 3)] {
+        others.import(
+            text,
+            OrderedAt {
+                index,
+                term,
+                leader: term,
+            },
+        );
+    }
+    follower.ledger.knows(&[others, follower.ledger.clone()]);
+    let message = SnapshotMessage {
+        vote: Vote::new_committed(3, 3),
+        pointer: Pointer {
+            height: 3,
+            header: [7; 32],
+        },
+    };
+    let point = || {
+        follower
+            .node
+            .handle(3, 3, MessageKind::Snapshot, encode(&message).unwrap().into())
+    };
+    let error = point().await.unwrap_err();
+    assert!(matches!(error, HandleError::Diverged(5)), "{error}");
+    follower.rewinds_to(3).await;
+    point().await.unwrap();
+    follower
+        .goes_on_after(log_id(3, 3, 5), &["first", "second", "third", "next"])
+        .await;
+}

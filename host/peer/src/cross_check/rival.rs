@@ -1,0 +1,98 @@
+//! A proposal that another peer names in its answer, and whether to believe it.
+
+use crate::catch_up::ordered_at;
+use crate::election::supporters;
+use crate::links::Link;
+use crate::node::{Executed, Node};
+use e2l_client::wire::CrossCheckReply;
+use e2l_consensus::OrderedAt;
+use e2l_ledger::proof::Signed;
+use e2l_ledger::{Canonical, Certificate, ProposalHeader};
+use std::fmt;
+
+/// A proposal that another peer says it has executed, or is about to. Nothing of it is checked yet.
+pub struct Rival {
+    /// The actor whose peer says so.
+    pub actor: String,
+    /// Raft id of that peer.
+    raft_id: u64,
+    pub(super) proposal: Signed<ProposalHeader>,
+    pub(super) is_executed: bool,
+}
+
+impl Rival {
+    /// The rival that an answer names, if it names one.
+    pub(super) fn of(link: &Link, reply: &CrossCheckReply) -> Option<Self> {
+        Some(Self {
+            actor: link.actor.clone(),
+            raft_id: link.peer.raft_id,
+            proposal: Signed::decode(&reply.rival).ok()?,
+            is_executed: reply.executed,
+        })
+    }
+
+    /// What its leader is said to have signed.
+    pub fn header(&self) -> &ProposalHeader {
+        &self.proposal.statement
+    }
+
+    /// Whether an honest peer could execute it after this block. Only then does it hold this peer up.
+    pub fn could_follow(&self, node: &Node, newest: &Executed) -> bool {
+        let (header, entry) = (self.header(), ordered_at(&node.anchor, self.header()));
+        (header.network, header.height, header.previous)
+            == (node.network, newest.header.height + 1, newest.header.proposal)
+            && entry.follows(&newest.ordered)
+            && self.is_signed(node)
+            // Any peer can sign a proposal of its own.
+            && (entry.leader != self.raft_id || has_led(node, &entry, newest))
+    }
+
+    fn is_signed(&self, node: &Node) -> bool {
+        let Signed {
+            statement,
+            signature,
+            certificate,
+        } = &self.proposal;
+        let config = node.anchor.config_at(statement.height);
+        Certificate::parse(certificate).is_ok_and(|certificate| {
+            *certificate.member() == statement.leader
+                && config.is_voting_peer(&statement.leader)
+                && certificate.check(&config, statement.time_nano).is_ok()
+                && node
+                    .signatures
+                    .verify(&statement.digest(), signature, &certificate)
+                    .is_ok()
+        })
+    }
+}
+
+/// Whether an entry's leader led in its term: it ordered the newest block then, or has shown the votes of a majority.
+fn has_led(node: &Node, entry: &OrderedAt, newest: &Executed) -> bool {
+    if entry.term == newest.ordered.term {
+        return entry.leader == newest.ordered.leader;
+    }
+    let (mut elected_by, config) = (supporters(node, entry.leader, entry.term), node.config());
+    elected_by.insert(entry.leader);
+    let for_it = config
+        .voters()
+        .filter(|(_, peer)| elected_by.contains(&peer.raft_id));
+    2 * for_it.count() > config.voters().count()
+}
+
+impl fmt::Display for Rival {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ProposalHeader {
+            leader, term, height, ..
+        } = self.header();
+        let state = if self.is_executed {
+            "has executed"
+        } else {
+            "is about to execute"
+        };
+        write!(
+            f,
+            "the peer of {} says that it {state} a block {height} that {leader} proposed in term {term}",
+            self.actor
+        )
+    }
+}

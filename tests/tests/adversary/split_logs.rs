@@ -1,0 +1,146 @@
+//! A leader gives the two honest peers different Raft logs, and goes. They go on without an operator.
+
+use super::malicious_peer::Story;
+use super::stage::{HONEST, Stage};
+use bytes::Bytes;
+use e2l_client::wire::StatusReply;
+use e2l_ledger::{Canonical, Envelope, PackedProposal};
+use e2l_tests::PATIENCE;
+
+/// The leader's own Raft says nothing more, and it endorses nothing: no block is final, so none can be fetched.
+async fn stage() -> Stage {
+    let stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    stage
+}
+
+/// A proposal for height 1 that is signed for the entry after so many empty ones.
+fn first_block(stage: &mut Stage, collector: usize, blanks: u64) -> Option<Bytes> {
+    let beginning = stage.liar.beginning.clone();
+    let mut story = Story {
+        entry: beginning.entry + blanks,
+        ..beginning
+    };
+    let batch = stage.batch(collector);
+    Some(stage.liar.continue_story(&mut story, batch))
+}
+
+async fn first_peer_executes(stage: &Stage) {
+    stage
+        .until("one peer has a block", PATIENCE, |all| all[0].applied_height == 1)
+        .await;
+}
+
+/// The block that one peer has executed stays, and both have it.
+async fn both_go_on_with_the_block(stage: &mut Stage) {
+    stage.the_honest_order_a_request().await;
+    assert_eq!(stage.network.events(HONEST[1]).len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_that_one_peer_has_executed_outlives_a_longer_log_without_it() {
+    for commits in [false, true] {
+        let mut stage = stage().await;
+        let block = first_block(&mut stage, 0, 0);
+        stage.liar.append(HONEST[0], vec![block], true).await;
+        first_peer_executes(&stage).await;
+        stage.liar.append(HONEST[1], vec![None; 50], commits).await;
+        both_go_on_with_the_block(&mut stage).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_does_not_execute_a_rival_of_another_peers_block() {
+    let mut stage = stage().await;
+    let (block, rival) = (first_block(&mut stage, 0, 0), first_block(&mut stage, 1, 3));
+    stage.liar.append(HONEST[0], vec![block], true).await;
+    first_peer_executes(&stage).await;
+    stage
+        .liar
+        .append(HONEST[1], vec![None, None, None, rival], true)
+        .await;
+    both_go_on_with_the_block(&mut stage).await;
+    stage.only_the_guilty_is_convicted(&HONEST);
+    let alarms = stage.status(1).await.alarms;
+    assert!(
+        alarms
+            .iter()
+            .any(|alarm| alarm.contains("has given up its Raft entries")),
+        "{alarms:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_proposal_in_two_places_makes_one_block() {
+    let mut stage = stage().await;
+    let block = first_block(&mut stage, 0, 0);
+    stage
+        .liar
+        .append(HONEST[0], vec![block.clone(), None], true)
+        .await;
+    first_peer_executes(&stage).await;
+    stage.liar.append(HONEST[1], vec![None, block], true).await;
+    both_go_on_with_the_block(&mut stage).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_stories_that_the_liar_has_not_committed_make_one_block() {
+    let mut stage = stage().await;
+    for (collector, actor) in HONEST.into_iter().enumerate() {
+        let entries = [vec![first_block(&mut stage, collector, 0)], vec![None; 40]].concat();
+        stage.liar.append(actor, entries, false).await;
+    }
+    stage.the_honest_order_a_request().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_with_other_calls_gives_way_to_the_true_one() {
+    let mut stage = stage().await;
+    let mut story = stage.liar.beginning.clone();
+    let (batch, mut next) = (stage.batch(0), stage.batch(0));
+    let first = stage.liar.continue_story(&mut story, batch);
+    let second = stage.liar.sign(&story, story.time_nano, next.clone());
+    // A peer cannot judge a proposal before it has the block below. It takes this one for too large under present limits.
+    if let Envelope::Batch(batch) = &mut next.0 {
+        batch.calls[0].argument = vec![0; 2 << 20];
+    }
+    let changed = stage.liar.sign(&story, story.time_nano, next);
+    assert_eq!(changed.header, second.header);
+    for (actor, second) in HONEST.into_iter().zip([second, changed]) {
+        let second = PackedProposal::pack(&second).encode().into();
+        stage
+            .liar
+            .append(actor, vec![Some(first.clone()), Some(second)], true)
+            .await;
+    }
+    let differ = |all: &[StatusReply; 2]| all[0].applied_height == 2;
+    stage.until("one peer has both blocks", PATIENCE, differ).await;
+    stage.the_honest_order_a_request().await;
+    assert_eq!(stage.network.events(HONEST[1]).len(), 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rival_that_no_leader_has_signed_holds_nobody_up() {
+    let mut stage = stage().await;
+    let (batch, rival) = (stage.batch(0), stage.batch(1));
+    let mut story = stage.liar.beginning.clone();
+    let mut rival = stage.liar.sign(&story, story.time_nano, rival);
+    // Nobody has elected the liar in that term.
+    rival.header.term += 1;
+    let rival = e2l_ledger::SignedProposal::sign(
+        rival.header,
+        rival.certificates,
+        rival.envelopes,
+        &*stage.liar.identity,
+    );
+    stage.liar.claim(rival);
+    stage
+        .liar
+        .propose(stage.liar.continue_story(&mut story, batch), None);
+    stage
+        .until("both have the block", PATIENCE, |all| {
+            all.iter().all(|one| one.final_height == 1)
+        })
+        .await;
+    assert_eq!(stage.status(0).await.raft_term, stage.liar.term());
+}
