@@ -17,21 +17,13 @@ pub struct Electorate {
 
 /// An entry that is committed.
 #[derive(Debug, Clone)]
-pub enum Committed {
-    /// A proposal.
-    Proposal {
-        /// Its entry.
-        ordered: OrderedAt,
-        /// Its canonical bytes.
-        bytes: Bytes,
-        /// Where Raft stands after it; to be stored in one write with its effects.
-        marker: Vec<u8>,
-    },
-    /// An entry that is Raft's own; its marker is to be stored.
-    Other {
-        /// Where Raft stands after it.
-        marker: Vec<u8>,
-    },
+pub struct Committed {
+    /// Its place in the log.
+    pub ordered: OrderedAt,
+    /// Canonical bytes of its proposal. Raft's own entries have none.
+    pub proposal: Option<Bytes>,
+    /// Where Raft stands after it; to be stored in one write with its effects.
+    pub marker: Vec<u8>,
 }
 
 /// What became of committed entries.
@@ -131,11 +123,15 @@ pub trait Application: Send + Sync + 'static {
     /// It cannot be read.
     fn applied(&self) -> Result<Option<Vec<u8>>, ApplicationError>;
 
-    /// Executes committed entries in order. Durable when it is done.
+    /// Executes committed entries in order. Durable when it is done. `upcoming` are committed entries that later calls will bring.
     ///
     /// # Errors
     /// The ledger failed; the peer stops.
-    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<Applied, ApplicationError>>;
+    fn apply(
+        &self,
+        entries: Vec<Committed>,
+        upcoming: Vec<Committed>,
+    ) -> BoxFuture<'_, Result<Applied, ApplicationError>>;
 
     /// The newest final block; the log may be purged up to there.
     fn snapshot_point(&self) -> Option<SnapshotPoint>;

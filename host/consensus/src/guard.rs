@@ -182,11 +182,24 @@ impl Guard {
     }
 
     /// Checks that a snapshot up to this entry of a final block does not move the committed part of the log back.
-    pub fn check_ahead(&self, last: LogId<u64>) -> Result<(), HandleError> {
-        if last.index <= self.known_committed()? && Some(last) > self.committed_id()? {
+    pub fn check_ahead(&self, last: LogId<u64>, vote: &Vote<u64>) -> Result<(), HandleError> {
+        if last.index <= self.known_committed()?
+            && Some(last) > self.committed_id()?
+            && !self.is_outdated(vote)?
+        {
             return Err(self.diverged(last.index));
         }
         Ok(())
+    }
+
+    /// Whether this node has a later vote.
+    fn is_outdated(&self, vote: &Vote<u64>) -> Result<bool, HandleError> {
+        let own = self
+            .log
+            .vote()?
+            .map(|bytes| parse::<Vote<u64>>(&bytes))
+            .transpose()?;
+        Ok(own.is_some_and(|own| own > *vote))
     }
 
     /// Reports that this node has committed another entry than the leader has, or holds another content under the same id.
@@ -203,6 +216,10 @@ impl Guard {
         self.check_elected(&request.vote)?;
         let term = request.vote.leader_id.term;
         self.check_heard(sender, term)?;
+        if self.is_outdated(&request.vote)? {
+            // A former leader's log may differ from this one in every honest way. Raft only tells it of the later vote.
+            (request.prev_log_id, request.entries, request.leader_commit) = (None, Vec::new(), None);
+        }
         let mut checked = self.check_entries(&request);
         let mut is_cut = false;
         if let Err(HandleError::Proposal(refusal)) = &checked

@@ -50,9 +50,9 @@ impl Instance {
         let not_started = |error: &dyn std::fmt::Display| ConsensusError::Start(error.to_string());
         begin(&node.log)?;
         let machine = StateMachine::new(node.application.clone(), node.log.clone())?;
-        let machine = machine.of_group(&voters, node.progress.clone());
         let store = LogStore::new(node.log.clone())?;
         let recent = store.recent();
+        let machine = machine.of_group(&voters, node.progress.clone(), recent.clone());
         let raft = Raft::new(
             node.node_id,
             node.config.clone(),

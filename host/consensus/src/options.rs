@@ -19,7 +19,7 @@ pub struct RaftOptions {
     pub election_timeout_min_ms: u64,
     /// See [`election_timeout_min_ms`](Self::election_timeout_min_ms).
     pub election_timeout_max_ms: u64,
-    /// Most entries in one message, whose bytes are bounded besides. On a line with a long way this is what a follower gets in
+    /// Most entries in one message, at most 256. Its bytes are bounded besides. On a line with a long way this is what a follower gets in
     /// the time of a message and its answer.
     pub max_payload_entries: u64,
     /// Entries after which the log is purged up to the newest final height.

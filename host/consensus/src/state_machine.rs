@@ -1,6 +1,7 @@
 //! openraft's state machine over the application.
 
 use crate::application::{Application, ApplicationError, Applied, Committed, OrderedAt};
+use crate::recent_entries::RecentEntries;
 use crate::rewind::Divergence;
 use crate::types::{Marker, Pointer, TypeConfig, encode, log_id};
 use e2l_store::RaftLog;
@@ -9,6 +10,7 @@ use openraft::{
     AnyError, EmptyNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, Membership, OptionalSend,
     RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StorageIOError, StoredMembership,
 };
+use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -23,6 +25,7 @@ pub struct StateMachine {
     /// It is not stored: the ledger says who votes.
     membership: StoredMembership<u64, EmptyNode>,
     log: RaftLog,
+    recent: Arc<Mutex<RecentEntries>>,
     progress: Arc<Progress>,
     /// Whether entries are ignored from now on. It is locked while the application works.
     retired: Arc<tokio::sync::Mutex<bool>>,
@@ -70,19 +73,26 @@ impl StateMachine {
             last: marker.last,
             membership: StoredMembership::default(),
             log,
+            recent: Arc::default(),
             progress: Arc::default(),
             retired: Arc::default(),
         })
     }
 
     /// Makes it the state machine of a group with these voters. Entry 0, which every node has, counts as applied.
-    pub(crate) fn of_group(self, voters: &BTreeSet<u64>, progress: Arc<Progress>) -> Self {
+    pub(crate) fn of_group(
+        self,
+        voters: &BTreeSet<u64>,
+        progress: Arc<Progress>,
+        recent: Arc<Mutex<RecentEntries>>,
+    ) -> Self {
         let last = self.last.unwrap_or_default();
         progress.applied.store(last.index, Ordering::Release);
         Self {
             last: Some(last),
             membership: membership(voters),
             progress,
+            recent,
             ..self
         }
     }
@@ -146,6 +156,24 @@ fn marker(last: Option<LogId<u64>>) -> Result<Vec<u8>> {
     encode(&Marker { last }).map_err(|error| failed(&error, ErrorVerb::Write))
 }
 
+fn committed(entries: Vec<Entry<TypeConfig>>) -> Result<Vec<Committed>> {
+    let convert = |Entry { log_id, payload }: Entry<TypeConfig>| {
+        Ok(Committed {
+            ordered: OrderedAt {
+                index: log_id.index,
+                term: log_id.leader_id.term,
+                leader: log_id.leader_id.node_id,
+            },
+            proposal: match payload {
+                EntryPayload::Normal(payload) => Some(payload.0),
+                EntryPayload::Blank | EntryPayload::Membership(_) => None,
+            },
+            marker: marker(Some(log_id))?,
+        })
+    };
+    entries.into_iter().map(convert).collect()
+}
+
 impl RaftStateMachine<TypeConfig> for StateMachine {
     type SnapshotBuilder = Self;
 
@@ -158,34 +186,27 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         I: IntoIterator<Item = Entry<TypeConfig>> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let (mut committed, mut last) = (Vec::new(), self.last);
-        for entry in entries {
-            last = Some(entry.log_id);
-            let marker = marker(last)?;
-            committed.push(match entry.payload {
-                EntryPayload::Normal(payload) => Committed::Proposal {
-                    ordered: OrderedAt {
-                        index: entry.log_id.index,
-                        term: entry.log_id.leader_id.term,
-                        leader: entry.log_id.leader_id.node_id,
-                    },
-                    bytes: payload.0,
-                    marker,
-                },
-                EntryPayload::Blank => Committed::Other { marker },
-                // openraft's contract asks for this. The guard lets no such entry into a log.
-                EntryPayload::Membership(membership) => {
-                    self.membership = StoredMembership::new(last, membership);
-                    Committed::Other { marker }
-                }
-            });
+        let entries: Vec<Entry<TypeConfig>> = entries.into_iter().collect();
+        // openraft's contract asks for this. The guard lets no such entry into a log.
+        for entry in &entries {
+            if let EntryPayload::Membership(membership) = &entry.payload {
+                self.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
+            }
         }
-        let answers = vec![(); committed.len()];
+        let answers = vec![(); entries.len()];
+        let last = entries.last().map(|entry| entry.log_id).or(self.last);
+        let upcoming = self
+            .recent
+            .lock()
+            .committed_after(last.map_or(0, |last| last.index));
         let mut retired = self.retired.clone().lock_owned().await;
         if *retired {
             return Ok(answers);
         }
-        let applied = self.application.apply(committed).await;
+        let applied = self
+            .application
+            .apply(committed(entries)?, committed(upcoming)?)
+            .await;
         match applied.map_err(|error| failed(&error, ErrorVerb::Write))? {
             Applied::All => self.reached(last),
             Applied::Contested => {

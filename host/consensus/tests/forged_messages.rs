@@ -547,7 +547,7 @@ async fn a_term_has_one_leader() {
 async fn what_is_committed_does_not_go_back() {
     let follower = Follower::new().await;
     let empty = Entry {
-        log_id: log_id(3, 3, 0),
+        log_id: log_id(2, 2, 0),
         payload: EntryPayload::Blank,
     };
     let far = Some(log_id(3, 3, 1 << 40));
@@ -611,4 +611,14 @@ async fn messages_that_come_together_are_judged_one_after_the_other() {
         })
         .await;
     }
+}
+
+#[tokio::test]
+async fn a_leader_sends_a_few_hundred_entries_at_once_at_most() {
+    let blanks = (4..1000)
+        .map(|index| entry(1, index, EntryPayload::Blank))
+        .collect();
+    let request = append(1, Some(log_id(1, 1, 3)), blanks, None);
+    let error = Follower::new().await.refused(&request).await;
+    assert!(matches!(error, HandleError::TooMany(996)), "{error}");
 }

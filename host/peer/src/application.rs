@@ -99,17 +99,17 @@ impl LedgerApplication {
     }
 
     /// Executes committed entries, each proposal after the other peers were asked about it.
-    async fn execute(&self, mut entries: Vec<Committed>) -> Result<Applied, ChainError> {
+    async fn execute(
+        &self,
+        mut entries: Vec<Committed>,
+        upcoming: Vec<Committed>,
+    ) -> Result<Applied, ChainError> {
         loop {
-            let checked = cross_check(&self.node, &self.links, &entries).await;
-            let executed = self
-                .chain
-                .run(move |chain| chain.apply(entries, &checked.proposals));
-            let unchecked = executed.await.map_err(|_| ChainError::Stopped);
-            self.node.intentions.withdraw();
-            match unchecked?? {
+            let contested = cross_check(&self.node, &self.links, &entries, &upcoming).await;
+            let executed = self.chain.run(move |chain| chain.apply(entries));
+            match executed.await.map_err(|_| ChainError::Stopped)?? {
                 None => return Ok(Applied::All),
-                Some(rest) if checked.contested == Some(rest.first) => return Ok(Applied::Contested),
+                Some(rest) if contested == Some(rest.first) => return Ok(Applied::Contested),
                 Some(rest) => entries = rest.entries,
             }
         }
@@ -319,9 +319,13 @@ impl Application for LedgerApplication {
         Ok(marker)
     }
 
-    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
+    fn apply(
+        &self,
+        entries: Vec<Committed>,
+        upcoming: Vec<Committed>,
+    ) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
         async {
-            self.execute(entries)
+            self.execute(entries, upcoming)
                 .await
                 .map_err(|error| ApplicationError::new(&error))
         }

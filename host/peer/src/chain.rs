@@ -124,26 +124,21 @@ impl Chain {
         })
     }
 
-    /// Executes committed entries in order. Stops before the first valid proposal whose digest is not among the `checked`.
+    /// Executes committed entries in order. Stops before the first valid proposal that the cross-check has not cleared.
     ///
     /// # Errors
     /// The store or the engine failed; the peer must stop.
-    pub fn apply(
-        &mut self,
-        entries: Vec<Committed>,
-        checked: &[Digest],
-    ) -> Result<Option<Unchecked>, ChainError> {
+    pub fn apply(&mut self, entries: Vec<Committed>) -> Result<Option<Unchecked>, ChainError> {
         let (mut entries, mut saved, mut unchecked) = (entries.into_iter(), true, None);
         while let Some(entry) = entries.next() {
             let valid = self.valid_proposal(&entry)?;
             let digest = valid.as_ref().map(|valid| valid.proposal.header.digest());
-            if let Some(first) = digest.filter(|digest| !checked.contains(digest)) {
+            if let Some(first) = digest.filter(|digest| !self.node.intentions.is_cleared(digest)) {
                 let entries = [entry].into_iter().chain(entries).collect();
                 unchecked = Some(Unchecked { first, entries });
                 break;
             }
-            let (Committed::Proposal { marker, .. } | Committed::Other { marker }) = entry;
-            self.marker = marker;
+            self.marker = entry.marker;
             // The marker is written with a block.
             saved = valid.is_some();
             if let Some(inspected) = valid {
@@ -158,7 +153,12 @@ impl Chain {
 
     /// The proposal of an entry, if the next block can come of it.
     fn valid_proposal(&self, entry: &Committed) -> Result<Option<InspectedProposal>, ChainError> {
-        let Committed::Proposal { ordered, bytes, .. } = entry else {
+        let Committed {
+            ordered,
+            proposal: Some(bytes),
+            ..
+        } = entry
+        else {
             return Ok(None);
         };
         let why = match self.judge(bytes, *ordered) {
@@ -173,6 +173,7 @@ impl Chain {
             tracing::warn!(%ordered, %why, "a committed proposal is void: no block comes of it");
         }
         self.node.pool.unpropose();
+        self.node.intentions.on_void(ordered.index);
         Ok(None)
     }
 
@@ -494,11 +495,12 @@ impl Chain {
         (self.node.newest().view, self.executor.state_keys())
     }
 
-    /// Raft stands at `marker`, which no block carries.
+    /// Raft goes on at `marker`, which no block carries. What it had committed before will not be executed.
     ///
     /// # Errors
     /// The store failed.
     pub fn save_marker(&mut self, marker: Vec<u8>) -> Result<(), ChainError> {
+        self.node.intentions.withdraw();
         self.marker = marker;
         Ok(self.node.store.save_raft_applied(&self.marker)?)
     }

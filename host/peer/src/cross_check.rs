@@ -20,6 +20,7 @@ use crate::node::{Executed, Node};
 use bytes::Bytes;
 use e2l_client::wire::CrossCheckRequest;
 use e2l_consensus::Committed;
+use e2l_execution::is_preparing;
 use e2l_ledger::proof::Evidence;
 use e2l_ledger::{Digest, ProposalHeader, SignedProposal};
 use futures::future::join_all;
@@ -35,15 +36,6 @@ const AGAIN: Duration = Duration::from_millis(50);
 /// How often a peer that did not answer is tried again.
 const RECALL: Duration = Duration::from_millis(250);
 
-/// What the other peers have said about the next proposals.
-#[derive(Default)]
-pub struct Checked {
-    /// Digests of the proposals that may be executed.
-    pub proposals: Vec<Digest>,
-    /// The proposal for the next height, if it must not be executed.
-    pub contested: Option<Digest>,
-}
-
 /// What one round of questions has shown, from the best to the worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Verdict {
@@ -55,73 +47,105 @@ enum Verdict {
     Yield,
 }
 
-/// Asks the other peers about the proposals among `entries` that continue the chain. The caller must withdraw this peer's
-/// [`Intentions`] after it has executed them.
-pub async fn cross_check(node: &Node, links: &Links, entries: &[Committed]) -> Checked {
+/// Asks the other peers about the proposals among `entries` that continue the chain, and clears them in this peer's
+/// [`Intentions`]. Returns the digest of the next proposal if it must not be executed.
+///
+/// The same question covers the `upcoming` entries, so a distant peer delays blocks and does not limit their rate.
+pub async fn cross_check(
+    node: &Node,
+    links: &Links,
+    entries: &[Committed],
+    upcoming: &[Committed],
+) -> Option<Digest> {
     let newest = node.newest();
-    let run = run_of(node, &newest, entries);
-    let Some(first) = run.first().cloned() else {
-        return Checked::default();
+    let next = run_of(node, &newest, entries.iter());
+    if next
+        .iter()
+        .all(|proposal| node.intentions.is_cleared(&proposal.header.digest()))
+    {
+        return None;
+    }
+    let run = if upcoming.is_empty() {
+        next
+    } else {
+        run_of(node, &newest, entries.iter().chain(upcoming))
     };
-    let mut proposals: Vec<Digest> = run.iter().map(|proposal| proposal.header.digest()).collect();
-    let asked = publish(node, links, &newest, run);
+    let first = run.first()?;
+    let mut digests: Vec<Digest> = run.iter().map(|proposal| proposal.header.digest()).collect();
+    let asked = publish(node, links, &newest, &run);
     let began = Instant::now();
     loop {
         let mut verdict = Verdict::Go;
-        for rival in ask_all(node, &asked, first.header.height, &proposals).await {
-            let below = rival.header().height.saturating_sub(first.header.height);
-            if below > 0 {
-                // The blocks below it decide whether it is valid. It is judged in a later round.
-                proposals.truncate(usize::try_from(below).unwrap_or(usize::MAX));
-            } else if rival.header().digest() != proposals[0] && rival.could_follow(node, &newest) {
-                verdict = verdict.max(judge(node, &first, &rival));
+        for rival in ask_all(node, &asked, first.header.height, &digests).await {
+            match place_of(node, &rival, &newest, &run) {
+                Some(0) => verdict = verdict.max(judge(node, first, &rival)),
+                // The proposals below it are not contested.
+                Some(place) => digests.truncate(place),
+                None => {}
             }
         }
         match verdict {
             Verdict::Go => {
-                return Checked {
-                    proposals,
-                    contested: None,
-                };
+                node.intentions.clear(digests);
+                return None;
             }
             Verdict::Wait if began.elapsed() < STANDOFF => tokio::time::sleep(AGAIN).await,
             Verdict::Wait | Verdict::Yield => {
                 node.intentions.withdraw();
-                return Checked {
-                    contested: Some(proposals[0]),
-                    proposals: Vec::new(),
-                };
+                return Some(first.header.digest());
             }
         }
     }
 }
 
-/// The proposals that become the next blocks if they are valid, without their envelopes.
-fn run_of(node: &Node, newest: &Executed, entries: &[Committed]) -> Vec<SignedProposal> {
+/// The proposals that become the next blocks if they are valid, without their envelopes. The run ends with one that may change
+/// the configuration: rivals of later ones could not be judged yet.
+fn run_of<'a>(
+    node: &Node,
+    newest: &Executed,
+    entries: impl Iterator<Item = &'a Committed>,
+) -> Vec<SignedProposal> {
     let (mut height, mut previous) = (newest.header.height, newest.header.proposal);
     let mut run = Vec::new();
-    for entry in entries {
-        let Committed::Proposal { ordered, bytes, .. } = entry else {
+    for Committed {
+        ordered, proposal, ..
+    } in entries
+    {
+        let Some(outline) = proposal.as_ref().and_then(|bytes| node.proposals.outline(bytes)) else {
             continue;
         };
-        let Some(proposal) = node.proposals.statement(bytes) else {
-            continue;
-        };
-        let header = &proposal.header;
+        let header = &outline.statement.header;
         let is_in_place = (header.term, header.raft_index) == (ordered.term, ordered.index);
-        if is_in_place && (header.height, header.previous) == (height + 1, previous) && run.len() < MAX_RUN {
-            (height, previous) = (header.height, header.digest());
-            run.push(proposal);
+        if !is_in_place || (header.height, header.previous) != (height + 1, previous) {
+            continue;
+        }
+        (height, previous) = (header.height, header.digest());
+        run.push(outline.statement);
+        if outline.has_request || run.len() == MAX_RUN || is_preparing(&newest.view).unwrap_or(true) {
+            break;
         }
     }
     run
+}
+
+/// The place in the run of the proposal that a rival contests; `None` unless an honest peer could execute the rival there.
+fn place_of(node: &Node, rival: &Rival, newest: &Executed, run: &[SignedProposal]) -> Option<usize> {
+    let place = run
+        .iter()
+        .position(|own| own.header.height == rival.header().height)?;
+    let own = &run[place].header;
+    let below = match place {
+        0 => newest.ordered,
+        _ => ordered_at(&node.anchor, &run[place - 1].header),
+    };
+    (rival.header() != own && rival.could_follow(node, own.previous, &below)).then_some(place)
 }
 
 /// Publishes the run, and returns the peers that must be asked about it.
 ///
 /// While one leader goes on in its term, it and a follower need not ask each other: an honest leader signs one proposal for
 /// each height. A peer that is told anything else asks everybody, and is then asked in return.
-fn publish(node: &Node, links: &Links, newest: &Executed, run: Vec<SignedProposal>) -> Vec<Arc<Link>> {
+fn publish(node: &Node, links: &Links, newest: &Executed, run: &[SignedProposal]) -> Vec<Arc<Link>> {
     let leader = newest.ordered.leader;
     let goes_on = run.iter().all(|proposal| {
         let signed = ordered_at(&node.anchor, &proposal.header);

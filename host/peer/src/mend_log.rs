@@ -87,8 +87,11 @@ async fn lacks_next(
     links: &Links,
     newest: &Executed,
 ) -> Result<Option<String>, ConsensusError> {
-    for rival in ask_all(node, &links.all(), newest.header.height + 1, &[]).await {
-        if !rival.could_follow(node, newest) {
+    let height = newest.header.height + 1;
+    for rival in ask_all(node, &links.all(), height, &[]).await {
+        if rival.header().height != height
+            || !rival.could_follow(node, newest.header.proposal, &newest.ordered)
+        {
             continue;
         }
         let (entry, digest) = (ordered_at(&node.anchor, rival.header()), rival.header().digest());

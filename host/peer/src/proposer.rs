@@ -5,7 +5,7 @@ use crate::expired::without_expired;
 use crate::forwarder::refuse;
 use crate::node::Node;
 use crate::pool::{Load, Pooled};
-use crate::proposal_cache::Kept;
+use crate::proposal_cache::{Kept, has_request};
 use crate::votes_in::now_nano;
 use bytes::Bytes;
 use e2l_client::refusal;
@@ -226,8 +226,7 @@ fn warn_of_time(head: &Head) {
 
 /// Whether a block may change the configuration: by a request, or by the step of a preparation that it takes.
 fn may_decide(node: &Node, inspected: &InspectedProposal) -> bool {
-    let mut envelopes = inspected.proposal.envelopes.iter();
-    envelopes.any(|envelope| matches!(**envelope, Envelope::Request(_)))
+    has_request(&inspected.proposal)
         // What cannot be read is waited for.
         || is_preparing(&node.newest().view).unwrap_or(true)
 }

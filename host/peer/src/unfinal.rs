@@ -34,7 +34,11 @@ impl Unfinal {
         if config.finality.required(voters) < voters {
             return Ok(());
         }
-        let Some(header) = node.proposals.statement(payload).map(|proposal| proposal.header) else {
+        let Some(header) = node
+            .proposals
+            .outline(payload)
+            .map(|outline| outline.statement.header)
+        else {
             return Ok(());
         };
         let actor = header.leader.actor;
@@ -61,12 +65,16 @@ impl Unfinal {
 /// leader alone, and this peer would then refuse an honest leader. Runs until the process ends.
 pub async fn learn_finality(node: Arc<Node>, links: Arc<Links>) {
     loop {
-        tokio::time::sleep(PAUSE).await;
-        let (newest, known) = (
-            node.newest().header.height,
-            node.with_finality(Finality::final_height),
-        );
-        if newest.saturating_sub(known) < node.config().limits.max_unfinal_blocks || node.is_disputed() {
+        let known = node.with_finality(Finality::final_height);
+        let moves = tokio::time::timeout(PAUSE, node.until_final(known + 1))
+            .await
+            .is_ok();
+        let newest = node.newest().header.height;
+        if moves
+            || newest.saturating_sub(known) < node.config().limits.max_unfinal_blocks
+            || node.is_disputed()
+        {
+            tokio::time::sleep(PAUSE).await;
             continue;
         }
         for answer in ask_all(&node, &links).await {

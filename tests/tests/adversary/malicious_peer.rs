@@ -475,11 +475,12 @@ impl Application for Nothing {
         Ok(self.marker.lock().unwrap().clone())
     }
 
-    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
-        for entry in entries {
-            let (Committed::Proposal { marker, .. } | Committed::Other { marker }) = entry;
-            *self.marker.lock().unwrap() = Some(marker);
-        }
+    fn apply(
+        &self,
+        entries: Vec<Committed>,
+        _upcoming: Vec<Committed>,
+    ) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
+        *self.marker.lock().unwrap() = entries.last().map(|last| last.marker.clone());
         futures::future::ready(Ok(Applied::All)).boxed()
     }
 

@@ -8,6 +8,9 @@ use openraft::{Entry, EntryPayload, LeaderId, LogId, Vote};
 
 /// Largest proposal, in bytes. It is below [`MAX_BODY`] so that a later leader can send it on in one message.
 const MAX_PROPOSAL: usize = MAX_BODY - (4 << 20);
+/// Most entries in one message, four times what a leader sends. A liar must not be able to fill one node's log much faster than
+/// that node can pass it on.
+pub(super) const MAX_ENTRIES: usize = 256;
 
 impl Guard {
     pub(super) fn check_entries(
@@ -15,6 +18,9 @@ impl Guard {
         request: &AppendEntriesRequest<TypeConfig>,
     ) -> Result<(), HandleError> {
         let present = request.vote.leader_id;
+        if request.entries.len() > MAX_ENTRIES {
+            return Err(HandleError::TooMany(request.entries.len()));
+        }
         let mut index = 0;
         if let Some(previous) = &request.prev_log_id {
             self.check_previous(previous, &request.vote)?;

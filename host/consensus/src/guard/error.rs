@@ -1,6 +1,7 @@
 //! Why the guard refuses a message.
 
 use super::MAX_BODY;
+use super::entries::MAX_ENTRIES;
 use crate::application::Refusal;
 use e2l_store::StoreError;
 
@@ -35,6 +36,9 @@ pub enum HandleError {
     /// Too long.
     #[error("the message has {0} bytes, at most {MAX_BODY} are accepted")]
     TooLarge(usize),
+    /// Too many entries.
+    #[error("the message has {0} entries, at most {MAX_ENTRIES} are accepted")]
+    TooMany(usize),
     /// A term far ahead.
     #[error("term {found} is too far ahead of term {highest}, the highest that this node's clock allows")]
     Term {

@@ -4,6 +4,7 @@ use super::{Follower, append, entry, log_id, proposal};
 use crate::support::{MemoryLedger, eventually};
 use e2l_consensus::conformance::{Pointer, SnapshotMessage, TypeConfig, encode};
 use e2l_consensus::{HandleError, MessageKind, OrderedAt};
+use futures::FutureExt;
 use openraft::raft::AppendEntriesResponse;
 use openraft::{Entry, EntryPayload, LogId, Vote};
 
@@ -159,4 +160,16 @@ async fn a_pointer_does_not_move_what_is_committed_back() {
     follower
         .goes_on_after(log_id(3, 3, 5), &["first", "second", "third", "next"])
         .await;
+}
+
+#[tokio::test]
+async fn a_former_leader_makes_nobody_rewind() {
+    let follower = Follower::new().await;
+    let blank = entry(3, 4, EntryPayload::Blank);
+    let commit = append(3, Some(log_id(1, 1, 3)), vec![blank.clone()], Some(blank.log_id));
+    follower.append(&commit).await.unwrap();
+    let late = append(1, Some(log_id(1, 1, 3)), vec![proposal(1, 4, "late")], None);
+    let answer = follower.append(&late).await.unwrap();
+    assert_eq!(answer, AppendEntriesResponse::HigherVote(commit.vote));
+    assert_eq!(follower.node.diverged().now_or_never(), None);
 }

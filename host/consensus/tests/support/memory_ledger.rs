@@ -76,24 +76,26 @@ impl Application for MemoryLedger {
     }
 
     /// No block comes of a proposal that begins with `void`. Others were told something else than one that begins with `contested`.
-    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
+    fn apply(
+        &self,
+        entries: Vec<Committed>,
+        _upcoming: Vec<Committed>,
+    ) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
         let mut state = self.state.lock();
-        for entry in entries {
-            state.marker = Some(match entry {
-                Committed::Proposal { bytes, .. } if bytes.starts_with(b"contested") => {
+        for Committed {
+            ordered,
+            proposal,
+            marker,
+        } in entries
+        {
+            if let Some(proposal) = proposal.filter(|proposal| !proposal.starts_with(b"void")) {
+                if proposal.starts_with(b"contested") {
                     return std::future::ready(Ok(Applied::Contested)).boxed();
                 }
-                Committed::Proposal {
-                    bytes,
-                    marker,
-                    ordered,
-                } if !bytes.starts_with(b"void") => {
-                    state.proposals.push(bytes);
-                    state.ordered.push(ordered);
-                    marker
-                }
-                Committed::Proposal { marker, .. } | Committed::Other { marker } => marker,
-            });
+                state.proposals.push(proposal);
+                state.ordered.push(ordered);
+            }
+            state.marker = Some(marker);
         }
         std::future::ready(Ok(Applied::All)).boxed()
     }

@@ -1,20 +1,27 @@
 //! What this peer is about to execute, and what it remembers of the other peers' questions and answers.
 
-use e2l_ledger::SignedProposal;
+use e2l_ledger::{Digest, SignedProposal};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// See the module. Peers are named by their Raft ids.
 pub struct Intentions {
-    /// Proposals of consecutive heights, without their envelopes.
-    run: Mutex<Arc<[SignedProposal]>>,
+    run: Mutex<Run>,
     /// The highest height that each peer has asked about.
     asked: Mutex<BTreeMap<u64, u64>>,
     /// A height that any peer may have asked about before this process began.
     asked_before: u64,
     /// Peers whose last answer did not come in time.
     silent: Mutex<BTreeSet<u64>>,
+}
+
+/// Committed proposals of consecutive heights, without their envelopes. Some may be executed already.
+#[derive(Default)]
+struct Run {
+    proposals: Arc<[SignedProposal]>,
+    /// Digests of the proposals that no other peer contests.
+    cleared: Vec<Digest>,
 }
 
 impl Intentions {
@@ -29,13 +36,34 @@ impl Intentions {
     }
 
     /// Shows these proposals to every peer that asks from now on.
-    pub(super) fn publish(&self, run: Vec<SignedProposal>) {
-        *self.run.lock() = run.into();
+    pub(super) fn publish(&self, proposals: &[SignedProposal]) {
+        *self.run.lock() = Run {
+            proposals: proposals.into(),
+            cleared: Vec::new(),
+        };
     }
 
-    /// The proposals are executed, or will not be.
+    /// The published proposals with these digests may be executed.
+    pub(super) fn clear(&self, digests: Vec<Digest>) {
+        self.run.lock().cleared = digests;
+    }
+
+    /// Whether a proposal may be executed.
+    pub fn is_cleared(&self, digest: &Digest) -> bool {
+        self.run.lock().cleared.contains(digest)
+    }
+
+    /// Nothing more of what is published will be executed.
     pub fn withdraw(&self) {
-        self.publish(Vec::new());
+        self.publish(&[]);
+    }
+
+    /// No block comes of the entry with this index. If its proposal is published, none comes of the later ones either.
+    pub fn on_void(&self, index: u64) {
+        let run = self.run.lock().proposals.clone();
+        if run.iter().any(|proposal| proposal.header.raft_index == index) {
+            self.withdraw();
+        }
     }
 
     /// Notes that a peer asks about heights up to this one, and returns what is published. The note comes first: either that
@@ -46,7 +74,7 @@ impl Intentions {
         *highest = height.max(*highest);
         drop(asked);
         self.on_answer(peer, true);
-        self.run.lock().clone()
+        self.run.lock().proposals.clone()
     }
 
     /// Whether a peer has asked about a height above this one.

@@ -1,13 +1,13 @@
 //! A proposal that another peer names in its answer, and whether to believe it.
 
 use crate::catch_up::ordered_at;
-use crate::election::supporters;
+use crate::election::elected_in;
 use crate::links::Link;
-use crate::node::{Executed, Node};
+use crate::node::Node;
 use e2l_client::wire::CrossCheckReply;
 use e2l_consensus::OrderedAt;
 use e2l_ledger::proof::Signed;
-use e2l_ledger::{Canonical, Certificate, ProposalHeader};
+use e2l_ledger::{Canonical, Certificate, Digest, ProposalHeader};
 use std::fmt;
 
 /// A proposal that another peer says it has executed, or is about to. Nothing of it is checked yet.
@@ -36,15 +36,15 @@ impl Rival {
         &self.proposal.statement
     }
 
-    /// Whether an honest peer could execute it after this block. Only then does it hold this peer up.
-    pub fn could_follow(&self, node: &Node, newest: &Executed) -> bool {
+    /// Whether an honest peer could execute it after the proposal with this digest and entry. Only then does it hold this peer up.
+    pub fn could_follow(&self, node: &Node, previous: Digest, below: &OrderedAt) -> bool {
         let (header, entry) = (self.header(), ordered_at(&node.anchor, self.header()));
-        (header.network, header.height, header.previous)
-            == (node.network, newest.header.height + 1, newest.header.proposal)
-            && entry.follows(&newest.ordered)
+        // Any peer can sign a proposal of its own. It counts if that peer has led in its term or a later one.
+        let has_led = || entry.term == below.term || elected_in(node, self.raft_id) >= Some(entry.term);
+        (header.network, header.previous) == (node.network, previous)
+            && entry.follows(below)
             && self.is_signed(node)
-            // Any peer can sign a proposal of its own.
-            && (entry.leader != self.raft_id || has_led(node, &entry, newest))
+            && (entry.leader != self.raft_id || has_led())
     }
 
     fn is_signed(&self, node: &Node) -> bool {
@@ -64,19 +64,6 @@ impl Rival {
                     .is_ok()
         })
     }
-}
-
-/// Whether an entry's leader led in its term: it ordered the newest block then, or has shown the votes of a majority.
-fn has_led(node: &Node, entry: &OrderedAt, newest: &Executed) -> bool {
-    if entry.term == newest.ordered.term {
-        return entry.leader == newest.ordered.leader;
-    }
-    let (mut elected_by, config) = (supporters(node, entry.leader, entry.term), node.config());
-    elected_by.insert(entry.leader);
-    let for_it = config
-        .voters()
-        .filter(|(_, peer)| elected_by.contains(&peer.raft_id));
-    2 * for_it.count() > config.voters().count()
 }
 
 impl fmt::Display for Rival {
