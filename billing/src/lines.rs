@@ -26,24 +26,7 @@ pub struct Ran<'a> {
 impl<'a> Ran<'a> {
     /// The events from the start of a run up to the start of the next.
     fn events_of(&self, run: &Run) -> Vec<EventRef> {
-        let runs = &self.life.runs;
-        let first = runs.partition_point(|other| other.time.from < run.time.from);
-        let next = runs.partition_point(|other| other.time.from <= run.time.from);
-        let time = Interval::new(
-            run.time.from,
-            runs.get(next).map_or(i64::MAX, |next| next.time.from),
-        );
-        let most = if next.saturating_sub(first) > SHARED_EVENTS {
-            SHARED_EVENTS
-        } else {
-            usize::MAX
-        };
-        self.container
-            .deciding_events(time)
-            .iter()
-            .take(most)
-            .cloned()
-            .collect()
+        events_of(run, &self.life.runs, |time| self.container.deciding_events(time))
     }
 
     fn of(recordings: &[(&'a Container, &'a Watch)]) -> Option<Self> {
@@ -59,6 +42,20 @@ impl<'a> Ran<'a> {
             hull,
         })
     }
+}
+
+/// The events that show one of the ascending `runs`. `within` returns the container's events within a time.
+fn events_of<'a>(run: &Run, runs: &[Run], within: impl Fn(Interval) -> &'a [EventRef]) -> Vec<EventRef> {
+    let first = runs.partition_point(|other| other.time.from < run.time.from);
+    let next = runs.partition_point(|other| other.time.from <= run.time.from);
+    let until = runs.get(next).map_or(i64::MAX, |next| next.time.from);
+    let most = if next.saturating_sub(first) > SHARED_EVENTS {
+        SHARED_EVENTS
+    } else {
+        usize::MAX
+    };
+    let events = within(Interval::new(run.time.from, until));
+    events.iter().take(most).cloned().collect()
 }
 
 /// What each collector has recorded of one container, with what it says of itself.
@@ -285,5 +282,45 @@ fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum 
         exact: sum,
         amount,
         billed: containers,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use e2l_ledger::Digest;
+    use e2l_reader::End;
+
+    /// How many events each run shows, if the runs begin at these moments. One event happens at each moment before `until`.
+    fn shown(starts: &[i64], until: i64) -> Vec<usize> {
+        let run = |from: &i64| Run {
+            time: Interval::new(*from, *from),
+            end: End::Unknown,
+            is_exact: false,
+            pauses: Vec::new(),
+        };
+        let event = |time_nano| EventRef {
+            action: "pause".to_owned(),
+            time_nano,
+            transaction: Digest::ZERO,
+        };
+        let runs: Vec<Run> = starts.iter().map(run).collect();
+        let events: Vec<EventRef> = (0..until).map(event).collect();
+        let within = |time: Interval| &events[time.from as usize..time.to.min(until) as usize];
+        runs.iter()
+            .map(|run| events_of(run, &runs, within).len())
+            .collect()
+    }
+
+    #[test]
+    fn only_more_than_eight_runs_of_one_moment_show_fewer_events() {
+        let starts = [vec![0; 8], vec![20; 9], vec![50]].concat();
+        assert_eq!(shown(&starts, 90), [vec![20; 8], vec![8; 9], vec![40]].concat());
+    }
+
+    /// Without the bound, 40,000 million events would be copied.
+    #[test]
+    fn many_runs_of_one_moment_and_many_events() {
+        assert!(shown(&vec![0; 200_000], 200_000).iter().all(|count| *count == 8));
     }
 }

@@ -45,3 +45,52 @@ impl<'a> Reasons<'a> {
         all.iter().map(Why::code).collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use e2l_ledger::event::{Event, EventKind, Observation};
+
+    const MANY: i64 = 200_000;
+
+    /// The gap with a number lasts from ten times that number for five nanoseconds. Its reason is the number.
+    fn gap(number: i64) -> Event {
+        let attributes = [("from", 10 * number), ("to", 10 * number + 5), ("reason", number)];
+        Event {
+            kind: EventKind::Collector,
+            action: "gap".to_owned(),
+            actor_id: "collector".to_owned(),
+            attributes: attributes
+                .map(|(name, value)| (name.to_owned(), value.to_string()))
+                .into(),
+            scope: String::new(),
+            time: 0,
+            time_nano: 0,
+            received_nano: 0,
+            sequence: 1,
+            observation: Observation::Gap,
+            facts: None,
+        }
+    }
+
+    /// Code that reads all gaps for each container needs 40,000 million steps.
+    #[test]
+    fn many_containers_and_many_gaps_name_the_gaps_within_a_run_and_the_billed_time() {
+        let mut watch = Watch::default();
+        (0..MANY).for_each(|number| watch.note(&gap(number), |_| true));
+        let recorder = Recorder {
+            actor: "m".to_owned(),
+            name: "liar".to_owned(),
+        };
+        let life = |number: i64| Life {
+            runs_with_gaps: vec![Interval::new(number, 5 * MANY)],
+            ..Life::default()
+        };
+        let lives: Vec<Life> = (0..MANY).map(life).collect();
+        let mut reasons = Reasons::within(Interval::new(25, i64::MAX));
+        lives.iter().for_each(|life| reasons.add(&recorder, life, &watch));
+        let mut expected: Vec<String> = (3..MANY / 2).map(|number| format!("gap: {number}")).collect();
+        expected.sort();
+        assert!(reasons.codes() == expected);
+    }
+}

@@ -286,7 +286,7 @@ fn public_key(info: &[u8]) -> Option<(Algorithm, &[u8])> {
 
 fn extensions(tagged: &[u8]) -> Result<Vec<Extension<'_>>, Malformed> {
     let mut list = only(tagged, SEQUENCE)?;
-    let mut found: Vec<Extension<'_>> = Vec::new();
+    let (mut found, mut ids) = (Vec::new(), std::collections::BTreeSet::new());
     while !list.is_empty() {
         let mut fields = Values::of(list.expect(SEQUENCE)?.contents);
         let id = fields.expect(OBJECT_IDENTIFIER)?.contents;
@@ -297,7 +297,7 @@ fn extensions(tagged: &[u8]) -> Result<Vec<Extension<'_>>, Malformed> {
         };
         let value = fields.expect(OCTET_STRING)?.contents;
         fields.end()?;
-        if found.iter().any(|known| known.id == id) {
+        if !ids.insert(id) {
             return Err("it has an extension twice");
         }
         found.push(Extension { id, critical, value });

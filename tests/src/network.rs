@@ -268,6 +268,12 @@ impl Network {
         child.wait().expect("it ends");
     }
 
+    /// Freezes an actor's peer with its connections open, or lets it run again.
+    pub fn freeze_peer(&self, actor: &str, frozen: bool) {
+        let signal = if frozen { Signal::SIGSTOP } else { Signal::SIGCONT };
+        kill(Pid::from_raw(self.peers[actor].id().cast_signed()), signal).expect("it can be told");
+    }
+
     /// Asks an actor's peer to stop, and waits until it has.
     pub fn stop_peer(&mut self, actor: &str) {
         let mut child = self.peers.remove(actor).expect("the peer runs");

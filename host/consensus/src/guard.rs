@@ -176,9 +176,17 @@ impl Guard {
     pub async fn point(&self, message: &SnapshotMessage) -> Result<LogId<u64>, HandleError> {
         let (height, header) = (message.pointer.height, message.pointer.header);
         let checked = self.application.check_point(height, header).await;
-        Ok(log_id(
-            &checked.map_err(|why| HandleError::Pointer { height, why })?,
-        ))
+        let last = log_id(&checked.map_err(|why| HandleError::Pointer { height, why })?);
+        // Otherwise this node's log would end in a later term than its vote, and its next own entries would go back in term.
+        let sender = message.vote.leader_id;
+        if last.leader_id != sender && last.leader_id.term >= sender.term {
+            let why = format!(
+                "that block was ordered by {}, after the sender's election",
+                last.leader_id
+            );
+            return Err(HandleError::Pointer { height, why });
+        }
+        Ok(last)
     }
 
     /// Checks that a snapshot up to this entry of a final block does not move the committed part of the log back.

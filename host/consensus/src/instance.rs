@@ -4,14 +4,16 @@ use crate::application::Application;
 use crate::elections::{Candidate, Elections};
 use crate::error::ConsensusError;
 use crate::leadership::Leadership;
+use crate::log_standing::vote_of;
 use crate::log_store::LogStore;
 use crate::network::Network;
 use crate::participation::SharedParticipation;
+use crate::rewind::NOBODY;
 use crate::state_machine::{Progress, StateMachine};
 use crate::tasks::{Proposed, bound_log, follow, hand_over};
-use crate::types::{TypeConfig, encode_entry};
+use crate::types::{TypeConfig, encode, encode_entry};
 use e2l_store::RaftLog;
-use openraft::{Config, Entry, EntryPayload, LogId, Raft};
+use openraft::{Config, Entry, EntryPayload, LogId, Raft, Vote};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::{mpsc, watch};
@@ -53,6 +55,7 @@ impl Instance {
         let store = LogStore::new(node.log.clone())?;
         let recent = store.recent();
         let machine = machine.of_group(&voters, node.progress.clone(), recent.clone());
+        catch_up_term(&node.log, machine.applied_term())?;
         let raft = Raft::new(
             node.node_id,
             node.config.clone(),
@@ -121,4 +124,13 @@ fn begin(log: &RaftLog) -> Result<(), ConsensusError> {
     };
     log.append(&[(0, encode_entry(&first)?)])?;
     Ok(log.flush()?)
+}
+
+/// Moves the vote up to the term of the last applied entry. That entry may be of a fetched block, or older than a new log. A node
+/// that led in an earlier term would make terms go back in its log.
+fn catch_up_term(log: &RaftLog, term: u64) -> Result<(), ConsensusError> {
+    if vote_of(log)?.leader_id.term < term {
+        log.save_vote(&encode(&Vote::new(term, NOBODY))?)?;
+    }
+    Ok(())
 }

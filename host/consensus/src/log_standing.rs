@@ -85,13 +85,19 @@ pub fn begin_rejoining(dir: &Path) -> Result<(), ConsensusError> {
     Ok(RaftLog::open(dir)?.set_rejoining(true)?)
 }
 
+/// The vote that a log has; that of term 0 if it has none.
+pub(crate) fn vote_of(log: &RaftLog) -> Result<Vote<u64>, ConsensusError> {
+    Ok(log
+        .vote()?
+        .map(|bytes| decode(&bytes))
+        .transpose()?
+        .unwrap_or_default())
+}
+
 /// A node that led when it stopped does not lead when it starts: it would go on where its log ends now, and if
 /// that is not where it ended, tell a second story in its own term.
 pub(crate) fn step_down(log: &RaftLog, node_id: u64) -> Result<(), ConsensusError> {
-    let Some(bytes) = log.vote()? else {
-        return Ok(());
-    };
-    let mut vote: Vote<u64> = decode(&bytes)?;
+    let mut vote = vote_of(log)?;
     if vote.committed && vote.leader_id.node_id == node_id {
         vote.committed = false;
         log.save_vote(&encode(&vote)?)?;

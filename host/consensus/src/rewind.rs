@@ -5,6 +5,7 @@
 
 use crate::application::{Application, OrderedAt};
 use crate::error::ConsensusError;
+use crate::log_standing::vote_of;
 use crate::types::{Marker, TypeConfig, decode, encode, log_id, proposal};
 use e2l_store::RaftLog;
 use openraft::{Entry, LogId, Vote};
@@ -57,8 +58,7 @@ pub(crate) fn holds(
 /// The order of the writes lets a node start after a crash between any two of them.
 pub(crate) async fn rewind(log: &RaftLog, application: &dyn Application) -> Result<(), ConsensusError> {
     // The node takes back what it has confirmed in this term, so it leaves the term.
-    let vote = log.vote()?.map(|bytes| decode::<Vote<u64>>(&bytes)).transpose()?;
-    let term = vote.unwrap_or_default().leader_id.term.saturating_add(1);
+    let term = vote_of(log)?.leader_id.term.saturating_add(1);
     log.save_vote(&encode(&Vote::new(term, NOBODY))?)?;
 
     let block = application.newest_block();

@@ -97,6 +97,11 @@ impl StateMachine {
         }
     }
 
+    /// Term of the last entry applied.
+    pub(crate) fn applied_term(&self) -> u64 {
+        self.last.map_or(0, |last| last.leader_id.term)
+    }
+
     /// Waits until the application has finished its work. Entries that openraft has queued are ignored from then on.
     pub(crate) async fn retire(&self) {
         *self.retired.lock().await = true;

@@ -11,7 +11,7 @@ use crate::links::Links;
 use crate::node::{Executed, Node};
 use crate::out_of_turn::{Account, OutOfTurn, check_signed};
 use crate::proposal_cache::Kept;
-use crate::unfinal::Unfinal;
+use crate::unfinal::check_pile;
 use crate::votes_in::now_nano;
 use e2l_consensus::{
     Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal,
@@ -81,7 +81,6 @@ pub struct LedgerApplication {
     /// Those of the configurations that are known.
     electorates: Mutex<Arc<[Electorate]>>,
     out_of_turn: OutOfTurn,
-    unfinal: Unfinal,
 }
 
 impl LedgerApplication {
@@ -94,7 +93,6 @@ impl LedgerApplication {
             latest_nano: AtomicI64::new(i64::MIN),
             electorates: Mutex::new(Arc::new([])),
             out_of_turn: OutOfTurn::default(),
-            unfinal: Unfinal::default(),
         }
     }
 
@@ -112,6 +110,8 @@ impl LedgerApplication {
                 Some(rest) if contested == Some(rest.first) => return Ok(Applied::Contested),
                 Some(rest) => entries = rest.entries,
             }
+            // What is still cleared is not what comes next.
+            self.node.intentions.withdraw(self.node.newest().header.height);
         }
     }
 
@@ -122,15 +122,15 @@ impl LedgerApplication {
             let judged = self.judge_under(&config, entry);
             // A block that was executed meanwhile may have changed the rules, also so that nothing is wrong any more.
             if judged.is_ok() || Arc::ptr_eq(&config, &self.node.config()) {
-                let checked = judged.and_then(|header| self.check_room(leader, &header, entry.payload.len()));
-                match checked {
+                let checked = judged.and_then(|header| {
+                    self.check_room(leader, &header, entry.payload.len())?;
+                    Ok(header)
+                });
+                let header = match checked {
                     Err(_) if entry.is_inherited => self.leave_to_chain(leader, entry, &config),
                     checked => checked,
                 }?;
-                return self
-                    .unfinal
-                    .take(&self.node, leader, entry.payload)
-                    .map_err(early);
+                return check_pile(&self.node, leader, header.height).map_err(early);
             }
         }
     }
@@ -142,7 +142,7 @@ impl LedgerApplication {
         leader: u64,
         entry: &Incoming<'_>,
         config: &NetworkConfig,
-    ) -> Result<(), Objection> {
+    ) -> Result<ProposalHeader, Objection> {
         let packed = PackedProposal::decode(entry.payload).map_err(|error| error.to_string())?;
         self.check_time(packed.header.time_nano, config)?;
         if self.out_of_turn.has_room(
@@ -150,7 +150,7 @@ impl LedgerApplication {
             Account::PassedOnBy(leader),
             entry.payload.len(),
         ) {
-            return Ok(());
+            return Ok(packed.header);
         }
         Err(early(
             "its sender has passed on too many bad proposals".to_owned(),

@@ -173,7 +173,7 @@ impl Chain {
             tracing::warn!(%ordered, %why, "a committed proposal is void: no block comes of it");
         }
         self.node.pool.unpropose();
-        self.node.intentions.on_void(ordered.index);
+        self.node.intentions.on_void(self.tip.height, ordered.index);
         Ok(None)
     }
 
@@ -336,11 +336,20 @@ impl Chain {
             self.node.on_config(height + 1, config);
             self.config = self.node.config();
         }
+        let (below, ordered) = (
+            self.node.newest(),
+            ordered_at(&self.node.anchor, &block.proposal.header),
+        );
         let executed = Executed {
             header: block.header.clone(),
             view: Arc::new(self.node.store.view()),
-            ordered: ordered_at(&self.node.anchor, &block.proposal.header),
-            transactions: self.node.newest().transactions + u64::from(block.header.transactions),
+            ordered,
+            streak: if ordered.leader == below.ordered.leader {
+                below.streak + 1
+            } else {
+                1
+            },
+            transactions: below.transactions + u64::from(block.header.transactions),
         };
         for rival in self.node.on_executed(&block, executed, vote.is_some()) {
             if let Envelope::Batch(batch) = &*rival.envelope
@@ -500,7 +509,7 @@ impl Chain {
     /// # Errors
     /// The store failed.
     pub fn save_marker(&mut self, marker: Vec<u8>) -> Result<(), ChainError> {
-        self.node.intentions.withdraw();
+        self.node.intentions.withdraw(self.tip.height);
         self.marker = marker;
         Ok(self.node.store.save_raft_applied(&self.marker)?)
     }
@@ -538,14 +547,12 @@ impl From<HeadError> for Judged {
 /// The store cannot be read.
 pub fn leader_certificate(node: &Node, proposal: &SignedProposal) -> Result<Option<Certificate>, StoreError> {
     let digest = proposal.signature.certificate;
+    // Only one is parsed: a proposal may bring thousands.
     let brought = proposal
         .certificates
         .iter()
-        .filter_map(|der| Certificate::parse(der).ok());
-    match brought
-        .into_iter()
-        .find(|certificate| certificate.digest() == digest)
-    {
+        .find(|der| Domain::Certificate.hash(der) == digest);
+    match brought.and_then(|der| Certificate::parse(der).ok()) {
         Some(certificate) => Ok(Some(certificate)),
         None => node.certificate(&digest),
     }

@@ -5,25 +5,24 @@
 //! (docs/decisions/0041-the-ledger-has-the-last-word.md).
 
 mod answer;
+mod ask;
 mod intentions;
 mod rival;
 
 pub use answer::answer;
+pub use ask::{ask_all, recall_silent};
 pub use intentions::Intentions;
 pub use rival::Rival;
 
 use crate::catch_up::ordered_at;
 use crate::evidence::{convict, signed_proposal};
-use crate::finality::SUSPECT_AFTER;
 use crate::links::{Link, Links};
 use crate::node::{Executed, Node};
-use bytes::Bytes;
-use e2l_client::wire::CrossCheckRequest;
 use e2l_consensus::Committed;
 use e2l_execution::is_preparing;
 use e2l_ledger::proof::Evidence;
-use e2l_ledger::{Digest, ProposalHeader, SignedProposal};
-use futures::future::join_all;
+use e2l_ledger::{Digest, ProposalHeader};
+use intentions::Intention;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -33,8 +32,6 @@ const MAX_RUN: usize = 256;
 const STANDOFF: Duration = Duration::from_secs(2);
 /// Pause before that peer is asked again.
 const AGAIN: Duration = Duration::from_millis(50);
-/// How often a peer that did not answer is tried again.
-const RECALL: Duration = Duration::from_millis(250);
 
 /// What one round of questions has shown, from the best to the worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,25 +55,22 @@ pub async fn cross_check(
     upcoming: &[Committed],
 ) -> Option<Digest> {
     let newest = node.newest();
-    let next = run_of(node, &newest, entries.iter());
-    if next
-        .iter()
-        .all(|proposal| node.intentions.is_cleared(&proposal.header.digest()))
-    {
+    let cleared = node
+        .intentions
+        .at(newest.header.height + 1)
+        .filter(|next| node.intentions.is_cleared(&next.digest));
+    // The chain stops by itself where the cleared proposals end.
+    if cleared.is_some_and(|next| next.signed.statement.previous == newest.header.proposal) {
         return None;
     }
-    let run = if upcoming.is_empty() {
-        next
-    } else {
-        run_of(node, &newest, entries.iter().chain(upcoming))
-    };
+    let run = run_of(node, &newest, entries.iter().chain(upcoming));
     let first = run.first()?;
-    let mut digests: Vec<Digest> = run.iter().map(|proposal| proposal.header.digest()).collect();
+    let mut digests: Vec<Digest> = run.iter().map(|proposal| proposal.digest).collect();
     let asked = publish(node, links, &newest, &run);
     let began = Instant::now();
     loop {
         let mut verdict = Verdict::Go;
-        for rival in ask_all(node, &asked, first.header.height, &digests).await {
+        for rival in ask_all(node, &asked, newest.header.height + 1, &digests).await {
             match place_of(node, &rival, &newest, &run) {
                 Some(0) => verdict = verdict.max(judge(node, first, &rival)),
                 // The proposals below it are not contested.
@@ -91,22 +85,21 @@ pub async fn cross_check(
             }
             Verdict::Wait if began.elapsed() < STANDOFF => tokio::time::sleep(AGAIN).await,
             Verdict::Wait | Verdict::Yield => {
-                node.intentions.withdraw();
-                return Some(first.header.digest());
+                node.intentions.withdraw(newest.header.height);
+                return Some(first.digest);
             }
         }
     }
 }
 
-/// The proposals that become the next blocks if they are valid, without their envelopes. The run ends with one that may change
-/// the configuration: rivals of later ones could not be judged yet.
+/// The proposals that become the next blocks if they are valid. The run ends with one that may change the configuration: rivals of
+/// later ones could not be judged yet.
 fn run_of<'a>(
     node: &Node,
     newest: &Executed,
     entries: impl Iterator<Item = &'a Committed>,
-) -> Vec<SignedProposal> {
-    let (mut height, mut previous) = (newest.header.height, newest.header.proposal);
-    let mut run = Vec::new();
+) -> Vec<Arc<Intention>> {
+    let mut run: Vec<Arc<Intention>> = Vec::new();
     for Committed {
         ordered, proposal, ..
     } in entries
@@ -115,12 +108,21 @@ fn run_of<'a>(
             continue;
         };
         let header = &outline.statement.header;
-        let is_in_place = (header.term, header.raft_index) == (ordered.term, ordered.index);
-        if !is_in_place || (header.height, header.previous) != (height + 1, previous) {
+        let previous = run.last().map_or(newest.header.proposal, |below| below.digest);
+        let height = newest.header.height + 1 + run.len() as u64;
+        if (header.height, header.previous) != (height, previous)
+            || ordered_at(&node.anchor, header) != *ordered
+        {
             continue;
         }
-        (height, previous) = (header.height, header.digest());
-        run.push(outline.statement);
+        // An earlier proposal of the run may bring its leader's certificate. Then it is checked in the next run.
+        let Ok(Some(signed)) = signed_proposal(node, &outline.statement) else {
+            continue;
+        };
+        run.push(Arc::new(Intention {
+            digest: header.digest(),
+            signed,
+        }));
         if outline.has_request || run.len() == MAX_RUN || is_preparing(&newest.view).unwrap_or(true) {
             break;
         }
@@ -129,14 +131,14 @@ fn run_of<'a>(
 }
 
 /// The place in the run of the proposal that a rival contests; `None` unless an honest peer could execute the rival there.
-fn place_of(node: &Node, rival: &Rival, newest: &Executed, run: &[SignedProposal]) -> Option<usize> {
+fn place_of(node: &Node, rival: &Rival, newest: &Executed, run: &[Arc<Intention>]) -> Option<usize> {
     let place = run
         .iter()
-        .position(|own| own.header.height == rival.header().height)?;
-    let own = &run[place].header;
+        .position(|own| own.signed.statement.height == rival.header().height)?;
+    let own = &run[place].signed.statement;
     let below = match place {
         0 => newest.ordered,
-        _ => ordered_at(&node.anchor, &run[place - 1].header),
+        _ => ordered_at(&node.anchor, &run[place - 1].signed.statement),
     };
     (rival.header() != own && rival.could_follow(node, own.previous, &below)).then_some(place)
 }
@@ -145,14 +147,14 @@ fn place_of(node: &Node, rival: &Rival, newest: &Executed, run: &[SignedProposal
 ///
 /// While one leader goes on in its term, it and a follower need not ask each other: an honest leader signs one proposal for
 /// each height. A peer that is told anything else asks everybody, and is then asked in return.
-fn publish(node: &Node, links: &Links, newest: &Executed, run: &[SignedProposal]) -> Vec<Arc<Link>> {
+fn publish(node: &Node, links: &Links, newest: &Executed, run: &[Arc<Intention>]) -> Vec<Arc<Link>> {
     let leader = newest.ordered.leader;
     let goes_on = run.iter().all(|proposal| {
-        let signed = ordered_at(&node.anchor, &proposal.header);
+        let signed = ordered_at(&node.anchor, &proposal.signed.statement);
         (signed.term, signed.leader) == (newest.ordered.term, leader)
     });
     let is_own = node.me.raft_id() == Some(leader);
-    node.intentions.publish(run);
+    node.intentions.publish(newest.header.height, run);
     let mut asked = links.all();
     asked.retain(|link| {
         let peer = link.peer.raft_id;
@@ -162,55 +164,18 @@ fn publish(node: &Node, links: &Links, newest: &Executed, run: &[SignedProposal]
     asked
 }
 
-/// Asks these peers at once, except those that did not answer last time, and returns the rivals that they name. Without
-/// `proposals` it asks what they have executed at that height.
-pub async fn ask_all(node: &Node, links: &[Arc<Link>], height: u64, proposals: &[Digest]) -> Vec<Rival> {
-    let request = CrossCheckRequest {
-        height,
-        proposals: proposals
-            .iter()
-            .map(|digest| Bytes::copy_from_slice(&digest.0))
-            .collect(),
-    };
-    let answering = links
-        .iter()
-        .filter(|link| !node.intentions.is_silent(link.peer.raft_id));
-    let answers = join_all(answering.map(|link| ask(node, link, request.clone()))).await;
-    answers.into_iter().flatten().collect()
-}
-
-async fn ask(node: &Node, link: &Link, request: CrossCheckRequest) -> Option<Rival> {
-    let reply = link.cross_check(request, SUSPECT_AFTER).await;
-    node.intentions.on_answer(link.peer.raft_id, reply.is_ok());
-    Rival::of(link, &reply.ok()?)
-}
-
 /// Decides who gives way, and keeps the two proposals as evidence if one leader has signed both in one term.
-fn judge(node: &Node, own: &SignedProposal, rival: &Rival) -> Verdict {
-    let kept = signed_proposal(node, own).and_then(|signed| {
-        signed.map_or(Ok(()), |own| {
-            convict(node, &Evidence::Proposals(own, rival.proposal.clone()))
-        })
-    });
-    if let Err(error) = kept {
+fn judge(node: &Node, own: &Intention, rival: &Rival) -> Verdict {
+    if let Err(error) = convict(
+        node,
+        &Evidence::Proposals(own.signed.clone(), rival.proposal.clone()),
+    ) {
         tracing::error!(%error, "evidence cannot be kept");
     }
     let rank = |header: &ProposalHeader| (header.term, header.digest());
-    if !rival.is_executed && rank(&own.header) > rank(rival.header()) {
+    if !rival.is_executed && rank(&own.signed.statement) > rank(rival.header()) {
         return Verdict::Wait;
     }
     tracing::warn!("{rival}, and this peer was told another one");
     Verdict::Yield
-}
-
-/// Finds out when a silent peer answers again, so that no block has to wait for that. Runs until the process ends.
-pub async fn recall_silent(node: Arc<Node>, links: Arc<Links>) {
-    loop {
-        tokio::time::sleep(RECALL).await;
-        let links = links.all();
-        let silent = links
-            .iter()
-            .filter(|link| node.intentions.is_silent(link.peer.raft_id));
-        join_all(silent.map(|link| ask(&node, link, CrossCheckRequest::default()))).await;
-    }
 }

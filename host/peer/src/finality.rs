@@ -300,6 +300,17 @@ impl Finality {
         outvoting.map(|((height, _), _)| height)
     }
 
+    /// Whether an actor's peer has acknowledged another proposal for a height that this peer has not executed yet. It is not believed
+    /// once it is known to be on another chain.
+    pub fn announces_rival(&self, actor: &str, height: u64, own: &Digest) -> bool {
+        let acknowledged = self
+            .witnesses
+            .get(actor)
+            .and_then(|witness| witness.acknowledged_ahead.get(&height));
+        acknowledged.is_some_and(|other| other != own)
+            && self.divergences.iter().all(|known| known.actor != actor)
+    }
+
     /// Whether there is a link to an actor's peer now.
     pub fn linked(&mut self, actor: &str, linked: bool) {
         if let Some(witness) = self.witnesses.get_mut(actor) {

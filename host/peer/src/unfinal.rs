@@ -9,56 +9,41 @@ use crate::links::Links;
 use crate::node::Node;
 use crate::proofs::DESCENDANTS;
 use crate::standing::ask_all;
-use bytes::Bytes;
-use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+/// How many heights above its newest block a follower takes proposals for: those of two full messages.
+const AHEAD: u64 = 128;
 /// Pause before the others are asked again what is final.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// Heights of the proposals that each actor's peer has signed and sent itself, and that are not final.
-#[derive(Default)]
-pub struct Unfinal(Mutex<BTreeMap<String, BTreeSet<u64>>>);
-
-impl Unfinal {
-    /// Counts a proposal that the leader with this Raft id sends. Proposals of other actors are not counted: an honest leader
-    /// must be able to pass on all that it has taken.
-    ///
-    /// # Errors
-    /// The leader has more proposals waiting than an honest one ever has.
-    pub fn take(&self, node: &Node, leader: u64, payload: &Bytes) -> Result<(), String> {
-        let (config, next) = (node.config(), node.newest().header.height + 1);
-        let voters = config.voters().count();
-        if config.finality.required(voters) < voters {
-            return Ok(());
-        }
-        let Some(header) = node
-            .proposals
-            .outline(payload)
-            .map(|outline| outline.statement.header)
-        else {
-            return Ok(());
-        };
-        let actor = header.leader.actor;
-        let is_own = config
-            .voters()
-            .any(|(voter, peer)| peer.raft_id == leader && voter.name == actor);
-        if !is_own || header.height < next {
-            return Ok(());
-        }
-        let final_height = node.with_finality(Finality::final_height);
-        let most = config.limits.max_unfinal_blocks.saturating_add(DESCENDANTS);
-        let mut all = self.0.lock();
-        let heights = all.entry(actor).or_default();
-        *heights = heights.split_off(&final_height.saturating_add(1));
-        if heights.len() as u64 >= most && !heights.contains(&header.height) {
-            return Err(format!("{most} blocks of its leader wait to be final already"));
-        }
-        heights.insert(header.height);
-        Ok(())
+/// Checks that a follower may take a proposal for this height from the leader with this Raft id. Only executed blocks count
+/// against a leader: anybody can put its name on proposals of which no block comes.
+///
+/// # Errors
+/// Why the proposal must wait.
+pub fn check_pile(node: &Node, leader: u64, height: u64) -> Result<(), String> {
+    let (config, newest) = (node.config(), node.newest());
+    if height > newest.header.height.saturating_add(AHEAD) {
+        return Err(format!(
+            "its height {height} is more than {AHEAD} above this peer's newest block"
+        ));
     }
+    let (voters, most) = (
+        config.voters().count(),
+        config.limits.max_unfinal_blocks.saturating_add(DESCENDANTS),
+    );
+    if config.finality.required(voters) < voters || newest.ordered.leader != leader {
+        return Ok(());
+    }
+    let unfinal = newest
+        .header
+        .height
+        .saturating_sub(node.with_finality(Finality::final_height));
+    if unfinal.min(newest.streak) >= most {
+        return Err(format!("{most} blocks of its leader wait to be final already"));
+    }
+    Ok(())
 }
 
 /// Asks the other peers for endorsements while many blocks wait to be final here. An actor may give its endorsements to the

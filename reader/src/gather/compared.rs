@@ -5,6 +5,23 @@ use super::key::Key;
 use crate::usage::{Life, Usage, Watch};
 use std::collections::BTreeMap;
 
+/// How many recordings of each actor are compared with the first recording of a container. A comparison costs as much as the whole life,
+/// and an actor can issue itself any number of collectors. Each actor has its own count, so no actor can crowd out another one.
+const COMPARED_PER_ACTOR: usize = 16;
+
+/// Counts the recordings of one container that each actor has brought.
+#[derive(Default)]
+struct Quota<'a>(BTreeMap<&'a str, usize>);
+
+impl<'a> Quota<'a> {
+    /// Counts a recording, and says whether it is compared.
+    fn admits(&mut self, recording: &'a Container) -> bool {
+        let count = self.0.entry(&recording.recorder.actor).or_default();
+        *count += 1;
+        *count <= COMPARED_PER_ACTOR
+    }
+}
+
 /// One collector's recording of a container, with its life and what the collector says of itself.
 pub type Told<'a> = (&'a Container, Life, &'a Watch);
 
@@ -14,7 +31,12 @@ pub fn add(usage: &mut Usage, by: &Key, recordings: Vec<Told<'_>>) {
     let Some((first, mut life, watch)) = recordings.next() else {
         return;
     };
+    let mut quota = Quota::default();
     for (other, mut others_life, others_watch) in recordings {
+        if !quota.admits(other) {
+            note_surplus(&mut life, (first, watch), (other, &others_life));
+            continue;
+        }
         compare(&mut life, (first, watch), (other, &others_life, others_watch));
         let groups = (by.fixed(first), by.fixed(other));
         if let (Some(one), Some(another)) = groups
@@ -41,15 +63,31 @@ fn compare(
     life.compare(watch, others_life, others_watch, &other.recorder.to_string());
 }
 
+/// Takes a recording that is not compared. Its collector may have taken the first one's place, so later runs must not get lost.
+fn note_surplus(
+    life: &mut Life,
+    (first, watch): (&Container, &Watch),
+    (other, others_life): (&Container, &Life),
+) {
+    if other.recorder.actor == first.recorder.actor {
+        life.may_go_on(watch, others_life, &other.recorder.to_string());
+    }
+}
+
 /// When a container ran, as several collectors have recorded it: see [`add`]. Nothing of none.
 pub fn compared_life(recordings: &[(&Container, &Watch)]) -> Life {
     let Some(((first, watch), others)) = recordings.split_first() else {
         return Life::default();
     };
     let mut life = first.life(watch);
+    let mut quota = Quota::default();
     for (other, others_watch) in others {
         let others_life = other.life(others_watch);
-        compare(&mut life, (first, watch), (other, &others_life, others_watch));
+        if quota.admits(other) {
+            compare(&mut life, (first, watch), (other, &others_life, others_watch));
+        } else {
+            note_surplus(&mut life, (first, watch), (other, &others_life));
+        }
     }
     life
 }

@@ -64,9 +64,12 @@ pub struct DayRecord {
     pub told: Vec<Told>,
     /// Containers that inventories name, each with the number of the collector.
     pub present: BTreeSet<(u32, String)>,
-    /// Where each container is in `told`.
+    /// Where each recording is in `told`, by the number of its collector and the id of its container.
     #[borsh(skip)]
-    places: HashMap<String, Vec<usize>>,
+    places: HashMap<(u32, String), usize>,
+    /// Where each collector is in `recorders`.
+    #[borsh(skip)]
+    numbers: HashMap<Recorder, usize>,
     /// Number of the last event's collector: mostly the next one is of the same batch.
     #[borsh(skip)]
     latest: usize,
@@ -105,33 +108,35 @@ impl DayRecord {
     fn number_of(&mut self, sender: &Member) -> u32 {
         let is = |known: &Recorder| known.actor == sender.actor && known.name == sender.name;
         if !self.recorders.get(self.latest).is_some_and(is) {
-            self.latest = self.recorders.iter().position(is).unwrap_or(self.recorders.len());
-            if self.latest == self.recorders.len() {
-                self.recorders.push(Recorder::from(sender));
-            }
+            self.latest = self.place_of(Recorder::from(sender));
         }
         // Nobody has 2^32 collectors.
         u32::try_from(self.latest).unwrap_or(u32::MAX)
     }
 
+    /// Where a collector is in `recorders`. A new collector is added.
+    fn place_of(&mut self, recorder: Recorder) -> usize {
+        // A record that comes from the shelf has no maps yet.
+        if self.numbers.is_empty() {
+            self.numbers.extend(self.recorders.iter().cloned().zip(0..));
+        }
+        *self.numbers.entry(recorder).or_insert_with_key(|recorder| {
+            self.recorders.push(recorder.clone());
+            self.recorders.len() - 1
+        })
+    }
+
     fn note(&mut self, recorder: u32, begun: (u64, u32), mut event: Event) {
         if self.places.is_empty() {
-            for (place, told) in self.told.iter().enumerate() {
-                self.places.entry(told.id.clone()).or_default().push(place);
-            }
+            let keys = self.told.iter().map(|told| (told.recorder, told.id.clone()));
+            self.places.extend(keys.zip(0..));
         }
-        let id = std::mem::take(&mut event.actor_id);
+        let key = (recorder, std::mem::take(&mut event.actor_id));
         event.scope.clear();
         if let Some(facts) = &mut event.facts {
             facts.image_digest = None;
         }
-        let places = self.places.get(&id).into_iter().flatten();
-        let mut known = places.filter(|place| {
-            self.told
-                .get(**place)
-                .is_some_and(|told| told.recorder == recorder)
-        });
-        if let Some(told) = known.next().and_then(|place| self.told.get_mut(*place)) {
+        if let Some(told) = self.places.get(&key).and_then(|place| self.told.get_mut(*place)) {
             if told.is_described && event.kind == EventKind::Container {
                 event
                     .attributes
@@ -148,7 +153,8 @@ impl DayRecord {
             }
             return;
         }
-        self.places.entry(id.clone()).or_default().push(self.told.len());
+        let id = key.1.clone();
+        self.places.insert(key, self.told.len());
         self.told.push(Told {
             recorder,
             id,

@@ -23,19 +23,23 @@ impl<S: Source> Gatherer<'_, S> {
     /// Drops ids that their collector has never recorded. Only collectors that name more than [`MOST_NAMED`] are checked.
     pub(super) async fn recorded(
         &self,
-        mut others: BTreeSet<(Recorder, String)>,
+        others: BTreeSet<(Recorder, String)>,
     ) -> Result<BTreeSet<(Recorder, String)>, S::Error> {
-        let mut counts: BTreeMap<Recorder, usize> = BTreeMap::new();
-        for (recorder, _) in &others {
-            *counts.entry(recorder.clone()).or_default() += 1;
+        let mut named: BTreeMap<Recorder, Vec<String>> = BTreeMap::new();
+        for (recorder, id) in others {
+            named.entry(recorder).or_default().push(id);
         }
-        for (recorder, _) in counts.into_iter().filter(|(_, count)| *count > MOST_NAMED) {
-            let list = Index::Host(&recorder.name).log(&recorder.actor);
-            let entries = self.log(&list).await?;
-            let ids: BTreeSet<&[u8]> = entries.iter().map(|entry| entry.value.as_slice()).collect();
-            others.retain(|(by, id)| *by != recorder || ids.contains(id.as_bytes()));
+        let mut recorded = BTreeSet::new();
+        for (recorder, mut ids) in named {
+            if ids.len() > MOST_NAMED {
+                let list = Index::Host(&recorder.name).log(&recorder.actor);
+                let entries = self.log(&list).await?;
+                let listed: BTreeSet<&[u8]> = entries.iter().map(|entry| entry.value.as_slice()).collect();
+                ids.retain(|id| listed.contains(id.as_bytes()));
+            }
+            recorded.extend(ids.into_iter().map(|id| (recorder.clone(), id)));
         }
-        Ok(others)
+        Ok(recorded)
     }
 
     pub(super) async fn histories(

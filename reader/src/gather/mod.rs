@@ -9,6 +9,8 @@ mod day;
 mod fold;
 mod histories;
 mod key;
+#[cfg(test)]
+mod many_collectors;
 mod period;
 mod recorder;
 mod running;

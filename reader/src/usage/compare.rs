@@ -26,8 +26,7 @@ pub struct OtherLimits {
 impl Life {
     /// Goes on with what another collector of the same actor tells after this one's last word: it may have taken its place.
     pub fn go_on(&mut self, watch: &Watch, other: &Self) {
-        let last = watch.last_word().max(self.runs.last().map(|run| run.time.to));
-        let Some(last) = last.filter(|_| !self.is_removed) else {
+        let Some(last) = self.breaks_off(watch) else {
             return;
         };
         // Only an open run can go on. Runs that are added below are closed, except the last one.
@@ -52,14 +51,31 @@ impl Life {
                 None => {}
             }
         }
-        let after = Interval::new(last, i64::MAX);
-        let unknown = other.unknown.iter().filter_map(|unknown| {
-            let time = unknown.time.common(after)?;
-            let why = unknown.why.clone();
-            Some(Unknown { time, why })
-        });
-        self.unknown.extend(unknown);
+        self.doubt_after(last, other.unknown.iter().cloned());
         self.is_removed = other.is_removed;
+    }
+
+    /// Like [`go_on`](Self::go_on), but the later runs count only for the highest. The cost does not depend on the size of this life.
+    pub(crate) fn may_go_on(&mut self, watch: &Watch, other: &Self, recorder: &str) {
+        if let Some(last) = self.breaks_off(watch) {
+            let doubts = other.contradicted_runs(recorder);
+            self.doubt_after(last, doubts.into_iter().chain(other.unknown.iter().cloned()));
+        }
+    }
+
+    /// The moment after which another collector can go on; `None` if the container is gone, or if nothing was told.
+    fn breaks_off(&self, watch: &Watch) -> Option<i64> {
+        let last = watch.last_word().max(self.runs.last().map(|run| run.time.to));
+        last.filter(|_| !self.is_removed)
+    }
+
+    /// Adds the parts of the doubts that lie after a moment.
+    fn doubt_after(&mut self, moment: i64, doubts: impl Iterator<Item = Unknown>) {
+        let after = Interval::new(moment, i64::MAX);
+        self.unknown.extend(doubts.filter_map(|Unknown { time, why }| {
+            let time = time.common(after)?;
+            Some(Unknown { time, why })
+        }));
     }
 
     /// Compares this recording with another collector's. Where they contradict each other the container may have run, or may have been
@@ -67,7 +83,7 @@ impl Life {
     ///
     /// What only one of both can know is no contradiction. Neither are times shorter than an engine's own times differ by.
     pub fn compare(&mut self, watch: &Watch, other: &Self, others_watch: &Watch, recorder: &str) {
-        let known = self.both_know(watch, other, others_watch);
+        let known = self.both_know(watch, other, others_watch, recorder);
         let seen = |time: Interval| outside_gaps(time, [watch, others_watch]);
         let doubts = |own: &[Interval], others: &[Interval]| {
             let times = differing(own, others).into_iter();
@@ -103,16 +119,22 @@ impl Life {
 
     /// Doubts that it ran at all, because this other collector contradicts what it belongs to.
     pub fn doubt_all(&mut self, recorder: &str) {
-        let why = Why::Contradicted(recorder.to_owned());
-        let times = run_times(&self.runs).into_iter();
-        self.unknown.extend(times.map(|time| Unknown {
+        self.unknown.extend(self.contradicted_runs(recorder));
+    }
+
+    /// The times of all its runs, as doubts that name a collector.
+    fn contradicted_runs(&self, recorder: &str) -> Vec<Unknown> {
+        let doubt = |time| Unknown {
             time,
-            why: why.clone(),
-        }));
+            why: Why::Contradicted(recorder.to_owned()),
+        };
+        run_times(&self.runs).into_iter().map(doubt).collect()
     }
 
     /// When both collectors could tell whether the container ran, ascending. The gaps of the whole collectors are still included.
-    fn both_know(&self, watch: &Watch, other: &Self, others_watch: &Watch) -> Vec<Interval> {
+    ///
+    /// A time that only other actors than `recorder`'s have contradicted is included too. Otherwise they could hide what `recorder` says.
+    fn both_know(&self, watch: &Watch, other: &Self, others_watch: &Watch, recorder: &str) -> Vec<Interval> {
         let from = watch.first_word().max(others_watch.first_word());
         let to = self
             .told_until(watch, &other.runs)
@@ -121,6 +143,7 @@ impl Life {
             .unknown
             .iter()
             .chain(&other.unknown)
+            .filter(|unknown| !is_from_another_actor(&unknown.why, recorder))
             .map(|unknown| unknown.time);
         Interval::new(from.unwrap_or(i64::MIN), to).without(&merged(unseen.collect()))
     }
@@ -140,6 +163,11 @@ impl Life {
         ];
         said.into_iter().flatten().max().unwrap_or(i64::MIN)
     }
+}
+
+/// Whether a doubt is a contradiction by another actor than that of `recorder`. Collectors are named as `ACTOR/NAME`.
+fn is_from_another_actor(why: &Why, recorder: &str) -> bool {
+    matches!(why, Why::Contradicted(by) if by.split('/').next() != recorder.split('/').next())
 }
 
 /// The parts of a time in which both collectors read their engines, ascending.

@@ -226,3 +226,15 @@ async fn is_refused(stage: &mut Stage, words: &str) {
     stage.the_honest_go_on(1).await;
     assert_eq!(stage.outcome().await.finals, [1, 1]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_proposal_far_above_the_newest_block_is_not_taken() {
+    let mut stage = Stage::set("majority").await;
+    let mut story = stage.liar.beginning.clone();
+    story.height += 1000;
+    let batch = stage.batch(0);
+    stage
+        .liar
+        .propose(stage.liar.continue_story(&mut story, batch), None);
+    is_refused(&mut stage, "above this peer's newest block").await;
+}

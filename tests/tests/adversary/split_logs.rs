@@ -6,6 +6,7 @@ use bytes::Bytes;
 use e2l_client::wire::StatusReply;
 use e2l_ledger::{Canonical, Envelope, PackedProposal};
 use e2l_tests::PATIENCE;
+use std::time::Duration;
 
 /// The leader's own Raft says nothing more, and it endorses nothing: no block is final, so none can be fetched.
 async fn stage() -> Stage {
@@ -143,4 +144,20 @@ async fn a_rival_that_no_leader_has_signed_holds_nobody_up() {
         })
         .await;
     assert_eq!(stage.status(0).await.raft_term, stage.liar.term());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_has_signed_another_block_is_waited_for_when_it_is_slow() {
+    let mut stage = stage().await;
+    let (block, rival) = (first_block(&mut stage, 0, 0), first_block(&mut stage, 1, 0));
+    stage.liar.append(HONEST[0], vec![block], true).await;
+    first_peer_executes(&stage).await;
+    // Its acknowledgement is on its way: peers exchange votes at least every 300 ms.
+    tokio::time::sleep(Duration::from_millis(600)).await;
+    stage.network.freeze_peer(HONEST[0], true);
+    stage.liar.append(HONEST[1], vec![rival], true).await;
+    // Longer than any other peer is waited for.
+    tokio::time::sleep(Duration::from_secs(4)).await;
+    stage.network.freeze_peer(HONEST[0], false);
+    both_go_on_with_the_block(&mut stage).await;
 }

@@ -173,3 +173,34 @@ async fn a_former_leader_makes_nobody_rewind() {
     assert_eq!(answer, AppendEntriesResponse::HigherVote(commit.vote));
     assert_eq!(follower.node.diverged().now_or_never(), None);
 }
+
+#[tokio::test]
+async fn a_log_never_ends_in_a_later_term_than_the_vote() {
+    let follower = Follower::new().await;
+    follower.ledger.import(
+        "fetched",
+        OrderedAt {
+            index: 9,
+            term: 50,
+            leader: 3,
+        },
+    );
+    let message = SnapshotMessage {
+        vote: Vote::new_committed(1, 1),
+        pointer: Pointer {
+            height: 2,
+            header: [7; 32],
+        },
+    };
+    let answer = follower
+        .node
+        .handle(1, 1, MessageKind::Snapshot, encode(&message).unwrap().into())
+        .await;
+    let error = answer.unwrap_err();
+    assert!(
+        error.to_string().contains("after the sender's election"),
+        "{error}"
+    );
+    follower.node.rewind().await;
+    assert_eq!(follower.node.reach().term, 50);
+}

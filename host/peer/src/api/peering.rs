@@ -282,7 +282,9 @@ impl Peering for PeeringApi {
         request: Request<CrossCheckRequest>,
     ) -> Result<Response<CrossCheckReply>, Status> {
         let (_, raft_id) = self.caller(&request)?;
-        cross_check::answer(&self.node, raft_id, request.get_ref()).map(Response::new)
+        cross_check::answer(&self.node, raft_id, request.into_inner())
+            .await
+            .map(Response::new)
     }
 
     async fn fetch_proposal(

@@ -1,72 +1,74 @@
-//! Answers another peer's cross-check.
+//! Answers another peer's cross-check. A late answer counts as none, so nothing that a leader puts into a block may delay it.
 
 use super::MAX_RUN;
 use crate::evidence::signed_proposal;
-use crate::node::{Executed, Node};
+use crate::node::Node;
+use e2l_client::blocking;
 use e2l_client::wire::{CrossCheckReply, CrossCheckRequest};
-use e2l_ledger::{Canonical, SignedProposal};
+use e2l_ledger::proof::Signed;
+use e2l_ledger::{Canonical, Digest, ProposalHeader};
 use e2l_store::StoreError;
+use std::sync::Arc;
 use tonic::Status;
 
 /// Names the lowest proposal of this peer that is not among those of the peer with this Raft id. It reads at most
-/// [`MAX_RUN`] headers and one proposal without its calls.
+/// [`MAX_RUN`] headers. For an older block it also reads the proposal without its calls, on one of the caller's threads.
 ///
 /// # Errors
 /// The request names too many proposals; the store cannot be read.
-pub fn answer(node: &Node, asker: u64, request: &CrossCheckRequest) -> Result<CrossCheckReply, Status> {
-    let count = request.proposals.len();
+pub async fn answer(
+    node: &Arc<Node>,
+    asker: u64,
+    request: CrossCheckRequest,
+) -> Result<CrossCheckReply, Status> {
+    let (first, count) = (request.height, request.proposals.len());
     if count > MAX_RUN {
         return Err(Status::invalid_argument(format!(
             "{count} proposals in one question, at most {MAX_RUN}"
         )));
     }
-    let found = match count {
-        0 => executed(node, &node.newest(), request.height),
-        _ => first_other(node, asker, request),
-    };
-    found.map_err(|error| Status::unavailable(error.to_string()))
-}
-
-fn first_other(node: &Node, asker: u64, request: &CrossCheckRequest) -> Result<CrossCheckReply, StoreError> {
-    let last = request.height.saturating_add(request.proposals.len() as u64 - 1);
-    // In this order: a proposal is withdrawn only after its block has become the newest.
-    let run = node.intentions.on_question(asker, last);
-    let newest = node.newest();
-    for (height, digest) in (request.height..=last).zip(&request.proposals) {
-        if height <= newest.header.height {
-            if newest
-                .view
-                .header(height)?
-                .is_some_and(|header| header.proposal.0 != **digest)
-            {
-                return executed(node, &newest, height);
-            }
-        } else if let Some(place) = run.iter().position(|intended| intended.header.height == height)
-            && run[place].header.digest().0 != **digest
-        {
-            let mut intended = run[place].clone();
-            // The leader's certificate may have come with an earlier proposal that is not executed yet.
-            let earlier = run[..place]
-                .iter()
-                .flat_map(|earlier| earlier.certificates.clone());
-            intended.certificates.extend(earlier);
-            return reply(node, &intended, false);
+    let last = first.saturating_add(count.saturating_sub(1) as u64);
+    if count > 0 {
+        node.intentions.on_question(asker, last);
+    }
+    for (place, height) in (first..=last).enumerate() {
+        // In this order: a proposal is never withdrawn between the two steps because it was executed.
+        let intended = node.intentions.at(height);
+        let executed = executed_at(node, height).map_err(unreadable)?;
+        let own = executed.or(intended
+            .as_ref()
+            .filter(|_| count > 0)
+            .map(|intended| intended.digest));
+        let Some(own) = own else { break };
+        if request.proposals.get(place).is_some_and(|asked| **asked == own.0) {
+            continue;
         }
+        let rival = match intended.filter(|intended| intended.digest == own) {
+            Some(intended) => Some(intended.signed.clone()),
+            None => stored(node.clone(), height).await?,
+        };
+        return Ok(CrossCheckReply {
+            rival: rival.map(|rival| rival.encode().into()).unwrap_or_default(),
+            executed: executed.is_some(),
+        });
     }
     Ok(CrossCheckReply::default())
 }
 
-fn executed(node: &Node, newest: &Executed, height: u64) -> Result<CrossCheckReply, StoreError> {
-    let proposal = newest.view.proposal_statement(height)?;
-    proposal.map_or(Ok(CrossCheckReply::default()), |proposal| {
-        reply(node, &proposal, true)
-    })
+/// Digest of the proposal that was executed at a height.
+fn executed_at(node: &Node, height: u64) -> Result<Option<Digest>, StoreError> {
+    let header = node.newest().view.header(height)?;
+    Ok(header.filter(|_| height > 0).map(|header| header.proposal))
 }
 
-fn reply(node: &Node, rival: &SignedProposal, executed: bool) -> Result<CrossCheckReply, StoreError> {
-    let signed = signed_proposal(node, rival)?;
-    Ok(CrossCheckReply {
-        rival: signed.map(|signed| signed.encode().into()).unwrap_or_default(),
-        executed,
-    })
+async fn stored(node: Arc<Node>, height: u64) -> Result<Option<Signed<ProposalHeader>>, Status> {
+    let read = blocking(move || match node.newest().view.proposal_statement(height)? {
+        Some(proposal) => signed_proposal(&node, &proposal),
+        None => Ok(None),
+    });
+    read.await.map_err(unreadable)?.map_err(unreadable)
+}
+
+fn unreadable(error: impl std::fmt::Display) -> Status {
+    Status::unavailable(error.to_string())
 }

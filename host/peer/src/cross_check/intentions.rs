@@ -1,13 +1,23 @@
-//! What this peer is about to execute, and what it remembers of the other peers' questions and answers.
+//! What this peer is about to execute or has just executed, and what it remembers of the other peers' questions and answers.
 
-use e2l_ledger::{Digest, SignedProposal};
+use e2l_ledger::proof::Signed;
+use e2l_ledger::{Digest, ProposalHeader};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+/// How many executed proposals are kept, so that questions about them need no disk.
+const KEPT: u64 = 1024;
+
+/// A committed proposal, ready to be shown to another peer.
+pub(super) struct Intention {
+    pub digest: Digest,
+    pub signed: Signed<ProposalHeader>,
+}
+
 /// See the module. Peers are named by their Raft ids.
 pub struct Intentions {
-    run: Mutex<Run>,
+    published: Mutex<Published>,
     /// The highest height that each peer has asked about.
     asked: Mutex<BTreeMap<u64, u64>>,
     /// A height that any peer may have asked about before this process began.
@@ -16,10 +26,10 @@ pub struct Intentions {
     silent: Mutex<BTreeSet<u64>>,
 }
 
-/// Committed proposals of consecutive heights, without their envelopes. Some may be executed already.
 #[derive(Default)]
-struct Run {
-    proposals: Arc<[SignedProposal]>,
+struct Published {
+    /// By height.
+    proposals: BTreeMap<u64, Arc<Intention>>,
     /// Digests of the proposals that no other peer contests.
     cleared: Vec<Digest>,
 }
@@ -28,53 +38,69 @@ impl Intentions {
     /// Those of a peer that starts with this newest height.
     pub fn new(newest: u64) -> Self {
         Self {
-            run: Mutex::default(),
+            published: Mutex::default(),
             asked: Mutex::default(),
             asked_before: newest.saturating_add(1),
             silent: Mutex::default(),
         }
     }
 
-    /// Shows these proposals to every peer that asks from now on.
-    pub(super) fn publish(&self, proposals: &[SignedProposal]) {
-        *self.run.lock() = Run {
-            proposals: proposals.into(),
-            cleared: Vec::new(),
-        };
+    /// Shows these proposals to every peer that asks, in place of all others above the newest height. None of them is cleared.
+    pub(super) fn publish(&self, newest: u64, run: &[Arc<Intention>]) {
+        let mut published = self.published.lock();
+        let Published { proposals, cleared } = &mut *published;
+        cleared.clear();
+        proposals.split_off(&newest.saturating_add(1));
+        while proposals
+            .first_key_value()
+            .is_some_and(|(height, _)| height + KEPT <= newest)
+        {
+            proposals.pop_first();
+        }
+        proposals.extend(
+            run.iter()
+                .map(|next| (next.signed.statement.height, next.clone())),
+        );
     }
 
     /// The published proposals with these digests may be executed.
     pub(super) fn clear(&self, digests: Vec<Digest>) {
-        self.run.lock().cleared = digests;
+        self.published.lock().cleared = digests;
     }
 
     /// Whether a proposal may be executed.
     pub fn is_cleared(&self, digest: &Digest) -> bool {
-        self.run.lock().cleared.contains(digest)
+        self.published.lock().cleared.contains(digest)
     }
 
-    /// Nothing more of what is published will be executed.
-    pub fn withdraw(&self) {
-        self.publish(&[]);
+    /// Nothing that is published above the newest height will be executed.
+    pub fn withdraw(&self, newest: u64) {
+        self.publish(newest, &[]);
     }
 
-    /// No block comes of the entry with this index. If its proposal is published, none comes of the later ones either.
-    pub fn on_void(&self, index: u64) {
-        let run = self.run.lock().proposals.clone();
-        if run.iter().any(|proposal| proposal.header.raft_index == index) {
-            self.withdraw();
+    /// No block comes of the entry with this index. If it has the next published proposal, none comes of the later ones either.
+    pub fn on_void(&self, newest: u64, index: u64) {
+        if self
+            .at(newest + 1)
+            .is_some_and(|next| next.signed.statement.raft_index == index)
+        {
+            self.withdraw(newest);
         }
     }
 
-    /// Notes that a peer asks about heights up to this one, and returns what is published. The note comes first: either that
-    /// peer sees the next run, or this peer sees the note when it publishes the run.
-    pub(super) fn on_question(&self, peer: u64, height: u64) -> Arc<[SignedProposal]> {
+    /// What is published for a height. A fetched block may have taken its place.
+    pub(super) fn at(&self, height: u64) -> Option<Arc<Intention>> {
+        self.published.lock().proposals.get(&height).cloned()
+    }
+
+    /// Notes that a peer asks about heights up to this one. Call it before [`at`](Self::at): either that peer then sees the next
+    /// run, or this peer sees the note when it publishes the run.
+    pub(super) fn on_question(&self, peer: u64, height: u64) {
         let mut asked = self.asked.lock();
         let highest = asked.entry(peer).or_default();
         *highest = height.max(*highest);
         drop(asked);
         self.on_answer(peer, true);
-        self.run.lock().proposals.clone()
     }
 
     /// Whether a peer has asked about a height above this one.

@@ -23,6 +23,8 @@ pub struct Executed {
     pub view: Arc<View>,
     /// The entry of the Raft log that its block came of.
     pub ordered: OrderedAt,
+    /// How many blocks in a row that entry's leader has ordered since this process began.
+    pub streak: u64,
     /// Transactions of all blocks up to here.
     pub transactions: u64,
 }
@@ -63,6 +65,7 @@ impl Heights {
         let proposal = view.proposal_statement(tip.height)?;
         let newest = Executed {
             header: tip.header,
+            streak: 0,
             transactions,
             view,
             ordered: proposal.map_or_else(OrderedAt::default, |proposal| {

@@ -1,0 +1,83 @@
+//! Asks the other peers, and decides how long each is waited for.
+//!
+//! A long wait lets a liar slow the others down. A short one lets a lying leader split peers that are merely slow.
+
+use super::Rival;
+use crate::finality::SUSPECT_AFTER;
+use crate::links::{Link, Links};
+use crate::node::Node;
+use bytes::Bytes;
+use e2l_client::wire::CrossCheckRequest;
+use e2l_ledger::Digest;
+use futures::future::join_all;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Longest wait for a peer whose link is up. For any other it is [`SUSPECT_AFTER`].
+const LINKED: Duration = Duration::from_secs(3);
+/// Longest wait for a peer that has signed another proposal for one of the heights.
+const DISSENTING: Duration = Duration::from_secs(15);
+/// How often it is looked whether a peer is still worth waiting for.
+const LOOK: Duration = Duration::from_millis(100);
+/// How often a peer that did not answer is tried again.
+const RECALL: Duration = Duration::from_millis(250);
+
+/// Asks these peers at once, and returns the rivals that they name. Without `proposals` it asks what they have executed at that
+/// height. A peer that did not answer last time is left out, unless it has signed another proposal.
+pub async fn ask_all(node: &Node, links: &[Arc<Link>], height: u64, proposals: &[Digest]) -> Vec<Rival> {
+    let worth_asking = |link: &&Arc<Link>| {
+        !node.intentions.is_silent(link.peer.raft_id) || dissents(node, link, height, proposals)
+    };
+    let answers = links
+        .iter()
+        .filter(worth_asking)
+        .map(|link| ask(node, link, height, proposals));
+    join_all(answers).await.into_iter().flatten().collect()
+}
+
+fn dissents(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> bool {
+    node.with_finality(|finality| {
+        (height..)
+            .zip(proposals)
+            .any(|(height, own)| finality.announces_rival(&link.actor, height, own))
+    })
+}
+
+async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Option<Rival> {
+    let request = CrossCheckRequest {
+        height,
+        proposals: proposals
+            .iter()
+            .map(|digest| Bytes::copy_from_slice(&digest.0))
+            .collect(),
+    };
+    let given_up = async {
+        let mut waited = SUSPECT_AFTER;
+        tokio::time::sleep(waited).await;
+        while (waited < LINKED && node.heard_peers.is_linked(&link.actor))
+            || dissents(node, link, height, proposals)
+        {
+            tokio::time::sleep(LOOK).await;
+            waited += LOOK;
+        }
+    };
+    let reply = tokio::select! {
+        biased;
+        reply = link.cross_check(request, DISSENTING) => reply.ok(),
+        () = given_up => None,
+    };
+    node.intentions.on_answer(link.peer.raft_id, reply.is_some());
+    Rival::of(link, &reply?)
+}
+
+/// Finds out when a silent peer answers again, so that no block has to wait for that. Runs until the process ends.
+pub async fn recall_silent(node: Arc<Node>, links: Arc<Links>) {
+    loop {
+        tokio::time::sleep(RECALL).await;
+        let links = links.all();
+        let silent = links
+            .iter()
+            .filter(|link| node.intentions.is_silent(link.peer.raft_id));
+        join_all(silent.map(|link| ask(&node, link, 0, &[]))).await;
+    }
+}
