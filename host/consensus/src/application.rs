@@ -142,16 +142,11 @@ pub trait Application: Send + Sync + 'static {
     /// Whether the block of a height was made from this payload.
     fn is_proposal_of(&self, height: u64, payload: &[u8]) -> bool;
 
-    /// Brings the ledger to a height by fetching and executing blocks, and stores the marker.
+    /// Stores a marker that no applied entry has brought. Durable when it is done.
     ///
     /// # Errors
     /// The ledger failed; the peer stops.
-    fn install(
-        &self,
-        height: u64,
-        header: [u8; 32],
-        marker: Vec<u8>,
-    ) -> BoxFuture<'_, Result<(), ApplicationError>>;
+    fn go_on_at(&self, marker: Vec<u8>) -> BoxFuture<'_, Result<(), ApplicationError>>;
 
     /// Judges proposals before they are appended; may block.
     ///
@@ -163,12 +158,12 @@ pub trait Application: Send + Sync + 'static {
     /// two stories. May block.
     fn contradiction(&self, held: &[u8], sent: &[u8]);
 
-    /// Where a height was ordered that a pointer names. It must be final with that header: a forged pointer would stop this
-    /// node, keep it waiting for blocks that nobody has, or have it skip entries.
+    /// Fetches and executes final blocks up to the one that a pointer names, and says where that one was ordered. Raft hears of
+    /// the pointer only afterwards: it would purge its log at once, and then wait for blocks that nobody may have.
     ///
     /// # Errors
-    /// Nobody proves it.
-    fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>>;
+    /// Nobody proves one of the blocks now, or the last has another header.
+    fn catch_up(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>>;
 
     /// Raft ids of the other nodes whose signatures this node has that they have voted for `leader` in `term`, or followed it.
     fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64>;

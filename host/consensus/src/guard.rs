@@ -172,10 +172,10 @@ impl Guard {
         Ok(message)
     }
 
-    /// Checks that the block which a pointer names is final, and returns the id of its entry.
+    /// Brings the ledger to the block that a pointer names, and returns the id of its entry.
     pub async fn point(&self, message: &SnapshotMessage) -> Result<LogId<u64>, HandleError> {
         let (height, header) = (message.pointer.height, message.pointer.header);
-        let checked = self.application.check_point(height, header).await;
+        let checked = self.application.catch_up(height, header).await;
         let last = log_id(&checked.map_err(|why| HandleError::Pointer { height, why })?);
         // Otherwise this node's log would end in a later term than its vote, and its next own entries would go back in term.
         let sender = message.vote.leader_id;

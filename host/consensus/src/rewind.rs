@@ -66,7 +66,7 @@ pub(crate) async fn rewind(log: &RaftLog, application: &dyn Application) -> Resu
     log.save_committed(&encode(&Some(last))?)?;
     log.point_to(last.index)?;
     let marker = encode(&Marker { last: Some(last) })?;
-    application.install(block.height, block.header, marker).await?;
+    application.go_on_at(marker).await?;
 
     if holds(log, &block.ordered, |bytes| {
         application.is_proposal_of(block.height, bytes)

@@ -245,7 +245,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 .map_err(|error| failed(&error, ErrorVerb::Write))?;
         }
         self.application
-            .install(snapshot.height, snapshot.header, marker(meta.last_log_id)?)
+            .go_on_at(marker(meta.last_log_id)?)
             .await
             .map_err(|error| failed(&error, ErrorVerb::Write))?;
         self.membership = meta.last_membership.clone();

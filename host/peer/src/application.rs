@@ -1,7 +1,7 @@
 //! What Raft drives: validates what a leader wants to append, applies what is committed.
 
 use crate::admission::inspect;
-use crate::catch_up::{catch_up, check_point};
+use crate::catch_up::catch_up;
 use crate::chain::{ChainError, check_calls, leader_certificate};
 use crate::chain_thread::ChainThread;
 use crate::cross_check::cross_check;
@@ -346,21 +346,13 @@ impl Application for LedgerApplication {
         executed.is_some_and(|executed| is_valid_copy(&self.node, payload, executed.proposal))
     }
 
-    fn install(
-        &self,
-        height: u64,
-        header: [u8; 32],
-        marker: Vec<u8>,
-    ) -> BoxFuture<'_, Result<(), ApplicationError>> {
-        async move {
-            let header = e2l_ledger::Digest(header);
-            catch_up(&self.node, &self.links, &self.chain, height, header)
+    fn go_on_at(&self, marker: Vec<u8>) -> BoxFuture<'_, Result<(), ApplicationError>> {
+        let saved = self.chain.run(move |chain| chain.save_marker(marker));
+        async {
+            saved
                 .await
-                .map_err(|error| ApplicationError::new(&error))?;
-            match self.chain.run(move |chain| chain.save_marker(marker)).await {
-                Ok(result) => result.map_err(|error| ApplicationError::new(&error)),
-                Err(_) => Err(ApplicationError::new(&ChainError::Stopped)),
-            }
+                .unwrap_or(Err(ChainError::Stopped))
+                .map_err(|error| ApplicationError::new(&error))
         }
         .boxed()
     }
@@ -388,8 +380,8 @@ impl Application for LedgerApplication {
         }
     }
 
-    fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
-        check_point(&self.node, &self.links, height, e2l_ledger::Digest(header)).boxed()
+    fn catch_up(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
+        catch_up(&self.node, &self.links, &self.chain, height, Digest(header)).boxed()
     }
 
     fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64> {

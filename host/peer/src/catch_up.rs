@@ -19,95 +19,57 @@ use tonic::Streaming;
 
 /// Blocks asked for at once.
 const PAGE: u32 = 256;
-/// Pause before all peers are asked again.
-const PAUSE: Duration = Duration::from_millis(500);
 
 /// Longest wait for one block, unless it is on its way: then another peer is asked for it besides.
 const BLOCK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest wait for a page's blocks in all: who sends one now and then must not hold this peer up.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Why a peer could not be brought up to a height.
-#[derive(Debug, thiserror::Error)]
-pub enum CatchUpError {
-    /// The chain failed.
-    #[error(transparent)]
-    Chain(#[from] ChainError),
-    /// Execution gave another block than the one that Raft's pointer names.
-    #[error("height {height} has header {found} here, the pointer names {expected}")]
-    OtherHeader {
-        /// The height.
-        height: u64,
-        /// Header here.
-        found: Digest,
-        /// Header that was named.
-        expected: Digest,
-    },
-}
-
-/// Fetches and executes blocks up to `height`. Asks the other peers in turn for as long as it takes: without
-/// these blocks there is nothing this peer can do.
+/// Fetches and executes final blocks up to `height`, and says where that block was ordered. Asks the other peers in turn for as
+/// long as one of them has more. If this peer's store or engine fails, the peer stops.
 ///
 /// # Errors
-/// See [`CatchUpError`]; a block that does not fit only makes it ask another peer.
+/// Nobody proves the next block, or the last one has another header than `expected`.
 pub async fn catch_up(
     node: &Arc<Node>,
     links: &Links,
     chain: &ChainThread,
     height: u64,
     expected: Digest,
-) -> Result<(), CatchUpError> {
+) -> Result<OrderedAt, String> {
     while node.newest().header.height < height {
-        let before = node.newest().header.height;
+        let (before, mut said) = (node.newest().header.height, Vec::new());
         for link in links.quickest_first() {
-            if let Err(why) = fetch_up_to(node, (links, &link), chain, height).await? {
-                tracing::warn!(peer = %link.actor, %why, "cannot catch up from this peer");
-            }
+            let fetched = fetch_up_to(node, (links, &link), chain, height)
+                .await
+                .map_err(|error| {
+                    node.stopping
+                        .demand(format!("a fetched block cannot be executed: {error}"));
+                    error.to_string()
+                })?;
+            said.extend(fetched.err().map(|why| format!("{}: {why}", link.actor)));
         }
         let reached = node.newest().header.height;
-        tracing::info!(reached, height, "catching up");
         if reached == before {
-            tokio::time::sleep(PAUSE).await;
+            return Err(format!(
+                "no peer proves block {} ({})",
+                reached + 1,
+                said.join("; ")
+            ));
         }
+        tracing::info!(reached, height, "catching up");
     }
-    let header = node.newest().view.header(height).map_err(ChainError::from)?;
-    let found = header.map(|header| header.digest()).unwrap_or_default();
-    if found == expected {
-        return Ok(());
+    let found = node.own_at(height).map(|own| own.header).unwrap_or_default();
+    if found != expected {
+        return Err(format!("its header is {found}, the pointer names {expected}"));
     }
-    Err(CatchUpError::OtherHeader {
-        height,
-        found,
-        expected,
-    })
-}
-
-/// Checks, before Raft is told, that a height is final with this header, here or as any other peer proves: blocks
-/// that nobody has would be waited for without end, and another header would stop this peer. Returns where it was ordered.
-///
-/// # Errors
-/// What each of the others said.
-pub async fn check_point(
-    node: &Node,
-    links: &Links,
-    height: u64,
-    expected: Digest,
-) -> Result<OrderedAt, String> {
-    let newest = node.newest();
-    let block = if height <= newest.header.height {
-        let own = newest.view.block(height).map_err(|error| error.to_string())?;
-        own.ok_or_else(|| format!("this peer has no block {height}"))?
-    } else {
-        match fetch_block(node, links.quickest_first(), height).await {
-            Ok((_, block, _)) => block,
-            Err(why) => return Err(format!("no peer proves that it is final ({why})")),
-        }
-    };
-    let found = block.header.digest();
-    if found == expected {
-        return Ok(ordered_at(&node.anchor, &block.proposal.header));
-    }
-    Err(format!("its header is {found}, the pointer names {expected}"))
+    let proposal = node
+        .newest()
+        .view
+        .proposal_statement(height)
+        .map_err(|error| error.to_string())?;
+    let proposal = proposal.ok_or("the genesis has no proposal")?;
+    Ok(ordered_at(&node.anchor, &proposal.header))
 }
 
 /// The entry of the Raft log that a proposal was signed for. The leader's id is 0, which no node has, if the signer is no peer at

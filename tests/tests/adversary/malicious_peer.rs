@@ -500,12 +500,7 @@ impl Application for Nothing {
         false
     }
 
-    fn install(
-        &self,
-        _height: u64,
-        _header: [u8; 32],
-        _marker: Vec<u8>,
-    ) -> BoxFuture<'_, Result<(), ApplicationError>> {
+    fn go_on_at(&self, _marker: Vec<u8>) -> BoxFuture<'_, Result<(), ApplicationError>> {
         futures::future::ready(Ok(())).boxed()
     }
 
@@ -515,7 +510,7 @@ impl Application for Nothing {
 
     fn contradiction(&self, _held: &[u8], _sent: &[u8]) {}
 
-    fn check_point(&self, _height: u64, _header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
+    fn catch_up(&self, _height: u64, _header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
         futures::future::ready(Err("it follows nobody".to_owned())).boxed()
     }
 

@@ -62,14 +62,9 @@ async fn forged_and_replayed_messages_change_nothing() {
                 me,
                 Snapshot,
                 pointer(1_000_000, [9; 32]),
-                "no peer proves that it is final",
+                "no peer proves block 4",
             ),
-            (
-                me,
-                Snapshot,
-                pointer(4, [9; 32]),
-                "no peer proves that it is final",
-            ),
+            (me, Snapshot, pointer(4, [9; 32]), "no peer proves block 4"),
             (me, Snapshot, pointer(2, [9; 32]), "the pointer names"),
             // A lead that nobody has voted for.
             (

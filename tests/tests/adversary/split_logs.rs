@@ -3,12 +3,13 @@
 use super::malicious_peer::Story;
 use super::stage::{HONEST, Stage};
 use bytes::Bytes;
-use e2l_client::wire::StatusReply;
-use e2l_ledger::{Canonical, Envelope, PackedProposal};
+use e2l_client::wire::{FetchBlocksRequest, StatusReply};
+use e2l_consensus::{MessageKind, forge};
+use e2l_ledger::{Block, Canonical, Envelope, PackedProposal};
 use e2l_tests::PATIENCE;
 use std::time::Duration;
 
-/// The leader's own Raft says nothing more, and it endorses nothing: no block is final, so none can be fetched.
+/// The leader endorses nothing. So no block is final, and none can be fetched.
 async fn stage() -> Stage {
     let stage = Stage::set("majority").await;
     stage.liar.sign_no_votes();
@@ -160,4 +161,41 @@ async fn a_peer_that_has_signed_another_block_is_waited_for_when_it_is_slow() {
     tokio::time::sleep(Duration::from_secs(4)).await;
     stage.network.freeze_peer(HONEST[0], false);
     both_go_on_with_the_block(&mut stage).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pointer_is_refused_while_nobody_proves_the_blocks_below_it() {
+    let mut stage = Stage::set("majority").await;
+    let mut story = stage.liar.beginning.clone();
+    let blocks =
+        [stage.batch(0), stage.batch(0)].map(|batch| Some(stage.liar.continue_story(&mut story, batch)));
+    stage.liar.append(HONEST[0], blocks.into(), true).await;
+    stage
+        .until("one peer has two blocks", PATIENCE, |all| {
+            all[0].final_height == 2
+        })
+        .await;
+    let request = FetchBlocksRequest {
+        from_height: 2,
+        limit: 1,
+    };
+    let mut fetched = stage
+        .liar
+        .stub(HONEST[0])
+        .fetch_blocks(request)
+        .await
+        .unwrap()
+        .into_inner();
+    let second = fetched.message().await.unwrap().unwrap();
+    let header = Block::decode(&second.block).unwrap().header.digest();
+
+    stage.network.stop_peer(HONEST[0]);
+    stage.liar.show_blocks(vec![second]);
+    let me = stage.liar.raft_id;
+    let pointer = forge::pointer((stage.liar.term(), me), (2, header.0)).unwrap();
+    let answer = stage.liar.send(HONEST[1], me, MessageKind::Snapshot, pointer);
+    let refusal = tokio::time::timeout(PATIENCE, answer).await.unwrap().unwrap_err();
+    assert!(refusal.message().contains("no peer proves block 1"), "{refusal}");
+    stage.network.start_peer(HONEST[0]);
+    stage.the_honest_order_a_request().await;
 }

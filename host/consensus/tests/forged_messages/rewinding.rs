@@ -155,7 +155,7 @@ async fn a_pointer_does_not_move_what_is_committed_back() {
     };
     let error = point().await.unwrap_err();
     assert!(matches!(error, HandleError::Diverged(5)), "{error}");
-    follower.rewinds_to(3).await;
+    follower.rewinds_to(5).await;
     point().await.unwrap();
     follower
         .goes_on_after(log_id(3, 3, 5), &["first", "second", "third", "next"])

@@ -18,7 +18,7 @@ pub struct MemoryLedger {
     state: Mutex<State>,
     /// Where a peer that is far behind finds what it misses: every ledger of the group.
     archive: Mutex<Vec<Arc<MemoryLedger>>>,
-    /// Pointers installed.
+    /// How often Raft went on at a pointer, or was rewound.
     pub installed: AtomicUsize,
     /// Payloads that were given for one place.
     pub contradictions: Mutex<Vec<[Bytes; 2]>>,
@@ -130,25 +130,10 @@ impl Application for MemoryLedger {
         self.proposals()[usize::try_from(height).unwrap() - 1] == payload
     }
 
-    fn install(
-        &self,
-        height: u64,
-        header: [u8; 32],
-        marker: Vec<u8>,
-    ) -> BoxFuture<'_, Result<(), ApplicationError>> {
-        async move {
-            assert_eq!(header, [7; 32]);
-            let wanted = usize::try_from(height).unwrap();
-            let longest = self.longest();
-            *self.state.lock() = State {
-                marker: Some(marker),
-                proposals: longest.proposals[..wanted].to_vec(),
-                ordered: longest.ordered[..wanted].to_vec(),
-            };
-            self.installed.fetch_add(1, Ordering::SeqCst);
-            Ok(())
-        }
-        .boxed()
+    fn go_on_at(&self, marker: Vec<u8>) -> BoxFuture<'_, Result<(), ApplicationError>> {
+        self.state.lock().marker = Some(marker);
+        self.installed.fetch_add(1, Ordering::SeqCst);
+        std::future::ready(Ok(())).boxed()
     }
 
     fn validate(&self, _leader: u64, entries: &[Incoming<'_>]) -> Result<(), Refusal> {
@@ -171,14 +156,17 @@ impl Application for MemoryLedger {
         self.contradictions.lock().push(pair);
     }
 
-    fn check_point(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
-        let ordered = self.longest().ordered;
-        let place = height
-            .checked_sub(1)
-            .and_then(|place| usize::try_from(place).ok());
-        let proven = place.and_then(|place| ordered.get(place));
-        let proven = proven.filter(|_| header == [7; 32]).copied();
-        futures::future::ready(proven.ok_or_else(|| "nobody proves it".to_owned())).boxed()
+    fn catch_up(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
+        let (longest, wanted) = (self.longest(), usize::try_from(height).unwrap());
+        if header != [7; 32] || !(1..=longest.ordered.len()).contains(&wanted) {
+            return futures::future::ready(Err("nobody proves it".to_owned())).boxed();
+        }
+        let mut state = self.state.lock();
+        if state.ordered.len() < wanted {
+            state.proposals = longest.proposals[..wanted].to_vec();
+            state.ordered = longest.ordered[..wanted].to_vec();
+        }
+        futures::future::ready(Ok(longest.ordered[wanted - 1])).boxed()
     }
 
     fn supporters(&self, _leader: u64, _term: u64) -> BTreeSet<u64> {
