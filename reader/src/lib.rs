@@ -16,6 +16,7 @@ mod gather;
 mod image_name;
 mod record;
 mod rows;
+mod shortened;
 mod swarm;
 mod usage;
 mod verify;

@@ -5,3 +5,4 @@ mod configurations;
 mod costs;
 mod gather;
 mod lives;
+mod long_texts;

@@ -1,6 +1,7 @@
 //! What one collector has recorded of a container.
 
 use super::recorder::Recorder;
+use crate::shortened::shortened;
 use crate::usage::{Interval, Life, LifeEvents, Watch};
 use e2l_ledger::Digest;
 use e2l_ledger::event::logs::Recording;
@@ -33,7 +34,7 @@ pub struct Container {
     told: LifeEvents,
     /// Attributes of the first event that describes it.
     described: BTreeMap<String, String>,
-    /// Its names, one after the other.
+    /// Its names, one after the other. Long names are shortened: a statement repeats the name for each run.
     names: Vec<String>,
     /// Height and index of the first event.
     begun: (u64, u32),
@@ -84,10 +85,10 @@ impl Container {
         if self.described.is_empty() && event.attributes.contains_key("image") {
             self.described.clone_from(&event.attributes);
         }
-        if let Some(name) = event.attributes.get("name")
-            && self.names.last() != Some(name)
+        if let Some(name) = event.attributes.get("name").map(|name| shortened(name))
+            && self.names.last().is_none_or(|last| *last != name)
         {
-            self.names.push(name.clone());
+            self.names.push(name.into_owned());
         }
     }
 
@@ -137,7 +138,7 @@ impl Container {
         self.recorder.recording(&self.id)
     }
 
-    /// Its last name, or its short id.
+    /// Its last name, or its short id. A name of more than 512 bytes is shortened.
     pub fn name(&self) -> &str {
         let short = self.id.get(..SHORT_ID).filter(|_| !self.id.contains('/'));
         self.names
@@ -148,7 +149,8 @@ impl Container {
     /// Whether this is its id, in full or as engines print it, or a name that it has or had.
     pub fn is_called(&self, text: &str) -> bool {
         let is_id = self.id == text || text.len() >= SHORT_ID && self.id.starts_with(text);
-        is_id || self.names.iter().any(|known| known == text)
+        let name = shortened(text);
+        is_id || self.names.iter().any(|known| *known == name)
     }
 
     /// What describes it besides its name and image: its labels.

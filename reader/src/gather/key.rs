@@ -2,6 +2,7 @@
 
 use super::container::Container;
 use crate::image_name::is_image;
+use crate::shortened::shortened;
 use crate::usage::Watch;
 use e2l_ledger::event::logs::Index;
 use std::fmt;
@@ -143,7 +144,7 @@ impl Filter {
         match &self.key {
             Key::Container => container.is_called(value),
             Key::Host => {
-                is(self.key.value(container, watch))
+                self.key.value(container, watch) == Some(&shortened(value))
                     || container.recorder.name == value
                     || container.recorder.to_string() == value
             }

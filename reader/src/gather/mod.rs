@@ -10,6 +10,8 @@ mod fold;
 mod histories;
 mod key;
 #[cfg(test)]
+mod long_names;
+#[cfg(test)]
 mod many_collectors;
 mod period;
 mod recorder;

@@ -1,5 +1,7 @@
 //! A list in blocks: a new item moves only the items of its block.
 
+use std::collections::BTreeSet;
+
 /// A block with more items is split.
 const BLOCK: usize = 1024;
 
@@ -8,27 +10,18 @@ pub type Place = (usize, usize);
 
 /// See the module. No block is empty.
 #[derive(Debug, Clone)]
-pub struct Blocks<T>(Vec<Block<T>>);
-
-#[derive(Debug, Clone)]
-struct Block<T> {
-    items: Vec<T>,
-    /// Whether [`Blocks::last_open`] has found nothing here since the last new item.
-    is_closed: bool,
-}
-
-impl<T> Block<T> {
-    fn of(items: Vec<T>) -> Self {
-        Self {
-            items,
-            is_closed: false,
-        }
-    }
+pub struct Blocks<T> {
+    blocks: Vec<Vec<T>>,
+    /// The numbers of the blocks that may have an open item. [`Blocks::last_open`] looks at no other block.
+    open: BTreeSet<usize>,
 }
 
 impl<T> Default for Blocks<T> {
     fn default() -> Self {
-        Self(Vec::new())
+        Self {
+            blocks: Vec::new(),
+            open: BTreeSet::new(),
+        }
     }
 }
 
@@ -36,62 +29,101 @@ impl<T> Blocks<T> {
     /// The place after the items for which `is_before` holds. These items must come first.
     pub fn partition_point(&self, is_before: impl Fn(&T) -> bool) -> Place {
         let next = self
-            .0
-            .partition_point(|block| block.items.first().is_some_and(&is_before));
+            .blocks
+            .partition_point(|block| block.first().is_some_and(&is_before));
         let number = next.saturating_sub(1);
-        let block = self.0.get(number);
-        (
-            number,
-            block.map_or(0, |block| block.items.partition_point(is_before)),
-        )
+        let block = self.blocks.get(number);
+        (number, block.map_or(0, |block| block.partition_point(is_before)))
     }
 
     /// The last item for which `is_before` holds, with its place. These items must come first.
     pub fn last_before(&self, is_before: impl Fn(&T) -> bool) -> Option<(Place, &T)> {
         let (number, next) = self.partition_point(is_before);
         let at = next.checked_sub(1)?;
-        Some(((number, at), self.0.get(number)?.items.get(at)?))
+        Some(((number, at), self.blocks.get(number)?.get(at)?))
     }
 
     /// The place of the last item that is open. An item that was closed must never be open again.
     pub fn last_open(&mut self, is_open: impl Fn(&T) -> bool) -> Option<Place> {
-        let blocks = self.0.iter_mut().enumerate().rev();
-        blocks
-            .filter(|(_, block)| !block.is_closed)
-            .find_map(|(number, block)| {
-                let at = block.items.iter().rposition(&is_open);
-                block.is_closed = at.is_none();
-                Some((number, at?))
-            })
+        while let Some(&number) = self.open.last() {
+            if let Some(at) = self.blocks.get(number)?.iter().rposition(&is_open) {
+                return Some((number, at));
+            }
+            self.open.pop_last();
+        }
+        None
     }
 
     /// The item at a place.
     pub fn get_mut(&mut self, (number, at): Place) -> Option<&mut T> {
-        self.0.get_mut(number)?.items.get_mut(at)
+        self.blocks.get_mut(number)?.get_mut(at)
     }
 
     /// The items from a place on.
     pub fn starting_at(&mut self, (number, at): Place) -> impl Iterator<Item = &mut T> {
-        let blocks = self.0.iter_mut().skip(number);
-        blocks.flat_map(|block| &mut block.items).skip(at)
+        let blocks = self.blocks.iter_mut().skip(number);
+        blocks.flatten().skip(at)
     }
 
     /// All items.
     pub fn iter(&self) -> impl Iterator<Item = &T> {
-        self.0.iter().flat_map(|block| &block.items)
+        self.blocks.iter().flatten()
     }
 
     /// Inserts an item at a place that [`partition_point`](Self::partition_point) has returned.
     pub fn insert(&mut self, (number, at): Place, item: T) {
-        let Some(block) = self.0.get_mut(number) else {
-            self.0 = vec![Block::of(vec![item])];
+        self.open.insert(number);
+        let Some(block) = self.blocks.get_mut(number) else {
+            self.blocks = vec![vec![item]];
             return;
         };
-        block.items.insert(at, item);
-        block.is_closed = false;
-        if block.items.len() > BLOCK {
-            let later = block.items.split_off(BLOCK / 2);
-            self.0.insert(number + 1, Block::of(later));
+        block.insert(at, item);
+        if block.len() > BLOCK {
+            let later = block.split_off(BLOCK / 2);
+            self.insert_block(number + 1, later);
+        }
+    }
+
+    fn insert_block(&mut self, number: usize, block: Vec<T>) {
+        self.blocks.insert(number, block);
+        let moved = self.open.split_off(&number);
+        self.open.insert(number);
+        self.open.extend(moved.into_iter().map(|later| later + 1));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Code that passes all closed blocks for each question needs 120,000 million steps.
+    #[test]
+    fn many_closed_items_follow_an_open_one() {
+        const MANY: usize = 8_000_000;
+        let mut blocks = Blocks::default();
+        for item in 0..MANY {
+            let end = blocks.blocks.last().map_or(0, Vec::len);
+            blocks.insert((blocks.blocks.len().saturating_sub(1), end), item < BLOCK / 2);
+        }
+        for _ in 0..MANY {
+            assert_eq!(blocks.last_open(|is_open| *is_open), Some((0, BLOCK / 2 - 1)));
+        }
+    }
+
+    #[test]
+    fn the_last_open_item_is_found_wherever_blocks_were_split() {
+        let mut blocks: Blocks<(u32, bool)> = Blocks::default();
+        let mut open = BTreeSet::new();
+        for step in 0..20_000 {
+            let key = step * 7919 % 20_011;
+            blocks.insert(blocks.partition_point(|item| item.0 < key), (key, true));
+            open.insert(key);
+            if step % 2 == 0 {
+                let place = blocks.last_open(|item| item.1).unwrap();
+                let item = blocks.get_mut(place).unwrap();
+                item.1 = false;
+                assert_eq!(Some(item.0), open.pop_last());
+            }
         }
     }
 }

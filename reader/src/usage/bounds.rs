@@ -4,8 +4,6 @@ use super::interval::{Interval, held_at};
 use super::life::Life;
 use super::measure::{Range, Share};
 use super::steps::{Steps, times};
-use super::watch::Host;
-use e2l_ledger::event::Resources;
 use std::collections::BTreeSet;
 
 /// The limits of CPUs or of memory that may have held.
@@ -59,8 +57,7 @@ pub struct Bounds {
 }
 
 impl Bounds {
-    fn of(limits: Option<&Resources>) -> Self {
-        let share = Share::of(limits, &Host::default());
+    fn of(share: Share) -> Self {
         Self {
             cpu: Bound::of((!share.all_cpus).then_some(share.nano_cpus)),
             memory: Bound::of((!share.all_memory).then_some(share.memory)),
@@ -156,14 +153,12 @@ impl Life {
         let told = |moment: i64| {
             held_at(&held, moment)
                 .copied()
-                .unwrap_or_else(|| Bounds::of(None))
+                .unwrap_or_else(|| Bounds::of(Share::unlimited()))
         };
         let unknown = self.unknown_limits.iter().enumerate();
         let mut unknown = Sweep::of(unknown.map(|(place, one)| (one.time, (place, one.time.to))));
         let said = self.other_limits.iter();
-        let said: Vec<_> = said
-            .map(|other| (other.time, Bounds::of(Some(&other.limits))))
-            .collect();
+        let said: Vec<_> = said.map(|other| (other.time, Bounds::of(other.limits))).collect();
         let (mut cpu, mut memory) = (Others::of(&said, |of| of.cpu), Others::of(&said, |of| of.memory));
         let at = |moment: &i64| {
             // The limits changed at an unknown moment: what holds afterwards may have held all the time.
@@ -178,9 +173,8 @@ impl Life {
     }
 
     fn held_bounds(&self) -> Vec<(i64, Bounds)> {
-        let of = |limits: Option<&Resources>| limits.map_or_else(Bounds::unknown, |_| Bounds::of(limits));
         let held = self.resources.iter();
-        held.map(|(since, limits)| (*since, of(limits.as_ref())))
+        held.map(|(since, limits)| (*since, limits.map_or_else(Bounds::unknown, Bounds::of)))
             .collect()
     }
 }

@@ -5,8 +5,7 @@ use super::life::{End, Life, Run, Unknown, Why};
 use super::life_events::TOLD_WITHIN;
 use super::limits::Held;
 use super::measure::Share;
-use super::watch::{Host, Watch};
-use e2l_ledger::event::Resources;
+use super::watch::Watch;
 
 /// How many gaps of one collector can excuse parts of one contradiction. More gaps excuse nothing: the range is then as wide as if that
 /// collector had recorded no gap. Otherwise every container would be cut into as many pieces as there are gaps.
@@ -17,8 +16,8 @@ const EXCUSING_GAPS: usize = 256;
 pub struct OtherLimits {
     /// When.
     pub time: Interval,
-    /// The limits.
-    pub limits: Resources,
+    /// The limits. Where the container has none, the numbers are 0.
+    pub limits: Share,
     /// The collector.
     pub recorder: String,
 }
@@ -108,7 +107,7 @@ impl Life {
                 self.other_limits
                     .extend(seen(time).into_iter().map(|time| OtherLimits {
                         time,
-                        limits: limits.clone(),
+                        limits,
                         recorder: recorder.to_owned(),
                     }));
             }
@@ -198,7 +197,7 @@ fn other_limits<'a>(
     time: Interval,
     own: &'a [Held],
     others: &'a [Held],
-) -> impl Iterator<Item = (Interval, Resources)> + 'a {
+) -> impl Iterator<Item = (Interval, Share)> + 'a {
     let within = |held: &'a [Held]| {
         let later = held
             .iter()
@@ -217,9 +216,8 @@ fn other_limits<'a>(
         .map(|(from, to)| Interval::new(*from, *to))
         .collect();
     pieces.into_iter().filter_map(move |piece| {
-        let limits = |held: &'a [Held]| held_at(held, piece.from).and_then(Option::as_ref);
+        let limits = |held: &'a [Held]| held_at(held, piece.from).copied().flatten();
         let other = limits(others)?;
-        let share = |limits: Option<&Resources>| Share::of(limits, &Host::default());
-        (share(limits(own)) != share(Some(other))).then(|| (piece, other.clone()))
+        (limits(own).unwrap_or_else(Share::unlimited) != other).then_some((piece, other))
     })
 }

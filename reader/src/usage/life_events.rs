@@ -5,6 +5,7 @@ use super::interval::{Interval, merged};
 use super::life::{End, Life, Run, Unknown, Why};
 use super::limits::LimitsTold;
 use super::watch::Watch;
+use crate::shortened::shortened;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe};
 
 /// How much later than something happened an engine tells it at most, nanoseconds. 0.66 s were seen. It matters where inspection has not said
@@ -140,7 +141,7 @@ impl LifeEvents {
         let (from, to) = (number("from"), number("to"));
         self.gaps.push(Gap {
             time: Interval::new(from.unwrap_or(event.time_nano), to.unwrap_or(event.time_nano)),
-            reason: attribute("reason").cloned().unwrap_or_default(),
+            reason: shortened(attribute("reason").map_or("", String::as_str)).into_owned(),
             doubt: Doubt::Run,
         });
         self.after_gap = true;

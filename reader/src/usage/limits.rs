@@ -1,10 +1,11 @@
 //! What a container might use, as its events tell it.
 
 use super::interval::Interval;
+use super::measure::Share;
 use e2l_ledger::event::{Event, Resources};
 
-/// What held from a moment on; `None`: that is not known.
-pub type Held = (i64, Option<Resources>);
+/// The container's own share from a moment on; `None`: that is not known.
+pub type Held = (i64, Option<Share>);
 
 /// What one event says.
 #[derive(Debug, Clone)]
@@ -65,8 +66,9 @@ impl LimitsTold {
         let untold = pairs
             .filter_map(|(told, next)| told.untold_change(next))
             .collect();
-        let mut held: Vec<Held> = self.0.into_iter().map(|told| (told.since, told.limits)).collect();
-        held.dedup_by(|next, before| next.1 == before.1);
-        (held, untold)
+        self.0.dedup_by(|next, before| next.limits == before.limits);
+        // A set of CPUs can be a long text. It is parsed only here.
+        let held = |told: &Told| (told.since, told.limits.as_ref().map(Share::own));
+        (self.0.iter().map(held).collect(), untold)
     }
 }

@@ -45,6 +45,16 @@ pub struct Share {
 }
 
 impl Share {
+    /// Of a container without limits, on a host of which nothing is known.
+    pub(super) fn unlimited() -> Self {
+        Self::of(None, &Host::default())
+    }
+
+    /// Of a container with these limits, on a host of which nothing is known.
+    pub(super) fn own(limits: &Resources) -> Self {
+        Self::of(Some(limits), &Host::default())
+    }
+
     /// Of a container with these limits on a host. What the host has is 0 where it was not told.
     pub fn of(limits: Option<&Resources>, host: &Host) -> Self {
         let above_zero = |value: Option<i64>| {

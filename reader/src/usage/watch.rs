@@ -3,6 +3,7 @@
 use super::capacity::{Capacity, elapsed};
 use super::gaps::Gaps;
 use super::interval::{Interval, held_at};
+use crate::shortened::shortened;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::{Day, Event, EventKind, Observation};
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +14,7 @@ const INVENTORY: &str = "inventory";
 /// The reason of a gap in which all was read and waited in memory: only a crash would have lost it.
 const NOTHING_LOST: &str = "disk was full";
 
-/// What an engine runs on, as far as it is told.
+/// What an engine runs on, as far as it is told. Texts of more than 512 bytes are shortened.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Host {
     /// Its name.
@@ -92,7 +93,8 @@ impl Watch {
             let reason = attribute("reason").unwrap_or_default();
             let bounds = number(attribute("from")).zip(number(attribute("to")));
             if let Some((from, to)) = bounds.filter(|_| reason != NOTHING_LOST) {
-                self.gaps.push((Interval::new(from, to), reason.to_owned()));
+                self.gaps
+                    .push((Interval::new(from, to), shortened(reason).into_owned()));
                 self.id.clone_from(&event.actor_id);
             }
             return;
@@ -114,9 +116,10 @@ impl Watch {
                 }
             }
             "engine" => {
+                let text = |name: &str| attribute(name).map(|text| shortened(text).into_owned());
                 let host = Host {
-                    name: attribute("host").map(str::to_owned),
-                    swarm_node: attribute("swarm_node").map(str::to_owned),
+                    name: text("host"),
+                    swarm_node: text("swarm_node"),
                     cpus: number(attribute("cpus")).and_then(|cpus| u64::try_from(cpus).ok()),
                     memory: number(attribute("memory")).and_then(|memory| u64::try_from(memory).ok()),
                 };
@@ -167,6 +170,7 @@ impl Watch {
     }
 
     /// When events may be missing, and why: of any container of its engine, also of one that came and went meanwhile.
+    /// Reasons of more than 512 bytes are shortened.
     pub fn gaps(&self) -> &[(Interval, String)] {
         &self.gaps
     }

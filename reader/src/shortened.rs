@@ -1,0 +1,36 @@
+//! Bounds the texts that a collector controls, where they are copied or compared for each container, run or day.
+
+use e2l_ledger::Domain;
+use std::borrow::Cow;
+
+/// The longest text that is kept as it is, bytes. Honest reasons and host names are shorter.
+const LONGEST: usize = 512;
+
+/// A short text as it is. Of a long text, the beginning and the digest of the whole.
+///
+/// Different texts stay different: the digest tells long texts apart, and their shortened form is longer than any short text.
+pub fn shortened(text: &str) -> Cow<'_, str> {
+    if text.len() <= LONGEST {
+        return Cow::Borrowed(text);
+    }
+    let beginning = (0..=LONGEST).rev().find_map(|end| text.get(..end));
+    let digest = Domain::Value.hash(text.as_bytes());
+    Cow::Owned(format!("{}… ({digest})", beginning.unwrap_or_default()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn short_texts_stay_and_long_texts_stay_different() {
+        let short = "x".repeat(LONGEST);
+        assert_eq!(shortened(&short), short);
+        for beginning in [short, format!("x{}", "🦀".repeat(LONGEST))] {
+            let [one, other] = ["a", "b"].map(|end| shortened(&format!("{beginning}{end}")).into_owned());
+            assert_ne!(one, other);
+            assert!((LONGEST + 1..LONGEST + 80).contains(&one.len()));
+            assert_ne!(shortened(&one), one, "nobody can record the shortened form");
+        }
+    }
+}
