@@ -20,6 +20,8 @@ struct Follower {
     followed: Option<(Vote<u64>, Instant)>,
     /// Since when it names a later vote.
     dissents: Option<Instant>,
+    /// Since when it takes none of the entries that it is sent, and by which vote they are sent.
+    refuses: Option<(Vote<u64>, Instant)>,
     /// How often it was believed although a majority followed.
     believed: u32,
 }
@@ -48,6 +50,26 @@ impl Followers {
         let follower = nodes.entry(node).or_default();
         follower.followed = Some((*vote, now));
         follower.dissents = None;
+    }
+
+    /// Notes whether a node has refused the entries that it was sent by this vote.
+    pub fn refuses(&self, node: u64, vote: &Vote<u64>, has_refused: bool, now: Instant) {
+        let mut nodes = self.nodes.lock();
+        let refuses = &mut nodes.entry(node).or_default().refuses;
+        *refuses = has_refused.then(|| refuses.filter(|(by, _)| by == vote).unwrap_or((*vote, now)));
+    }
+
+    /// The longest time for which a node has refused all entries that it was sent by this vote.
+    pub fn refused_for(&self, vote: &Vote<u64>, now: Instant) -> Duration {
+        let nodes = self.nodes.lock();
+        let since = nodes
+            .values()
+            .filter_map(|follower| follower.refuses)
+            .filter(|(by, _)| by == vote);
+        since
+            .map(|(_, since)| now.saturating_duration_since(since))
+            .max()
+            .unwrap_or_default()
     }
 
     /// Whether a node is believed that it has voted later than this vote, by which this node leads. `voters` are all that vote now.

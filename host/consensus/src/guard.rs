@@ -189,13 +189,13 @@ impl Guard {
         Ok(last)
     }
 
-    /// Checks that a snapshot up to this entry of a final block does not move the committed part of the log back.
-    pub fn check_ahead(&self, last: LogId<u64>, vote: &Vote<u64>) -> Result<(), HandleError> {
-        if last.index <= self.known_committed()?
-            && Some(last) > self.committed_id()?
-            && !self.is_outdated(vote)?
-        {
-            return Err(self.diverged(last.index));
+    /// Checks a snapshot that ends with this entry. Raft would let it replace entries that no message with entries may replace.
+    pub fn check_snapshot(&self, last: LogId<u64>, vote: &Vote<u64>) -> Result<(), HandleError> {
+        let is_ignored = Some(last) <= self.committed_id()? || self.is_outdated(vote)?;
+        let replaces = last.index <= self.known_committed()?
+            || self.held(last.index)?.is_some_and(|held| held.log_id != last);
+        if replaces && !is_ignored {
+            return self.check_replaceable(last.index, vote);
         }
         Ok(())
     }

@@ -10,7 +10,7 @@ use crate::network::Network;
 use crate::participation::SharedParticipation;
 use crate::rewind::NOBODY;
 use crate::state_machine::{Progress, StateMachine};
-use crate::tasks::{Proposed, bound_log, follow, hand_over};
+use crate::tasks::{Proposed, bound_log, follow, hand_over, watch_refusals};
 use crate::types::{TypeConfig, encode, encode_entry};
 use e2l_store::RaftLog;
 use openraft::{Config, Entry, EntryPayload, LogId, Raft, Vote};
@@ -71,6 +71,11 @@ impl Instance {
 
         let mut work = JoinSet::new();
         work.spawn(bound_log(raft.clone(), recent));
+        work.spawn(watch_refusals(
+            raft.clone(),
+            node.network.followers.clone(),
+            node.progress.clone(),
+        ));
         let (proposals, queue) = mpsc::channel(QUEUE);
         work.spawn(hand_over(raft.clone(), queue));
         let candidate = Candidate {

@@ -232,6 +232,12 @@ impl RaftNetwork<TypeConfig> for Connection {
     ) -> RpcResult<AppendEntriesResponse<u64>> {
         let answer = self.append_beside_heartbeats(&rpc).await;
         self.refused = matches!(answer, Err(CallError::Transport(TransportError::Refused(_))));
+        if !rpc.entries.is_empty() {
+            let took_none = matches!(answer, Ok(AppendEntriesResponse::PartialSuccess(reached)) if reached == rpc.prev_log_id);
+            self.network
+                .followers
+                .refuses(self.target, &rpc.vote, self.refused || took_none, Instant::now());
+        }
         Ok(answer?)
     }
 

@@ -544,6 +544,20 @@ async fn a_term_has_one_leader() {
 }
 
 #[tokio::test]
+async fn an_invented_committed_entry_gives_its_term_no_second_leader() {
+    let second = Entry {
+        log_id: log_id(1, 99, 3),
+        payload: EntryPayload::Blank,
+    };
+    let request = append(3, Some(log_id(1, 99, 2)), vec![second], None);
+    let error = Follower::new().await.refused(&request).await;
+    assert!(
+        error.to_string().contains("its term had another leader"),
+        "{error}"
+    );
+}
+
+#[tokio::test]
 async fn what_is_committed_does_not_go_back() {
     let follower = Follower::new().await;
     let empty = Entry {

@@ -247,3 +247,20 @@ async fn decide_on(group: &Group, id: u64, voters: &[u64]) {
     group.node(id).adopt_voters().await;
     assert!(group.node(id).has_ledgers_voters());
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_gives_up_entries_that_the_only_other_node_refuses() {
+    let mut group = Group::found().await;
+    propose_all(&group, 0..1).await;
+    group.agreed(1).await;
+    let leader = group.leader().await;
+    group
+        .stop(group.ids().into_iter().find(|id| *id != leader).unwrap())
+        .await;
+    // Its log is the longer one from now on, so the other node cannot be elected.
+    group.propose_at(leader, "bad idea");
+    group.node(leader).diverged().await;
+    group.node(leader).rewind().await;
+    propose_all(&group, 1..2).await;
+    assert!(is_in_order(&group.agreed(2).await));
+}

@@ -28,6 +28,7 @@ use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Instant;
 
 /// Why a proposal must not be appended.
 struct Objection {
@@ -149,6 +150,7 @@ impl LedgerApplication {
             self.node.newest().header.height,
             Account::PassedOnBy(leader),
             entry.payload.len(),
+            Instant::now(),
         ) {
             return Ok(packed.header);
         }
@@ -172,7 +174,7 @@ impl LedgerApplication {
             true => Account::Own(signer.clone()),
             false => Account::SignedBy(signer.clone()),
         };
-        if self.out_of_turn.has_room(newest, account, bytes) {
+        if self.out_of_turn.has_room(newest, account, bytes, Instant::now()) {
             return Ok(());
         }
         Err(early(format!(

@@ -33,8 +33,8 @@ pub async fn mend_log(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, c
         }
         raft.rewind().await;
         let alarm = format!(
-            "this peer has given up its Raft entries above the newest block, because {why}: a leader has lied, or that peer \
-             does; see `e2l evidence`, and docs/operations/recovery.md if nothing becomes final"
+            "this peer has given up its Raft entries above the newest block, because {why}: some peer has lied, or has a \
+             wrong clock; see `e2l evidence`, and docs/operations/recovery.md if nothing becomes final"
         );
         node.alarms.keep(REWOUND, alarm);
     }

@@ -2,6 +2,7 @@
 //!
 //! The peer cannot fully check such proposals, so a malicious leader could fill its Raft log with invalid ones.
 //! Each must therefore be signed by a peer of the network. Each signer also has a budget of bytes, which every new block resets.
+//! A full budget is also reset after a while: an honest leader may have taken more than one budget between two blocks.
 
 use crate::chain::leader_certificate;
 use crate::election::is_of_peer;
@@ -9,11 +10,14 @@ use crate::node::Node;
 use e2l_ledger::{Member, SignedProposal};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
 
 /// Most bytes that a leader may send of its own proposals before another block is executed here.
 const FIRST_HAND: usize = 64 << 20;
 /// Most bytes that later leaders may send of them. It is more than an honest one can have taken first hand, or its log would not get through.
 const SECOND_HAND: usize = 8 * FIRST_HAND;
+/// How long nothing more is taken once a budget is used up.
+const FULL_FOR: Duration = Duration::from_secs(20);
 
 /// Whom bytes are counted against.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -34,29 +38,39 @@ pub struct OutOfTurn(Mutex<Counted>);
 struct Counted {
     /// The newest height.
     newest: u64,
-    bytes: BTreeMap<Account, usize>,
+    budgets: BTreeMap<Account, Budget>,
+}
+
+#[derive(Default)]
+struct Budget {
+    taken: usize,
+    full_since: Option<Instant>,
 }
 
 impl OutOfTurn {
     /// Whether an account has room for so many more bytes. If so they are counted.
-    pub fn has_room(&self, newest: u64, account: Account, bytes: usize) -> bool {
+    pub fn has_room(&self, newest: u64, account: Account, bytes: usize, now: Instant) -> bool {
         let mut counted = self.0.lock();
         if counted.newest != newest {
             *counted = Counted {
                 newest,
-                bytes: BTreeMap::new(),
+                budgets: BTreeMap::new(),
             };
         }
         let limit = match account {
             Account::Own(_) => FIRST_HAND,
             Account::SignedBy(_) | Account::PassedOnBy(_) => SECOND_HAND,
         };
-        let taken = counted.bytes.entry(account).or_default();
+        let budget = counted.budgets.entry(account).or_default();
+        if budget.full_since.is_some_and(|since| now >= since + FULL_FOR) {
+            *budget = Budget::default();
+        }
         // One proposal always goes.
-        if *taken > 0 && taken.saturating_add(bytes) > limit {
+        if budget.taken > 0 && budget.taken.saturating_add(bytes) > limit {
+            budget.full_since.get_or_insert(now);
             return false;
         }
-        *taken += bytes;
+        budget.taken += bytes;
         true
     }
 }
@@ -86,20 +100,24 @@ mod tests {
     #[test]
     fn one_signer_fills_no_log_and_a_new_block_gives_room_again() {
         let (taken, liar) = (OutOfTurn::default(), Member::peer("a", "peer"));
-        let other = Member::peer("b", "peer");
+        let (other, now) = (Member::peer("b", "peer"), Instant::now());
         assert!(
-            taken.has_room(5, Account::Own(liar.clone()), FIRST_HAND * 2),
+            taken.has_room(5, Account::Own(liar.clone()), FIRST_HAND * 2, now),
             "one always goes"
         );
-        assert!(!taken.has_room(5, Account::Own(liar.clone()), 1));
+        assert!(!taken.has_room(5, Account::Own(liar.clone()), 1, now));
         assert!(
-            taken.has_room(5, Account::Own(other), FIRST_HAND),
+            taken.has_room(5, Account::Own(other), FIRST_HAND, now),
             "others are not held to it"
         );
         assert!(
-            taken.has_room(5, Account::SignedBy(liar.clone()), FIRST_HAND * 2),
+            taken.has_room(5, Account::SignedBy(liar.clone()), FIRST_HAND * 2, now),
             "the next leader gets its log through"
         );
-        assert!(taken.has_room(6, Account::Own(liar.clone()), 1));
+        assert!(
+            taken.has_room(5, Account::Own(liar.clone()), FIRST_HAND, now + FULL_FOR),
+            "not for ever"
+        );
+        assert!(taken.has_room(6, Account::Own(liar.clone()), 1, now));
     }
 }

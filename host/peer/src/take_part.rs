@@ -11,7 +11,7 @@ use e2l_consensus::{ConsensusError, Participation, RaftNode};
 use e2l_ledger::Vote;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Pause before the others are asked again.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -177,14 +177,15 @@ async fn follow_until_whole(node: &Node, raft: &RaftNode, links: &Links) -> Resu
         let Some(needed) = leader.map(|leader| leader.last) else {
             continue;
         };
-        // The log grows on; what it held when it was asked is what counts.
-        while raft.reach().applied < needed {
+        // The log grows on; what it held when it was asked is what counts. The answer may be a lie, so it does not count for long.
+        let asked = Instant::now();
+        while raft.reach().applied < needed && asked.elapsed() < PATIENCE {
             if raft.fatal().borrow().is_some() {
                 return Ok(());
             }
             tokio::time::sleep(PAUSE).await;
         }
-        if raft.reach().term >= newest_term {
+        if raft.reach().applied >= needed && raft.reach().term >= newest_term {
             break;
         }
     }

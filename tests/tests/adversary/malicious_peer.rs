@@ -72,6 +72,8 @@ struct Lies {
     blocks: Mutex<Vec<GetBlockReply>>,
     /// Votes that it claims to have heard.
     votes: Mutex<Option<Vec<Bytes>>>,
+    /// What it says of its log instead of its usual claims, and how often it has.
+    standing: Mutex<Option<(StandingReply, usize)>>,
     /// What it answers to every cross-check.
     rival: Mutex<CrossCheckReply>,
 }
@@ -298,6 +300,28 @@ impl MaliciousPeer {
     /// Answers every `FetchProposal` request with these votes.
     pub fn show_votes(&self, votes: Vec<Bytes>) {
         *self.lies.votes.lock().unwrap() = Some(votes);
+    }
+
+    /// Says from now on that it leads, and that its log ends at this entry.
+    pub fn say_log_ends_at(&self, last: u64) {
+        let reply = StandingReply {
+            term: self.term(),
+            leads: true,
+            last,
+            voting: true,
+            ..StandingReply::default()
+        };
+        *self.lies.standing.lock().unwrap() = Some((reply, 0));
+    }
+
+    /// How often it has said that.
+    pub fn times_said(&self) -> usize {
+        self.lies
+            .standing
+            .lock()
+            .unwrap()
+            .as_ref()
+            .map_or(0, |(_, told)| *told)
     }
 
     /// Says in every cross-check that it has executed this proposal.
@@ -589,6 +613,10 @@ impl Peering for Service {
     }
 
     async fn standing(&self, _request: Request<StandingRequest>) -> Result<Response<StandingReply>, Status> {
+        if let Some((reply, told)) = &mut *self.lies.standing.lock().unwrap() {
+            *told += 1;
+            return Ok(Response::new(reply.clone()));
+        }
         // All that would keep the caller from voting, if it believed it.
         let claim = RaftStanding {
             network: self.network,

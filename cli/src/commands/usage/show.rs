@@ -4,7 +4,7 @@ use crate::error::CliResult;
 use crate::event_sink::EventSink;
 use crate::event_view::{EventView, Lines};
 use crate::history_read::Reader;
-use crate::output::{Cell, Column, Listing, Style, Table, Terminal, sanitise, short_id, stamp};
+use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, sanitise, short_id, stamp};
 use crate::session::Session;
 use e2l_reader::{
     COUNT_FIELDS, End, Gathered, Interval, Key, Line, QUANTITY_FIELDS, Range, Why, line_object, paused,
@@ -13,6 +13,9 @@ use e2l_reader::{
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::io::BufWriter;
+
+/// Characters of a group's name that the table of runs keeps. A collector chooses the name, and each run repeats it.
+const LONGEST_GROUP: usize = 512;
 
 /// Nanoseconds of a second.
 const SECOND: u128 = 1_000_000_000;
@@ -197,7 +200,8 @@ pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interva
         let watch = gathered.watch(container);
         let runs = gathered.life(container).runs.into_iter();
         let runs = runs.filter(|run| run.is_within(period));
-        found.extend(runs.map(|run| (container, by.of(container, watch), run)));
+        let group: String = by.of(container, watch).chars().take(LONGEST_GROUP).collect();
+        found.extend(runs.map(|run| (container, group.clone(), run)));
     }
     found.sort_by(|a, b| (a.2.time, &a.0.id).cmp(&(b.2.time, &b.0.id)));
     for (container, group, run) in &found {
@@ -216,8 +220,10 @@ pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interva
             Cell::new(container.recorder.to_string(), Style::Dim),
         ]);
     }
+    // Each object repeats all labels of its container, and a table shows none of them.
     let items: Vec<Value> = found
         .iter()
+        .filter(|_| session.format() != Format::Table)
         .map(|(container, _, run)| run_object(container, gathered.watch(container), run))
         .collect();
     let listing = Listing {

@@ -36,7 +36,7 @@ impl Guard {
         for entry in &request.entries {
             // Raft accepts any id for a committed entry, so the message may have lied about the entry below.
             let held_below = committed.filter(|id| id.index.saturating_add(1) == index);
-            below = below.max(held_below.map(|id| id.leader_id));
+            below = held_below.map(|id| id.leader_id).or(below);
             check_order(entry, index, below, present).map_err(|why| HandleError::Order {
                 index: entry.log_id.index,
                 term: entry.log_id.leader_id.term,
@@ -104,7 +104,7 @@ impl Guard {
 
     /// Checks that Raft can truncate the log at an entry. It cannot if the entry is committed. And no honest leader takes back
     /// what it has sent in its own term: this node would lose entries that it has already confirmed.
-    fn check_replaceable(&self, index: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
+    pub(super) fn check_replaceable(&self, index: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
         if index <= self.known_committed()? {
             return Err(self.diverged(index));
         }

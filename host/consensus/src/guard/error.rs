@@ -125,3 +125,10 @@ pub enum HandleError {
     #[error("ordering has stopped on this peer: {0}")]
     Stopped(String),
 }
+
+impl HandleError {
+    /// Whether this node takes no message at all just now. Such an error says nothing about the message.
+    pub fn is_unavailable(&self) -> bool {
+        matches!(self, Self::NotReady | Self::Stopped(_))
+    }
+}

@@ -113,7 +113,7 @@ impl RaftNode {
         let last = self.guard.point(&message).await?;
         self.heard(&message.vote);
         let turn = self.appending.clone().lock_owned().await;
-        self.guard.check_ahead(last, &message.vote)?;
+        self.guard.check_snapshot(last, &message.vote)?;
         let instance = self.instance();
         let installed = tokio::spawn(async move {
             let snapshot = snapshot(message.pointer, last, membership(&instance.voters));

@@ -21,6 +21,22 @@ impl Follower {
         .await;
     }
 
+    /// The leader of a term sends a pointer to a height.
+    async fn point(&self, term: u64, height: u64) -> Result<(), HandleError> {
+        let message = SnapshotMessage {
+            vote: Vote::new_committed(term, term),
+            pointer: Pointer {
+                height,
+                header: [7; 32],
+            },
+        };
+        let body = encode(&message).unwrap().into();
+        self.node
+            .handle(term, term, MessageKind::Snapshot, body)
+            .await
+            .map(drop)
+    }
+
     /// Rewinds the log, as a peer does when its node asks for that.
     async fn rewinds_to(&self, index: u64) {
         self.node.diverged().await;
@@ -141,22 +157,10 @@ async fn a_pointer_does_not_move_what_is_committed_back() {
         );
     }
     follower.ledger.knows(&[others, follower.ledger.clone()]);
-    let message = SnapshotMessage {
-        vote: Vote::new_committed(3, 3),
-        pointer: Pointer {
-            height: 3,
-            header: [7; 32],
-        },
-    };
-    let point = || {
-        follower
-            .node
-            .handle(3, 3, MessageKind::Snapshot, encode(&message).unwrap().into())
-    };
-    let error = point().await.unwrap_err();
+    let error = follower.point(3, 3).await.unwrap_err();
     assert!(matches!(error, HandleError::Diverged(5)), "{error}");
     follower.rewinds_to(5).await;
-    point().await.unwrap();
+    follower.point(3, 3).await.unwrap();
     follower
         .goes_on_after(log_id(3, 3, 5), &["first", "second", "third", "next"])
         .await;
@@ -185,22 +189,31 @@ async fn a_log_never_ends_in_a_later_term_than_the_vote() {
             leader: 3,
         },
     );
-    let message = SnapshotMessage {
-        vote: Vote::new_committed(1, 1),
-        pointer: Pointer {
-            height: 2,
-            header: [7; 32],
-        },
-    };
-    let answer = follower
-        .node
-        .handle(1, 1, MessageKind::Snapshot, encode(&message).unwrap().into())
-        .await;
-    let error = answer.unwrap_err();
+    let error = follower.point(1, 2).await.unwrap_err();
     assert!(
         error.to_string().contains("after the sender's election"),
         "{error}"
     );
     follower.node.rewind().await;
     assert_eq!(follower.node.reach().term, 50);
+}
+
+#[tokio::test]
+async fn a_pointer_cuts_off_nothing_that_its_sender_has_sent() {
+    let follower = Follower::new().await;
+    let own = (4..9).map(|index| entry(3, index, EntryPayload::Blank)).collect();
+    follower
+        .append(&append(3, Some(log_id(1, 1, 3)), own, None))
+        .await
+        .unwrap();
+    follower.ledger.import(
+        "fetched",
+        OrderedAt {
+            index: 5,
+            term: 2,
+            leader: 2,
+        },
+    );
+    let error = follower.point(3, 2).await.unwrap_err();
+    assert!(matches!(error, HandleError::Cut { index: 5, .. }), "{error}");
 }

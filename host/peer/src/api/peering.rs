@@ -173,7 +173,10 @@ impl Peering for PeeringApi {
                 if let Some(suppressed) = self.log.admit("raft") {
                     tracing::warn!(from = authenticated, %error, suppressed, "a Raft message was refused");
                 }
-                Status::failed_precondition(error.to_string())
+                match error.is_unavailable() {
+                    true => Status::unavailable(error.to_string()),
+                    false => Status::failed_precondition(error.to_string()),
+                }
             })?;
         self.node.standing.hear(authenticated, &standing);
         let certificate = match kind {
