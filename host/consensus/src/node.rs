@@ -11,7 +11,7 @@ use crate::followers::Followers;
 use crate::guard::Guard;
 use crate::instance::{Instance, Lasting};
 use crate::leadership::{Leadership, RaftRole};
-use crate::log_standing::step_down;
+use crate::log_standing::{step_down, vote_of};
 use crate::network::Network;
 use crate::options::RaftOptions;
 use crate::participation::{Participation, SharedParticipation};
@@ -92,6 +92,9 @@ impl RaftNode {
         let log = RaftLog::open(&options.dir)?;
         step_down(&log, options.node_id)?;
         log.note_height(options.height)?;
+        options
+            .reached
+            .note(&Vote::new(vote_of(&log)?.leader_id.term, NOBODY), None);
         let [lease, shortest] =
             [options.election_timeout_max_ms, options.election_timeout_min_ms].map(Duration::from_millis);
         let leadership = watch::Sender::new(Leadership::default());

@@ -1,6 +1,6 @@
 //! A leader gives the two honest peers different Raft logs, and goes. They go on without an operator.
 
-use super::malicious_peer::Story;
+use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::stage::{HONEST, Stage};
 use bytes::Bytes;
 use e2l_client::wire::{FetchBlocksRequest, StatusReply};
@@ -122,7 +122,7 @@ async fn a_copy_with_other_calls_gives_way_to_the_true_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rival_that_no_leader_has_signed_holds_nobody_up() {
+async fn a_rival_of_a_term_that_has_not_begun_holds_nobody_up() {
     let mut stage = stage().await;
     let (batch, rival) = (stage.batch(0), stage.batch(1));
     let mut story = stage.liar.beginning.clone();
@@ -198,4 +198,22 @@ async fn a_pointer_is_refused_while_nobody_proves_the_blocks_below_it() {
     assert!(refusal.message().contains("no peer proves block 1"), "{refusal}");
     stage.network.start_peer(HONEST[0]);
     stage.the_honest_order_a_request().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_made_up_rival_stops_ordering_only_while_it_is_named() {
+    let mut stage = stage().await;
+    let batch = stage.batch(0);
+    stage
+        .liar
+        .claim(stage.liar.sign(&stage.liar.beginning, now_nano(), batch));
+    stage.liar.append(HONEST[0], vec![None], true).await;
+    let names_the_liar =
+        |alarm: &String| alarm.contains(&format!("the peer of {ACTOR} says that it has executed"));
+    stage
+        .until("it is believed", PATIENCE, |all| {
+            all[0].alarms.iter().any(names_the_liar)
+        })
+        .await;
+    stage.the_honest_go_on(1).await;
 }

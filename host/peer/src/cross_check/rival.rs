@@ -39,12 +39,15 @@ impl Rival {
     /// Whether an honest peer could execute it after the proposal with this digest and entry. Only then does it hold this peer up.
     pub fn could_follow(&self, node: &Node, previous: Digest, below: &OrderedAt) -> bool {
         let (header, entry) = (self.header(), ordered_at(&node.anchor, self.header()));
-        // Any peer can sign a proposal of its own. It counts if that peer has led in its term or a later one.
-        let has_led = || entry.term == below.term || elected_in(node, self.raft_id) >= Some(entry.term);
+        // Any peer can sign a proposal of its own. But while one leader goes on, no later term has begun to sign it for.
+        let has_begun = || {
+            entry.term <= node.standing.reached().get().term
+                || elected_in(node, self.raft_id) >= Some(entry.term)
+        };
         (header.network, header.previous) == (node.network, previous)
             && entry.follows(below)
             && self.is_signed(node)
-            && (entry.leader != self.raft_id || has_led())
+            && (entry.leader != self.raft_id || has_begun())
     }
 
     fn is_signed(&self, node: &Node) -> bool {
