@@ -11,7 +11,7 @@ use crate::followers::Followers;
 use crate::guard::Guard;
 use crate::instance::{Instance, Lasting};
 use crate::leadership::{Leadership, RaftRole};
-use crate::log_standing::{step_down, vote_of};
+use crate::log_standing::step_down;
 use crate::network::Network;
 use crate::options::RaftOptions;
 use crate::participation::{Participation, SharedParticipation};
@@ -92,9 +92,6 @@ impl RaftNode {
         let log = RaftLog::open(&options.dir)?;
         step_down(&log, options.node_id)?;
         log.note_height(options.height)?;
-        options
-            .reached
-            .note(&Vote::new(vote_of(&log)?.leader_id.term, NOBODY), None);
         let [lease, shortest] =
             [options.election_timeout_max_ms, options.election_timeout_min_ms].map(Duration::from_millis);
         let leadership = watch::Sender::new(Leadership::default());
@@ -233,11 +230,13 @@ impl RaftNode {
     /// How far this node is now: what it has told others lies no farther, or its files were replaced by older ones.
     pub fn place(&self) -> Place {
         let LeaderId { term, node_id } = self.raft().server_metrics().borrow().vote.leader_id;
-        Place {
+        let place = Place {
             term,
             leader: node_id,
             entry: self.reach().last,
-        }
+        };
+        // openraft's metrics may lag behind its answers.
+        place.max(self.lasting.network.reached.get())
     }
 
     /// Hands a proposal to Raft; they get there in the order of the calls. The future resolves when the

@@ -15,7 +15,7 @@ pub struct Place {
     pub entry: u64,
 }
 
-/// The farthest [`Place`] that this node has told anyone since it was started. It begins in the term on disk. Nothing is told before it is on disk.
+/// The farthest [`Place`] that this node has told anyone since it was started. Nothing is told before it is on disk.
 #[derive(Debug, Default)]
 pub struct Reached(Mutex<Place>);
 

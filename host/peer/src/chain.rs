@@ -336,20 +336,11 @@ impl Chain {
             self.node.on_config(height + 1, config);
             self.config = self.node.config();
         }
-        let (below, ordered) = (
-            self.node.newest(),
-            ordered_at(&self.node.anchor, &block.proposal.header),
-        );
         let executed = Executed {
             header: block.header.clone(),
             view: Arc::new(self.node.store.view()),
-            ordered,
-            streak: if ordered.leader == below.ordered.leader {
-                below.streak + 1
-            } else {
-                1
-            },
-            transactions: below.transactions + u64::from(block.header.transactions),
+            ordered: ordered_at(&self.node.anchor, &block.proposal.header),
+            transactions: self.node.newest().transactions + u64::from(block.header.transactions),
         };
         for rival in self.node.on_executed(&block, executed, vote.is_some()) {
             if let Envelope::Batch(batch) = &*rival.envelope

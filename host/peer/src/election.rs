@@ -20,15 +20,6 @@ pub fn supporters(node: &Node, leader: u64, term: u64) -> BTreeSet<u64> {
         .collect()
 }
 
-/// The term in which a majority of the present voters has elected another peer, by the votes that it has shown last.
-pub fn elected_in(node: &Node, leader: u64) -> Option<u64> {
-    let first = Signed::<RaftStanding>::decode(node.standing.shown(leader).first()?).ok()?;
-    let (term, config) = (first.statement.term, node.config());
-    let supporters = supporters(node, leader, term);
-    let agrees = |(_, peer): &(_, &PeerConfig)| peer.raft_id == leader || supporters.contains(&peer.raft_id);
-    (2 * config.voters().filter(agrees).count() > config.voters().count()).then_some(term)
-}
-
 /// Keeps another peer's answer to a request for its vote, if it has voted for this one.
 pub fn hear_vote(node: &Node, standing: &Bytes, certificate: &Bytes) {
     let Ok(SignedStanding { standing, signature }) = SignedStanding::decode(standing) else {

@@ -9,6 +9,7 @@ use crate::links::Links;
 use crate::node::Node;
 use crate::proofs::DESCENDANTS;
 use crate::standing::ask_all;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,21 +30,32 @@ pub fn check_pile(node: &Node, leader: u64, height: u64) -> Result<(), String> {
             "its height {height} is more than {AHEAD} above this peer's newest block"
         ));
     }
-    let (voters, most) = (
-        config.voters().count(),
-        config.limits.max_unfinal_blocks.saturating_add(DESCENDANTS),
-    );
-    if config.finality.required(voters) < voters || newest.ordered.leader != leader {
-        return Ok(());
-    }
-    let unfinal = newest
-        .header
-        .height
-        .saturating_sub(node.with_finality(Finality::final_height));
-    if unfinal.min(newest.streak) >= most {
+    let voters = config.voters().count();
+    let most = config.limits.max_unfinal_blocks.saturating_add(DESCENDANTS);
+    let final_height = node.with_finality(Finality::final_height);
+    if config.finality.required(voters) == voters
+        && newest.header.height.saturating_sub(final_height) >= most
+        && node
+            .heights
+            .ordered_by(&peers_of_actor(node, leader), final_height)
+            >= most
+    {
         return Err(format!("{most} blocks of its leader wait to be final already"));
     }
     Ok(())
+}
+
+/// Raft ids of all peers that the actor of this one has ever had. An actor can replace its peer by itself.
+fn peers_of_actor(node: &Node, raft_id: u64) -> BTreeSet<u64> {
+    let epochs = node.anchor.epochs();
+    let peers = || epochs.iter().flat_map(|epoch| epoch.config.voters());
+    let actor = peers()
+        .find(|(_, peer)| peer.raft_id == raft_id)
+        .map(|(actor, _)| &actor.name);
+    peers()
+        .filter(|(other, _)| Some(&other.name) == actor)
+        .map(|(_, peer)| peer.raft_id)
+        .collect()
 }
 
 /// Asks the other peers for endorsements while many blocks wait to be final here. An actor may give its endorsements to the
@@ -51,15 +63,12 @@ pub fn check_pile(node: &Node, leader: u64, height: u64) -> Result<(), String> {
 pub async fn learn_finality(node: Arc<Node>, links: Arc<Links>) {
     loop {
         let known = node.with_finality(Finality::final_height);
-        let moves = tokio::time::timeout(PAUSE, node.until_final(known + 1))
-            .await
-            .is_ok();
+        tokio::time::sleep(PAUSE).await;
         let newest = node.newest().header.height;
-        if moves
+        if node.with_finality(Finality::final_height) > known
             || newest.saturating_sub(known) < node.config().limits.max_unfinal_blocks
             || node.is_disputed()
         {
-            tokio::time::sleep(PAUSE).await;
             continue;
         }
         for answer in ask_all(&node, &links).await {

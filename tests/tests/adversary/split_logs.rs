@@ -122,13 +122,13 @@ async fn a_copy_with_other_calls_gives_way_to_the_true_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rival_of_a_term_that_has_not_begun_holds_nobody_up() {
+async fn a_rival_that_its_leader_has_not_signed_holds_nobody_up() {
     let mut stage = stage().await;
     let (batch, rival) = (stage.batch(0), stage.batch(1));
     let mut story = stage.liar.beginning.clone();
     let mut rival = stage.liar.sign(&story, story.time_nano, rival);
-    // Nobody has elected the liar in that term.
     rival.header.term += 1;
+    rival.header.leader.actor = HONEST[0].to_owned();
     let rival = e2l_ledger::SignedProposal::sign(
         rival.header,
         rival.certificates,

@@ -1,7 +1,6 @@
 //! A proposal that another peer names in its answer, and whether to believe it.
 
 use crate::catch_up::ordered_at;
-use crate::election::elected_in;
 use crate::links::Link;
 use crate::node::Node;
 use e2l_client::wire::CrossCheckReply;
@@ -13,9 +12,7 @@ use std::fmt;
 /// A proposal that another peer says it has executed, or is about to. Nothing of it is checked yet.
 pub struct Rival {
     /// The actor whose peer says so.
-    pub actor: String,
-    /// Raft id of that peer.
-    raft_id: u64,
+    actor: String,
     pub(super) proposal: Signed<ProposalHeader>,
     pub(super) is_executed: bool,
 }
@@ -25,7 +22,6 @@ impl Rival {
     pub(super) fn of(link: &Link, reply: &CrossCheckReply) -> Option<Self> {
         Some(Self {
             actor: link.actor.clone(),
-            raft_id: link.peer.raft_id,
             proposal: Signed::decode(&reply.rival).ok()?,
             is_executed: reply.executed,
         })
@@ -37,17 +33,14 @@ impl Rival {
     }
 
     /// Whether an honest peer could execute it after the proposal with this digest and entry. Only then does it hold this peer up.
+    ///
+    /// A peer may have signed the rival itself, and need not prove that it was elected. An honest leader cannot always prove that,
+    /// and ignoring its block would fork the ledger.
     pub fn could_follow(&self, node: &Node, previous: Digest, below: &OrderedAt) -> bool {
         let (header, entry) = (self.header(), ordered_at(&node.anchor, self.header()));
-        // Any peer can sign a proposal of its own. But while one leader goes on, no later term has begun to sign it for.
-        let has_begun = || {
-            entry.term <= node.standing.reached().get().term
-                || elected_in(node, self.raft_id) >= Some(entry.term)
-        };
         (header.network, header.previous) == (node.network, previous)
             && entry.follows(below)
             && self.is_signed(node)
-            && (entry.leader != self.raft_id || has_begun())
     }
 
     fn is_signed(&self, node: &Node) -> bool {

@@ -23,8 +23,6 @@ pub struct Executed {
     pub view: Arc<View>,
     /// The entry of the Raft log that its block came of.
     pub ordered: OrderedAt,
-    /// How many blocks in a row that entry's leader has ordered since this process began.
-    pub streak: u64,
     /// Transactions of all blocks up to here.
     pub transactions: u64,
 }
@@ -65,7 +63,6 @@ impl Heights {
         let proposal = view.proposal_statement(tip.height)?;
         let newest = Executed {
             header: tip.header,
-            streak: 0,
             transactions,
             view,
             ordered: proposal.map_or_else(OrderedAt::default, |proposal| {
@@ -141,6 +138,16 @@ impl Heights {
     /// Follows the newest final height.
     pub(super) fn watch_finalized(&self) -> watch::Receiver<Option<Finalized>> {
         self.finalized.subscribe()
+    }
+
+    /// How many blocks above a final height the leaders with these Raft ids have ordered. Blocks from before this process began
+    /// are not counted.
+    pub fn ordered_by(&self, leaders: &BTreeSet<u64>, final_height: u64) -> u64 {
+        let open = self.open.lock();
+        let above = open.range(final_height.saturating_add(1)..);
+        above
+            .filter(|(_, block)| leaders.contains(&block.ordered.leader))
+            .count() as u64
     }
 
     /// A final height, if it is the newest or one of the last before.
