@@ -48,6 +48,8 @@ pub mod toolchain;
 pub mod entry_value;
 #[path = "../../cli/src/proof_file.rs"]
 pub mod proof_file;
+#[path = "../../cli/src/replace_file.rs"]
+pub mod replace_file;
 
 #[path = "../../collector/src/source/engine_event.rs"]
 pub mod engine_event;

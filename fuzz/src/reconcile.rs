@@ -7,4 +7,4 @@ mod inventory;
 mod known;
 
 pub use inventory::Phase;
-pub use known::Known;
+pub use known::{Known, Limits};

@@ -2,8 +2,11 @@
 //! and its next term then ends that leader's. So its elections are off, and a node first asks the others whether they would
 //! vote for it (Raft's "pre-vote"): that changes nothing anywhere. It stands when a majority would.
 
+use crate::application::Application;
 use crate::participation::{Participation, SharedParticipation};
 use crate::patience::Patience;
+use crate::rewind::MAX_ABOVE_BLOCK;
+use crate::state_machine::Progress;
 use crate::transport::{MessageKind, Transport};
 use crate::types::{TypeConfig, decode, encode};
 use bytes::Bytes;
@@ -132,6 +135,8 @@ pub(crate) struct Candidate {
     pub participation: Arc<SharedParticipation>,
     pub elections: Arc<Elections>,
     pub transport: Arc<dyn Transport>,
+    pub application: Arc<dyn Application>,
+    pub progress: Arc<Progress>,
 }
 
 impl Candidate {
@@ -150,7 +155,7 @@ impl Candidate {
             self.elections.tell(true);
             // The founder stands first: see `RaftNode::initialize`.
             let is_founded = metrics.current_term > 0 || metrics.last_log_index > Some(0);
-            if !is_founded || !self.may_stand() {
+            if !is_founded || !self.may_stand() || self.is_bloated(metrics.last_log_index) {
                 self.elections.wait(Duration::ZERO);
                 continue;
             }
@@ -173,6 +178,20 @@ impl Candidate {
             && self.elections.reached.load(Ordering::Acquire)
             && *self.elections.held_back.lock() <= Instant::now()
             && self.voters.contains(&self.node_id)
+    }
+
+    /// Whether a log that ends at this index has too many entries without a block. If so, asks for a rewind.
+    fn is_bloated(&self, last: Option<u64>) -> bool {
+        let above = last
+            .unwrap_or(0)
+            .saturating_sub(self.application.newest_block().ordered.index);
+        let is_bloated = above > MAX_ABOVE_BLOCK / 2;
+        if is_bloated {
+            self.progress
+                .divergence
+                .report(format!("no block has come of its last {above} entries"));
+        }
+        is_bloated
     }
 
     /// Whether a majority would vote for this node.

@@ -85,6 +85,8 @@ impl Instance {
             participation: node.participation.clone(),
             elections: node.elections.clone(),
             transport: node.network.transport.clone(),
+            application: node.application.clone(),
+            progress: node.progress.clone(),
         };
         work.spawn(candidate.run());
         let told = (node.leadership.clone(), node.fatal.clone());

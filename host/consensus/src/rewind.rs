@@ -13,6 +13,9 @@ use tokio::sync::watch;
 
 /// No node has this id.
 pub(crate) const NOBODY: u64 = 0;
+/// Most entries that a follower takes above that of its newest block. A node with more than half as many rewinds its log
+/// instead of standing for election: its own entries must find room.
+pub(crate) const MAX_ABOVE_BLOCK: u64 = 1024;
 
 /// Why the log must be rewound, once something has found that it must.
 #[derive(Default)]

@@ -159,12 +159,9 @@ impl LedgerApplication {
         ))
     }
 
-    /// Whether there is room for a proposal that does not come next.
+    /// Whether there is room for a proposal.
     fn check_room(&self, leader: u64, header: &ProposalHeader, bytes: usize) -> Result<(), Objection> {
         let (newest, signer) = (self.node.newest().header.height, &header.leader);
-        if comes_next(header, newest) {
-            return Ok(());
-        }
         let mut epochs = self.node.anchor.epochs().into_iter();
         let is_own = epochs.any(|epoch| {
             let peer = epoch.config.peer_of(signer);
@@ -178,7 +175,7 @@ impl LedgerApplication {
             return Ok(());
         }
         Err(early(format!(
-            "{signer} has sent much for later heights, and no block came of it yet"
+            "{signer} has proposed much, and no block came of it yet"
         )))
     }
 

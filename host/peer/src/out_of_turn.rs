@@ -1,6 +1,6 @@
-//! Limits on proposals that a peer must append before it has executed the blocks below them.
+//! Limits on proposals that a peer appends before it knows whether a block comes of them.
 //!
-//! The peer cannot fully check such proposals, so a malicious leader could fill its Raft log with invalid ones.
+//! A malicious leader could fill the peer's Raft log with void ones.
 //! Each must therefore be signed by a peer of the network. Each signer also has a budget of bytes, which every new block resets.
 //! A full budget is also reset after a while: an honest leader may have taken more than one budget between two blocks.
 
@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 /// Most bytes that a leader may send of its own proposals before another block is executed here.
 const FIRST_HAND: usize = 64 << 20;
 /// Most bytes that later leaders may send of them. It is more than an honest one can have taken first hand, or its log would not get through.
-const SECOND_HAND: usize = 8 * FIRST_HAND;
+const SECOND_HAND: usize = 2 * FIRST_HAND;
 /// How long nothing more is taken once a budget is used up.
 const FULL_FOR: Duration = Duration::from_secs(20);
 

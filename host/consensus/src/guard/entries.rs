@@ -1,7 +1,8 @@
 //! Judges the entries of a message: their order, and how they fit what the log holds.
 
 use super::{Guard, HandleError, MAX_BODY};
-use crate::application::Incoming;
+use crate::application::{Incoming, Refusal};
+use crate::rewind::MAX_ABOVE_BLOCK;
 use crate::types::{TypeConfig, proposal};
 use openraft::raft::AppendEntriesRequest;
 use openraft::{Entry, EntryPayload, LeaderId, LogId, Vote};
@@ -47,7 +48,27 @@ impl Guard {
                 fresh.push(entry);
             }
         }
+        self.check_distance(&fresh)?;
         self.check_fresh(present, &fresh)
+    }
+
+    /// Checks that the log does not grow far beyond its newest block. Another node would need long to fetch and apply all that.
+    fn check_distance(&self, fresh: &[&Entry<TypeConfig>]) -> Result<(), Refusal> {
+        let limit = self
+            .application
+            .newest_block()
+            .ordered
+            .index
+            .saturating_add(MAX_ABOVE_BLOCK);
+        let too_far = fresh.iter().find(|entry| entry.log_id.index > limit);
+        too_far.map_or(Ok(()), |entry| {
+            Err(Refusal {
+                index: entry.log_id.index,
+                why: format!("it is more than {MAX_ABOVE_BLOCK} entries above that of the newest block"),
+                for_now: true,
+                is_early: true,
+            })
+        })
     }
 
     /// Checks the entry that a message is to follow. Raft truncates the log there if it holds another one that is not committed.

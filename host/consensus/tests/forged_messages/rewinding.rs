@@ -217,3 +217,24 @@ async fn a_pointer_cuts_off_nothing_that_its_sender_has_sent() {
     let error = follower.point(3, 2).await.unwrap_err();
     assert!(matches!(error, HandleError::Cut { index: 5, .. }), "{error}");
 }
+
+#[tokio::test]
+async fn entries_without_a_block_are_bounded_and_given_up_before_an_election() {
+    let follower = Follower::new().await;
+    let mut answer = AppendEntriesResponse::Success;
+    for first in (4..1100).step_by(250) {
+        let blanks = (first..first + 250)
+            .map(|index| entry(1, index, EntryPayload::Blank))
+            .collect();
+        answer = follower
+            .append(&append(1, Some(log_id(1, 1, first - 1)), blanks, None))
+            .await
+            .unwrap();
+    }
+    // The newest block has entry 2.
+    assert_eq!(
+        answer,
+        AppendEntriesResponse::PartialSuccess(Some(log_id(1, 1, 1026)))
+    );
+    follower.rewinds_to(2).await;
+}
