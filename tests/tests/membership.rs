@@ -1,5 +1,6 @@
 //! Actors and their peers come and go while events flow, with the command line.
 
+use crate::governance::propose_removal;
 use e2l_ledger::{Approval, GenesisFile, Role};
 use e2l_tests::{
     Members, Network, Newcomer, PATIENCE, SteadyLoad, event, free_addresses, record, said, wait_until,
@@ -388,4 +389,26 @@ fn an_actor_loses_its_vote_while_one_of_four_is_down() {
     approved(&network, &["developer"], &id);
     assert_eq!(proposal(&fourth.e2l(&["proposal", "approve", &id])), id);
     record(&network, 1, "eventdb", event("after-the-change", "start"));
+}
+
+#[test]
+fn a_new_voter_is_not_needed_before_the_block_that_admits_it_is_final() {
+    let mut network = Network::laid_out(&free_addresses(), 1, &["--finality", "all"]);
+    network.start_peers();
+    let mut fourth = Newcomer::of(&network, "fourth", &[]);
+    network.decide(&["peer", "join", &fourth.file()]);
+    network.kill_peer("user");
+    let applied = || status(&network, "provider")["applied_height"].as_u64().unwrap();
+    let admitted = applied();
+    fourth.start_peer();
+    wait_until("it has said that it is ready", PATIENCE, || {
+        (applied() > admitted).then_some(())
+    });
+    // That block is not final, so the fourth peer cannot fetch it. Two of four could order nothing more.
+    let (mut proposing, _) = propose_removal(&network, "provider", "user");
+    wait_until("the next request is ordered", PATIENCE, || {
+        (applied() > admitted + 1).then_some(())
+    });
+    proposing.kill().unwrap();
+    proposing.wait().unwrap();
 }

@@ -168,7 +168,7 @@ pub trait Application: Send + Sync + 'static {
     /// Raft ids of the other nodes whose signatures this node has that they have voted for `leader` in `term`, or followed it.
     fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64>;
 
-    /// Raft ids of the peers that vote about the block after the newest one.
+    /// Raft ids of the peers that order the block after the newest one.
     fn voters(&self) -> BTreeSet<u64>;
 
     /// The voters that governance has decided on, as far as is known here: those of the genesis first. Asked with every

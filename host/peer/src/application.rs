@@ -7,6 +7,7 @@ use crate::chain_thread::ChainThread;
 use crate::cross_check::cross_check;
 use crate::election::supporters;
 use crate::evidence::check_proposals;
+use crate::finality::Finality;
 use crate::links::Links;
 use crate::node::{Executed, Node};
 use crate::out_of_turn::{Account, OutOfTurn, check_signed};
@@ -388,7 +389,11 @@ impl Application for LedgerApplication {
     }
 
     fn voters(&self) -> BTreeSet<u64> {
-        voters(&self.node.config())
+        // A new voter gets its first blocks by fetching final ones. It cannot take part before the block that admits it is final.
+        let first_unfinal = self.node.with_finality(Finality::final_height).saturating_add(1);
+        let decided = voters(&self.node.config());
+        let seated = &decided & &voters(&self.node.anchor.config_at(first_unfinal));
+        if seated.is_empty() { decided } else { seated }
     }
 
     fn electorates(&self) -> Arc<[Electorate]> {

@@ -4,6 +4,7 @@
 use crate::admission::{Brought, QUOTA_RETRY_MS, check};
 use crate::links::{Link, Links};
 use crate::node::Node;
+use crate::outlook::named_by_others;
 use crate::pool::Pooled;
 use e2l_client::refusal;
 use e2l_client::wire::{ForwardRequest, ForwardedEnvelope, Refusal, refusal::Reason};
@@ -51,6 +52,10 @@ impl Leads {
 
 /// Who takes this peer's work: term and Raft id.
 fn leader(node: &Node, leadership: &Leadership) -> Option<(u64, u64)> {
+    // No leader speaks to a peer without a vote.
+    if !node.me.votes_under(&node.config()) {
+        return named_by_others(node, Instant::now()).map(|named| (named.term, named.raft_id));
+    }
     if let Some(leader) = leadership.leader {
         return Some((leadership.term, leader));
     }

@@ -1,7 +1,7 @@
 //! Looks all the time how the network stands, and raises an alarm when somebody is away or the ledger stands still.
 
 use crate::node::Node;
-use crate::outlook::most_named;
+use crate::outlook::named_by_others;
 use crate::reach;
 use crate::situation::{Leaderless, PATIENCE, Sight};
 use e2l_consensus::{Participation, RaftNode};
@@ -77,12 +77,7 @@ fn leaderless(node: &Node, raft: &RaftNode, away: &BTreeSet<String>, now: Instan
 /// Who leads is what the others say when this peer does not hear it.
 fn as_others_say(node: &Node, away: &BTreeSet<String>, now: Instant) -> Leaderless {
     let (config, me) = (node.config(), &node.me.member().actor);
-    let others = config.voters().filter(|(actor, _)| actor.name != *me);
-    let said = others.filter_map(|(actor, _)| {
-        let said = node.heard_peers.outlook(&actor.name, now)?;
-        Some((actor.name.clone(), said))
-    });
-    let Some(named) = most_named(said) else {
+    let Some(named) = named_by_others(node, now) else {
         return Leaderless::Nobody;
     };
     match config.actor_of_raft_id(named.raft_id) {

@@ -88,22 +88,32 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
 
 /// Gives Raft the voters that the ledger names. No leader has a say in that. Runs until the process ends.
 pub async fn follow_voters(node: Arc<Node>, raft: Arc<RaftNode>) {
-    let mut config = node.configs.watch_next();
+    let (mut config, mut finalized) = (node.configs.watch_next(), node.watch_finalized());
     loop {
         if !raft.has_ledgers_voters() {
-            hand_over(&node).await;
+            hand_over(&node, &raft).await;
             raft.adopt_voters().await;
             tracing::info!("the Raft group has the voters that the actors have decided on");
         }
-        if config.changed().await.is_err() {
+        let changed = tokio::select! {
+            changed = config.changed() => changed,
+            changed = finalized.changed() => changed,
+        };
+        if changed.is_err() {
             return;
         }
     }
 }
 
-/// Waits until the newest block is final, for at most [`HAND_OVER`].
-async fn hand_over(node: &Node) {
-    let _ = tokio::time::timeout(HAND_OVER, node.until_final(node.newest().header.height)).await;
+/// Waits until a leader's proposals are applied and the newest block is final, for at most [`HAND_OVER`].
+async fn hand_over(node: &Node, raft: &RaftNode) {
+    let settled = async {
+        while raft.leadership().borrow().is_leader() && raft.reach().applied < raft.reach().last {
+            tokio::time::sleep(HAND_OVER / 200).await;
+        }
+        node.until_final(node.newest().header.height).await;
+    };
+    let _ = tokio::time::timeout(HAND_OVER, settled).await;
 }
 
 /// Votes while the configuration says so, and observes otherwise. Runs until the process ends.
@@ -132,7 +142,7 @@ pub async fn serve_in_role(
             },
         }
         tracing::warn!("this peer does not vote any more");
-        hand_over(&node).await;
+        hand_over(&node, &raft).await;
         raft.resign().await;
     }
 }

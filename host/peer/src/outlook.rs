@@ -5,6 +5,7 @@ use crate::node::Node;
 use e2l_client::wire::Outlook;
 use e2l_consensus::Leadership;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 
 /// What this peer tells. Whom it follows it has heard itself: nobody repeats what others say.
 pub fn outlook(node: &Node, leadership: &Leadership) -> Outlook {
@@ -26,8 +27,18 @@ pub struct NamedLeader {
     pub by: BTreeSet<String>,
 }
 
+/// The leader that most of the other voters name now.
+pub fn named_by_others(node: &Node, now: Instant) -> Option<NamedLeader> {
+    let (config, me) = (node.config(), &node.me.member().actor);
+    let others = config.voters().filter(|(actor, _)| actor.name != *me);
+    most_named(
+        others
+            .filter_map(|(actor, _)| Some((actor.name.clone(), node.heard_peers.outlook(&actor.name, now)?))),
+    )
+}
+
 /// Whom most name, or, if several are named as often, the one of the newest term; `None` if nobody is.
-pub fn most_named(said: impl IntoIterator<Item = (String, Outlook)>) -> Option<NamedLeader> {
+fn most_named(said: impl IntoIterator<Item = (String, Outlook)>) -> Option<NamedLeader> {
     let mut named: BTreeMap<(u64, u64), BTreeSet<String>> = BTreeMap::new();
     for (actor, outlook) in said.into_iter().filter(|(_, outlook)| outlook.leader > 0) {
         let by = named.entry((outlook.term, outlook.leader)).or_default();

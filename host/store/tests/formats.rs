@@ -63,12 +63,12 @@ fn write(dir: &Path) {
 }
 
 #[test]
-fn a_ledger_and_a_raft_log_of_format_1_are_read() {
+fn a_ledger_and_a_raft_log_of_format_2_are_read() {
     if std::env::var("E2L_BLESS").is_ok() {
-        write(&kept(1));
+        write(&kept(2));
     }
     let dir = tempfile::tempdir().unwrap();
-    copy(&kept(1), dir.path());
+    copy(&kept(2), dir.path());
     let (ledger, raft) = open(dir.path());
     let (tip, view) = (ledger.tip().unwrap(), ledger.view());
     assert_eq!(
@@ -86,4 +86,18 @@ fn a_ledger_and_a_raft_log_of_format_1_are_read() {
     let entries_read = view.log_read(&all_log(), 0, 100).unwrap();
     assert_eq!(entries_read.len() as u64, BLOCKS * EVENTS);
     assert_eq!(raft.entries(0..10).unwrap(), entries());
+}
+
+/// No release has written format 1: builds before the first release did.
+#[test]
+fn a_ledger_of_format_1_is_named_and_is_not_taken_for_damage() {
+    let dir = tempfile::tempdir().unwrap();
+    copy(&kept(1), dir.path());
+    let error = LedgerStore::open(&dir.path().join("ledger"), &StoreOptions::default())
+        .err()
+        .unwrap();
+    assert!(
+        !error.is_damage() && error.to_string().contains("format 1"),
+        "{error}"
+    );
 }

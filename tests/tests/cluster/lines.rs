@@ -127,3 +127,21 @@ fn a_peer_that_the_others_cannot_call_does_not_keep_the_lead_and_still_takes_wor
         (metric(&text, "e2l_peer_alarms") == 1).then_some(())
     });
 }
+
+#[test]
+fn a_peer_without_a_vote_passes_events_on() {
+    let addresses = free_addresses();
+    let mut network = Network::laid_out(&addresses, 1, &[]);
+    network.start_peers();
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let mut collector = runtime.block_on(async { collector_at(&network, 1, "user", &addresses[2]) });
+    network.decide(&["proposal", "create", "vote", "user", "no"]);
+    wait_until("it has forgotten its leader", PATIENCE, || {
+        let status = network.json("user", &["peer", "status"]);
+        let leader = &status.get(0).unwrap_or(&status)["leader"];
+        leader.as_str().is_none_or(str::is_empty).then_some(())
+    });
+    runtime
+        .block_on(collector.submit(vec![event("web", "start")]))
+        .unwrap();
+}
