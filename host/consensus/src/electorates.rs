@@ -12,8 +12,11 @@ impl Electorates {
     /// have got to this node alone.
     pub(crate) fn have_elected(&self, from: u64, leader: u64, supporters: &BTreeSet<u64>) -> bool {
         let agrees = |id: &&u64| **id == leader || supporters.contains(id);
-        let is_majority =
-            |known: &Electorate| 2 * known.voters.iter().filter(agrees).count() > known.voters.len();
+        // Half of four or more is a majority once one of them has left, and this node may not know of that yet.
+        let is_majority = |known: &Electorate| {
+            let votes = known.voters.iter().filter(agrees).count();
+            2 * votes > known.voters.len() || (votes > 1 && 2 * votes == known.voters.len())
+        };
         let newest_first = || self.0.iter().rev();
         let current = newest_first().find(|known| known.from <= from);
         let is_other =
@@ -71,6 +74,19 @@ mod tests {
         assert!(!elected(12, 7, &[8, 9]), "they have left long ago");
         assert!(elected(5, 7, &[8]) && elected(0, 4, &[5, 1]));
         assert!(!Electorates([].into()).have_elected(0, 1, &BTreeSet::new()));
+    }
+
+    #[test]
+    fn half_of_the_voters_may_be_a_majority_of_those_who_stay() {
+        let elected = |voters: &[u64], supporters: &[u64]| {
+            Electorates([electorate(0, voters)].into()).have_elected(
+                0,
+                1,
+                &supporters.iter().copied().collect(),
+            )
+        };
+        assert!(elected(&[1, 2, 3, 4], &[2]));
+        assert!(!elected(&[1, 2, 3, 4], &[]) && !elected(&[1, 2], &[]));
     }
 
     #[test]

@@ -389,10 +389,22 @@ impl Application for LedgerApplication {
     }
 
     fn voters(&self) -> BTreeSet<u64> {
-        // A new voter gets its first blocks by fetching final ones. It cannot take part before the block that admits it is final.
         let first_unfinal = self.node.with_finality(Finality::final_height).saturating_add(1);
-        let decided = voters(&self.node.config());
-        let seated = &decided & &voters(&self.node.anchor.config_at(first_unfinal));
+        let (before, decided) = (
+            voters(&self.node.anchor.config_at(first_unfinal)),
+            voters(&self.node.config()),
+        );
+        // A voter that leaves may be the only one that has executed the change. The others then need it to elect a leader.
+        if self
+            .node
+            .me
+            .raft_id()
+            .is_some_and(|me| before.contains(&me) && !decided.contains(&me))
+        {
+            return before;
+        }
+        // A new voter gets its first blocks by fetching final ones. It cannot take part before the block that admits it is final.
+        let seated = &decided & &before;
         if seated.is_empty() { decided } else { seated }
     }
 

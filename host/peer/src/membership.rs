@@ -142,8 +142,16 @@ pub async fn serve_in_role(
             },
         }
         tracing::warn!("this peer does not vote any more");
-        hand_over(&node, &raft).await;
-        raft.resign().await;
+        // It may be the only peer that has executed that block, so it takes part in Raft until the block is final.
+        let resigning = async {
+            node.until_final(node.newest().header.height).await;
+            raft.resign().await;
+            std::future::pending().await
+        };
+        tokio::select! {
+            observed = observe(&node, &links, &chain) => observed?,
+            () = resigning => {}
+        }
     }
 }
 
@@ -157,9 +165,14 @@ pub async fn leave_when_removed(node: Arc<Node>) {
     let from = node.anchor.newest_from();
     let before = node.anchor.config_at(from.saturating_sub(1));
     if node.me.votes_under(&before) {
-        let reached = node.until_final(from.saturating_sub(1));
-        // The others need not tell it: to them it is a stranger.
-        let _ = tokio::time::timeout(FAREWELL, reached).await;
+        // Peers that have executed its removal take it for a stranger, and need not tell it. Peers that still answer may need it.
+        let is_needed = || {
+            node.config()
+                .voters()
+                .any(|(actor, _)| node.heard_peers.is_linked(&actor.name))
+        };
+        let reached = || tokio::time::timeout(FAREWELL, node.until_final(from.saturating_sub(1)));
+        while reached().await.is_err() && is_needed() {}
         tokio::time::sleep(LINGER).await;
     }
     node.stopping.demand(no_peer_since(&node, from));
