@@ -98,8 +98,6 @@ struct Next {
     raft_index: u64,
     height: u64,
     time_nano: i64,
-    /// How many blocks this peer has proposed since it began to lead.
-    own_blocks: u64,
 }
 
 async fn lead(
@@ -142,7 +140,6 @@ async fn lead(
             raft_index: last_entry + 1 + (head.height - tip.height),
             height: head.height + 1,
             time_nano: now_nano().max(head.time_nano),
-            own_blocks: head.height - tip.height,
         };
         let cut = if in_flight.len() >= IN_FLIGHT || head.is_undecided(node) {
             Cut::Wait
@@ -259,8 +256,11 @@ fn cut(node: &Node, next: Next, in_flight: usize, head: &Head, oldest: &mut Opti
     };
     let unfinal = head.height.saturating_sub(final_height);
     if let Some(surplus) = unfinal.checked_sub(limits.max_unfinal_blocks) {
-        // An earlier leader's blocks do not count: it may have piled them up to delay its removal.
-        let pace = governance_pace(surplus.min(next.own_blocks));
+        // Another leader's blocks do not count: it may have piled them up to delay its removal. This peer's blocks of earlier terms do.
+        let own_blocks = node
+            .heights
+            .ordered_by(&node.me.raft_id().into_iter().collect(), final_height);
+        let pace = governance_pace(surplus.min(own_blocks));
         return cut_governance(node, (next, limit), in_flight, head, pace);
     }
     let full = waiting.transactions >= limit.transactions || waiting.bytes >= limit.bytes;
