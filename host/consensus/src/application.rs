@@ -171,6 +171,11 @@ pub trait Application: Send + Sync + 'static {
     /// Raft ids of the peers that order the block after the newest one.
     fn voters(&self) -> BTreeSet<u64>;
 
+    /// Raft ids of the peers that do not vote, and are sent the log all the same.
+    fn learners(&self) -> BTreeSet<u64> {
+        BTreeSet::new()
+    }
+
     /// The voters that governance has decided on, as far as is known here: those of the genesis first. Asked with every
     /// message.
     fn electorates(&self) -> Arc<[Electorate]>;

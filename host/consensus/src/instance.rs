@@ -6,6 +6,7 @@ use crate::error::ConsensusError;
 use crate::leadership::Leadership;
 use crate::log_standing::vote_of;
 use crate::log_store::LogStore;
+use crate::members::Members;
 use crate::network::Network;
 use crate::participation::SharedParticipation;
 use crate::rewind::NOBODY;
@@ -14,7 +15,6 @@ use crate::tasks::{Proposed, bound_log, follow, hand_over, watch_refusals};
 use crate::types::{TypeConfig, encode, encode_entry};
 use e2l_store::RaftLog;
 use openraft::{Config, Entry, EntryPayload, LogId, Raft, Vote};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
@@ -40,21 +40,21 @@ pub(crate) struct Lasting {
 /// A running openraft, and the tasks beside it.
 pub(crate) struct Instance {
     pub raft: Raft<TypeConfig>,
-    pub voters: BTreeSet<u64>,
+    pub members: Members,
     pub proposals: mpsc::Sender<Proposed>,
     machine: StateMachine,
     tasks: parking_lot::Mutex<Option<JoinHandle<()>>>,
 }
 
 impl Instance {
-    /// Starts openraft on the log as it is, with these voters.
-    pub async fn start(node: &Lasting, voters: BTreeSet<u64>) -> Result<Self, ConsensusError> {
+    /// Starts openraft on the log as it is, with these members.
+    pub async fn start(node: &Lasting, members: Members) -> Result<Self, ConsensusError> {
         let not_started = |error: &dyn std::fmt::Display| ConsensusError::Start(error.to_string());
         begin(&node.log)?;
         let machine = StateMachine::new(node.application.clone(), node.log.clone())?;
         let store = LogStore::new(node.log.clone())?;
         let recent = store.recent();
-        let machine = machine.of_group(&voters, node.progress.clone(), recent.clone());
+        let machine = machine.of_group(&members, node.progress.clone(), recent.clone());
         catch_up_term(&node.log, machine.applied_term())?;
         let raft = Raft::new(
             node.node_id,
@@ -80,7 +80,7 @@ impl Instance {
         work.spawn(hand_over(raft.clone(), queue));
         let candidate = Candidate {
             node_id: node.node_id,
-            voters: voters.clone(),
+            voters: members.voters.clone(),
             raft: raft.clone(),
             participation: node.participation.clone(),
             elections: node.elections.clone(),
@@ -93,7 +93,7 @@ impl Instance {
         let tasks = follow(&raft, node.elections.leaderless(), told, work);
         Ok(Self {
             raft,
-            voters,
+            members,
             proposals,
             machine,
             tasks: Some(tasks).into(),

@@ -25,6 +25,7 @@ mod instance;
 mod leadership;
 mod log_standing;
 mod log_store;
+mod members;
 mod network;
 mod node;
 mod options;

@@ -12,6 +12,7 @@ use crate::guard::Guard;
 use crate::instance::{Instance, Lasting};
 use crate::leadership::{Leadership, RaftRole};
 use crate::log_standing::step_down;
+use crate::members::Members;
 use crate::network::Network;
 use crate::options::RaftOptions;
 use crate::participation::{Participation, SharedParticipation};
@@ -114,9 +115,9 @@ impl RaftNode {
             leadership,
             fatal: watch::Sender::new(None),
         };
-        let instance = Instance::start(&lasting, lasting.application.voters()).await?;
+        let instance = Instance::start(&lasting, Members::of(&*lasting.application)).await?;
         let guard = Arc::new(Guard::new(&lasting));
-        guard.restarted(&instance.voters);
+        guard.restarted(&instance.members.voters);
         Ok(Self {
             lasting,
             instance: RwLock::new(Arc::new(instance)),

@@ -1,17 +1,17 @@
 //! openraft's state machine over the application.
 
 use crate::application::{Application, ApplicationError, Applied, Committed, OrderedAt};
+use crate::members::Members;
 use crate::recent_entries::RecentEntries;
 use crate::rewind::Divergence;
 use crate::types::{Marker, Pointer, TypeConfig, encode, log_id};
 use e2l_store::RaftLog;
 use openraft::storage::RaftStateMachine;
 use openraft::{
-    AnyError, EmptyNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, Membership, OptionalSend,
+    AnyError, EmptyNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, OptionalSend,
     RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StorageIOError, StoredMembership,
 };
 use parking_lot::Mutex;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -49,14 +49,6 @@ fn failed(error: &dyn std::fmt::Display, verb: ErrorVerb) -> StorageError<u64> {
     .into()
 }
 
-/// These voters, as if entry 0 had named them.
-pub(crate) fn membership(voters: &BTreeSet<u64>) -> StoredMembership<u64, EmptyNode> {
-    StoredMembership::new(
-        Some(LogId::default()),
-        Membership::new(vec![voters.clone()], None),
-    )
-}
-
 impl StateMachine {
     /// Goes on where the application stands, without any voters.
     ///
@@ -79,10 +71,10 @@ impl StateMachine {
         })
     }
 
-    /// Makes it the state machine of a group with these voters. Entry 0, which every node has, counts as applied.
+    /// Makes it the state machine of a group with these members. Entry 0, which every node has, counts as applied.
     pub(crate) fn of_group(
         self,
-        voters: &BTreeSet<u64>,
+        members: &Members,
         progress: Arc<Progress>,
         recent: Arc<Mutex<RecentEntries>>,
     ) -> Self {
@@ -90,7 +82,7 @@ impl StateMachine {
         progress.applied.store(last.index, Ordering::Release);
         Self {
             last: Some(last),
-            membership: membership(voters),
+            membership: members.stored(),
             progress,
             recent,
             ..self

@@ -98,6 +98,12 @@ impl LedgerApplication {
         }
     }
 
+    /// Raft ids of the peers that vote about the first height that is not final.
+    fn unfinal_voters(&self) -> BTreeSet<u64> {
+        let height = self.node.with_finality(Finality::final_height).saturating_add(1);
+        voters(&self.node.anchor.config_at(height))
+    }
+
     /// Executes committed entries, each proposal after the other peers were asked about it.
     async fn execute(
         &self,
@@ -389,11 +395,7 @@ impl Application for LedgerApplication {
     }
 
     fn voters(&self) -> BTreeSet<u64> {
-        let first_unfinal = self.node.with_finality(Finality::final_height).saturating_add(1);
-        let (before, decided) = (
-            voters(&self.node.anchor.config_at(first_unfinal)),
-            voters(&self.node.config()),
-        );
+        let (before, decided) = (self.unfinal_voters(), voters(&self.node.config()));
         // A voter that leaves may be the only one that has executed the change. The others then need it to elect a leader.
         if self
             .node
@@ -406,6 +408,11 @@ impl Application for LedgerApplication {
         // A new voter gets its first blocks by fetching final ones. It cannot take part before the block that admits it is final.
         let seated = &decided & &before;
         if seated.is_empty() { decided } else { seated }
+    }
+
+    fn learners(&self) -> BTreeSet<u64> {
+        // The block that takes a peer's vote may need that peer's endorsement.
+        &self.unfinal_voters() - &self.voters()
     }
 
     fn electorates(&self) -> Arc<[Electorate]> {

@@ -105,15 +105,20 @@ pub async fn follow_voters(node: Arc<Node>, raft: Arc<RaftNode>) {
     }
 }
 
-/// Waits until a leader's proposals are applied and the newest block is final, for at most [`HAND_OVER`].
+/// Waits until a leader's proposals are applied and the change is final, for at most [`HAND_OVER`].
 async fn hand_over(node: &Node, raft: &RaftNode) {
     let settled = async {
         while raft.leadership().borrow().is_leader() && raft.reach().applied < raft.reach().last {
             tokio::time::sleep(HAND_OVER / 200).await;
         }
-        node.until_final(node.newest().header.height).await;
+        node.until_final(last_change(node)).await;
     };
     let _ = tokio::time::timeout(HAND_OVER, settled).await;
+}
+
+/// Height of the last block that has changed the configuration. It is known a moment before that block becomes the newest.
+fn last_change(node: &Node) -> u64 {
+    node.anchor.newest_from().saturating_sub(1)
 }
 
 /// Votes while the configuration says so, and observes otherwise. Runs until the process ends.
@@ -144,7 +149,7 @@ pub async fn serve_in_role(
         tracing::warn!("this peer does not vote any more");
         // It may be the only peer that has executed that block, so it takes part in Raft until the block is final.
         let resigning = async {
-            node.until_final(node.newest().header.height).await;
+            node.until_final(last_change(&node)).await;
             raft.resign().await;
             std::future::pending().await
         };

@@ -2,7 +2,7 @@
 
 use super::RaftNode;
 use crate::guard::{HandleError, MAX_BODY};
-use crate::state_machine::{membership, snapshot};
+use crate::state_machine::snapshot;
 use crate::transport::MessageKind;
 use crate::types::{TypeConfig, decode, encode};
 use bytes::Bytes;
@@ -116,7 +116,7 @@ impl RaftNode {
         self.guard.check_snapshot(last, &message.vote)?;
         let instance = self.instance();
         let installed = tokio::spawn(async move {
-            let snapshot = snapshot(message.pointer, last, membership(&instance.voters));
+            let snapshot = snapshot(message.pointer, last, instance.members.stored());
             let installed = instance.raft.install_full_snapshot(message.vote, snapshot).await;
             drop(turn);
             installed.map_err(stopped)

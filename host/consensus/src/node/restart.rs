@@ -5,6 +5,7 @@ use crate::application::OrderedAt;
 use crate::error::ConsensusError;
 use crate::instance::Instance;
 use crate::log_standing::step_down;
+use crate::members::Members;
 use crate::rewind::{holds, rewind};
 use crate::types::log_id;
 use std::sync::Arc;
@@ -20,7 +21,7 @@ enum Log {
 impl RaftNode {
     /// Whether Raft has the voters that the ledger names. A leader must propose nothing while it has others.
     pub fn has_ledgers_voters(&self) -> bool {
-        self.instance.read().voters == self.lasting.application.voters()
+        self.instance.read().members == Members::of(&*self.lasting.application)
     }
 
     /// Gives Raft the voters that the ledger names. A leader that is among them keeps the lead. A failure ends ordering: see
@@ -65,7 +66,7 @@ impl RaftNode {
         self.instance().retire().await;
         match self.start_again(log).await {
             Ok(instance) => {
-                self.guard.restarted(&instance.voters);
+                self.guard.restarted(&instance.members.voters);
                 *self.instance.write() = Arc::new(instance);
             }
             Err(error) => self.fail(error.to_string()),
@@ -74,15 +75,15 @@ impl RaftNode {
 
     async fn start_again(&self, log: Log) -> Result<Instance, ConsensusError> {
         let node = &self.lasting;
-        let voters = node.application.voters();
+        let members = Members::of(&*node.application);
         node.log.flush()?;
         if log == Log::Rewound {
             node.elections.hold_back();
             rewind(&node.log, &*node.application).await?;
             node.progress.divergence.clear();
-        } else if !voters.contains(&node.node_id) {
+        } else if !members.voters.contains(&node.node_id) {
             step_down(&node.log, node.node_id)?;
         }
-        Instance::start(node, voters).await
+        Instance::start(node, members).await
     }
 }
