@@ -85,7 +85,7 @@ pub fn begin_rejoining(dir: &Path) -> Result<(), ConsensusError> {
     Ok(RaftLog::open(dir)?.set_rejoining(true)?)
 }
 
-/// The vote that a log has; that of term 0 if it has none.
+/// Reads the stored vote. A log without a vote is in term 0.
 pub(crate) fn vote_of(log: &RaftLog) -> Result<Vote<u64>, ConsensusError> {
     Ok(log
         .vote()?

@@ -136,7 +136,7 @@ impl RaftNode {
         self.instance.read().raft.clone()
     }
 
-    /// Begins the group's first election, if there was none: the voter with the lowest id of the genesis does.
+    /// Starts the group's first election. Does nothing unless this node has the lowest id of the genesis and a new log.
     ///
     /// # Errors
     /// Ordering has stopped.

@@ -47,7 +47,7 @@ enum Verdict {
 /// Asks the other peers about the proposals among `entries` that continue the chain, and clears them in this peer's
 /// [`Intentions`]. Returns the digest of the next proposal if it must not be executed.
 ///
-/// The same question covers the `upcoming` entries, so a distant peer delays blocks and does not limit their rate.
+/// The question also covers the `upcoming` entries. So a distant peer adds latency, but does not limit throughput.
 pub async fn cross_check(
     node: &Node,
     links: &Links,

@@ -1,7 +1,7 @@
 //! Limits on proposals that a peer appends before it knows whether a block comes of them.
 //!
 //! A malicious leader could fill the peer's Raft log with void ones.
-//! Each must therefore be signed by a peer of the network. Each signer also has a budget of bytes, which every new block resets.
+//! Each signer therefore has a budget of bytes, which every new block resets.
 //! A full budget is also reset after a while: an honest leader may have taken more than one budget between two blocks.
 
 use crate::chain::leader_certificate;

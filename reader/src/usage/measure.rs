@@ -45,17 +45,17 @@ pub struct Share {
 }
 
 impl Share {
-    /// Of a container without limits, on a host of which nothing is known.
+    /// The share of a container without limits, on an unknown host.
     pub(super) fn unlimited() -> Self {
         Self::of(None, &Host::default())
     }
 
-    /// Of a container with these limits, on a host of which nothing is known.
+    /// The share of a container with these limits, on an unknown host.
     pub(super) fn own(limits: &Resources) -> Self {
         Self::of(Some(limits), &Host::default())
     }
 
-    /// Of a container with these limits on a host. What the host has is 0 where it was not told.
+    /// The share of a container with these limits on a host. What the host has is 0 where it was not told.
     pub fn of(limits: Option<&Resources>, host: &Host) -> Self {
         let above_zero = |value: Option<i64>| {
             value
@@ -109,7 +109,7 @@ pub struct Measured {
     pub memory: Range,
     /// Of `run`, the time without a limit of CPUs: then the host's count. Nanoseconds.
     pub without_cpu_limit: u128,
-    /// The same of memory.
+    /// Time without a memory limit, in nanoseconds.
     pub without_memory_limit: u128,
     /// Runs that began in the period.
     pub starts: u64,

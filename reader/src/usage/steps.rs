@@ -71,7 +71,7 @@ impl Steps {
         until(time.end) - until(time.start)
     }
 
-    /// The same, but a higher amount than `cap` counts as `cap`.
+    /// Sums the amount over `time`. An amount above `cap` counts as `cap`.
     pub fn capped_sum(&self, time: &Range<u64>, cap: u64) -> u128 {
         let until = |moment: u64| {
             let (place, step) = self.step_at(moment);

@@ -12,14 +12,14 @@ pub struct Used {
     pub cpu: Range,
     /// Memory that it might use, bytes times nanoseconds.
     pub memory: Range,
-    /// The time without a limit of CPUs, nanoseconds.
+    /// Time without a CPU limit, in nanoseconds.
     pub without_cpu_limit: u128,
-    /// The same of memory.
+    /// Time without a memory limit, in nanoseconds.
     pub without_memory_limit: u128,
 }
 
 impl Used {
-    /// The same where it is not certain that the container ran: the lowest is nothing.
+    /// Sets the lowest amounts to zero, for a time in which the container may not have run.
     #[must_use]
     pub fn uncertain(mut self) -> Self {
         for range in [&mut self.run, &mut self.cpu, &mut self.memory] {

@@ -71,7 +71,7 @@ impl Guard {
         })
     }
 
-    /// Checks the entry that a message is to follow. Raft truncates the log there if it holds another one that is not committed.
+    /// Checks a message's `prev_log_id`. If the log has a different, uncommitted entry at that index, Raft truncates it there.
     fn check_previous(&self, previous: &LogId<u64>, vote: &Vote<u64>) -> Result<(), HandleError> {
         let index = previous.index;
         if self.held(index)?.is_none_or(|held| held.log_id == *previous) || self.is_below_blocks(index) {

@@ -35,7 +35,7 @@ struct Published {
 }
 
 impl Intentions {
-    /// Those of a peer that starts with this newest height.
+    /// Starts with nothing published. `newest` is the height of the ledger's newest block.
     pub fn new(newest: u64) -> Self {
         Self {
             published: Mutex::default(),
