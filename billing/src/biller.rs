@@ -173,8 +173,8 @@ impl<'a, S: Source> Biller<'a, S> {
         Ok(parts(&scopes, &Book::of(&versions, &read)))
     }
 
-    /// The statements that later ones correct, each with the number of the last that does. Only statements that have more lines than their
-    /// tariff are computed for this.
+    /// The statements that later ones correct, each with the number of the last that does. It computes those of [`Record::worth_computing`]
+    /// that have more lines than their tariff.
     ///
     /// # Errors
     /// There is no answer, or it is not proven.
@@ -187,7 +187,7 @@ impl<'a, S: Source> Biller<'a, S> {
         };
         let mut corrected = BTreeMap::new();
         for number in record
-            .valid_before(u32::MAX)
+            .worth_computing()
             .filter(|number| has_corrections(*number) == Some(true))
         {
             match self.again(record, number).await {

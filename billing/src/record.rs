@@ -132,6 +132,18 @@ impl Record {
         valid.into_iter()
     }
 
+    /// Numbers of the valid statements that readers compute without being asked, ascending: those that the customer has accepted, and the
+    /// newest twelve. An issuer alone can issue a thousand, about anybody's containers. So there are none if it is its own customer.
+    pub fn worth_computing(&self) -> impl Iterator<Item = u32> {
+        const NEWEST: usize = 12;
+        let has_customer = self.exchange.customer != self.name.issuer;
+        let oldest_new = self.valid_before(u32::MAX).rev().take(NEWEST).last().unwrap_or(0);
+        self.valid_before(u32::MAX).filter(move |number| {
+            has_customer
+                && (*number >= oldest_new || self.state(*number).is_some_and(|state| state.is_accepted))
+        })
+    }
+
     /// What was said before a statement was issued; all, if it was not.
     fn said_before(&self, number: u32) -> impl Iterator<Item = &Said> {
         let is_issue =
@@ -163,5 +175,50 @@ impl Record {
             Deed::Issue(issued) if issued.number == number => Some((issued, said)),
             _ => None,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The provider has issued twenty statements, and the customer has accepted the third.
+    fn record(customer: &str) -> Record {
+        let mut record = Record::of("provider/shop".parse().unwrap(), &[], 1);
+        record.exchange.customer = customer.to_owned();
+        for number in 1..=20 {
+            let issued = Issued {
+                number,
+                since_nano: 0,
+                until_nano: 0,
+                height: 1,
+                rules: 1,
+                version: 1,
+                lines: 999,
+                total: String::new(),
+                extras: Vec::new(),
+                digest: String::new(),
+            };
+            record.said.push(Said {
+                deed: Deed::Issue(issued),
+                by: "provider/admin/admin".parse().unwrap(),
+                transaction: Digest::ZERO,
+                height: 1,
+                time_nano: 0,
+            });
+            record.exchange.statements.push(StatementState {
+                until_nano: 0,
+                is_accepted: number == 3,
+                is_cancelled: false,
+                disputed: BTreeSet::new(),
+            });
+        }
+        record
+    }
+
+    #[test]
+    fn an_issuer_alone_makes_readers_compute_few_statements() {
+        assert!(record("user").worth_computing().eq([3].into_iter().chain(9..=20)));
+        assert_eq!(record("provider").worth_computing().count(), 0);
     }
 }

@@ -206,6 +206,17 @@ fn labels_cannot_take_over_the_terminal() {
 }
 
 #[test]
+fn one_long_text_does_not_widen_every_row() {
+    let mut table = Table::new([Column::new("REASON"), Column::new("ID")]);
+    let long = "x".repeat(100_000);
+    table.push(vec![long.as_str().into(), "1".into()]);
+    table.push(vec!["short".into(), "2".into()]);
+    let text = table.render(Terminal::default());
+    assert!(text.contains(&long), "a pipe gets all of it");
+    assert!(text.len() < long.len() + 1000);
+}
+
+#[test]
 fn wide_characters_are_measured() {
     assert_eq!(display_width("日本"), 4);
     assert_eq!(fit("日本語", 5), "日本…");

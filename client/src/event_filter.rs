@@ -24,7 +24,7 @@ pub(crate) fn passes(filter: &EventFilter, event: &Event, sender: &Member) -> bo
             attribute("image").is_some_and(|image| is_image(image, wanted))
         })
         && unset_or(&filter.node, &|wanted| {
-            attribute("com.docker.swarm.node.id").is_some_and(|id| id.starts_with(wanted))
+            attribute("com.docker.swarm.node.id").is_some_and(|id| is_node(id, wanted))
                 || sender.name == wanted
         })
         && unset_or(&filter.collector, &|wanted| {
@@ -58,6 +58,12 @@ pub(crate) fn says_gap(filter: &EventFilter, event: &Event, sender: &Member) -> 
         && of(service)
         && (filter.since_nano == 0 || to >= filter.since_nano)
         && (filter.until_nano == 0 || from <= filter.until_nano)
+}
+
+/// Whether a text is a Swarm node's id, or its start. A whole id is not the start of a longer one that somebody has made up.
+fn is_node(id: &str, wanted: &str) -> bool {
+    const WHOLE_ID: usize = 25;
+    id == wanted || (wanted.len() < WHOLE_ID && id.starts_with(wanted))
 }
 
 /// `exec_create` matches `exec_create: ...`, `health_status` matches `health_status: healthy`.

@@ -269,6 +269,12 @@ impl SignedProposal {
             && self.header.envelopes_root == Self::envelopes_root(&self.envelopes)
     }
 
+    /// DER bytes of the certificate that it is signed with, if it brings that one.
+    pub fn brought_signer(&self) -> Option<&[u8]> {
+        let mut brought = self.certificates.iter().map(Vec::as_slice);
+        brought.find(|der| Domain::Certificate.hash(der) == self.signature.certificate)
+    }
+
     /// Number of transactions.
     pub fn transactions(&self) -> usize {
         self.envelopes

@@ -2,6 +2,7 @@
 
 use crate::gather::{Container, Key};
 use crate::record::rfc3339;
+use crate::shortened::beginning;
 use crate::usage::{End, Line, Measured, Run, Watch};
 use serde_json::{Map, Value, json};
 
@@ -80,28 +81,38 @@ pub fn run_object(container: &Container, watch: &Watch, run: &Run) -> Value {
     object.into()
 }
 
-/// What a container is, and whose word that is.
+/// Most bytes of labels that each row of a container repeats.
+const MAX_LABEL_BYTES: usize = 32 << 10;
+/// Bytes that a label counts for besides its key and value.
+const LABEL_OVERHEAD: usize = 64;
+
+/// What a container is, and whose word that is. Every run and day repeats this, so texts are cut after 512 bytes, and labels
+/// are null if they take more than 32 KiB.
 pub fn container_fields(container: &Container, watch: &Watch) -> Map<String, Value> {
-    let of = |key: &Key| Value::from(key.value(container, watch));
+    let of = |key: &Key| Value::from(key.value(container, watch).map(beginning));
     let fields = [
         ("container", Value::from(container.id.as_str())),
         ("name", container.name().into()),
         ("service", of(&Key::Service)),
         ("image", of(&Key::Image)),
         ("project", of(&Key::Project)),
-        ("host", of(&Key::Host)),
-        (
-            "labels",
-            Value::Object(
-                container
-                    .labels()
-                    .map(|(key, value)| (key.clone(), value.as_str().into()))
-                    .collect(),
-            ),
-        ),
+        ("host", Key::Host.value(container, watch).into()),
+        ("labels", labels_object(container.labels())),
         ("collector", container.recorder.to_string().into()),
     ];
     Map::from_iter(fields.map(|(name, value)| (name.to_owned(), value)))
+}
+
+fn labels_object<'a>(labels: impl Iterator<Item = (&'a String, &'a String)>) -> Value {
+    let (mut object, mut bytes) = (Map::new(), 0);
+    for (key, value) in labels {
+        bytes += key.len() + value.len() + LABEL_OVERHEAD;
+        if bytes > MAX_LABEL_BYTES {
+            return Value::Null;
+        }
+        object.insert(key.clone(), value.as_str().into());
+    }
+    object.into()
 }
 
 /// Quantities. Where lowest and highest differ, the first is the lowest.

@@ -13,9 +13,17 @@ pub fn shortened(text: &str) -> Cow<'_, str> {
     if text.len() <= LONGEST {
         return Cow::Borrowed(text);
     }
-    let beginning = (0..=LONGEST).rev().find_map(|end| text.get(..end));
     let digest = Domain::Value.hash(text.as_bytes());
-    Cow::Owned(format!("{}… ({digest})", beginning.unwrap_or_default()))
+    Cow::Owned(format!("{} ({digest})", beginning(text)))
+}
+
+/// A short text as it is. Of a long text, the beginning and an ellipsis. Its cost does not depend on the text's length.
+pub fn beginning(text: &str) -> Cow<'_, str> {
+    if text.len() <= LONGEST {
+        return Cow::Borrowed(text);
+    }
+    let beginning = (0..=LONGEST).rev().find_map(|end| text.get(..end));
+    Cow::Owned(format!("{}…", beginning.unwrap_or_default()))
 }
 
 #[cfg(test)]

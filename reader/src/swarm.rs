@@ -1,10 +1,14 @@
 //! Whether containers are the Swarm tasks that their labels claim, as far as the ledger tells.
 
+mod readings;
+
 use crate::record::EventRecord;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::Recording;
-use e2l_ledger::swarm::{Judgement, Life, SwarmClaim, SwarmVerdict, TASKS_ACTION, TaskStatement, judge};
-use std::collections::BTreeMap;
+use e2l_ledger::swarm::{
+    Judgement, Life, ServiceTasks, SwarmClaim, SwarmVerdict, TASKS_ACTION, TaskStatement,
+};
+use readings::Readings;
 use std::time::Duration;
 
 /// Reads histories for a [`SwarmCheck`].
@@ -19,22 +23,13 @@ pub trait Histories: Send {
     fn now(&self) -> Duration;
 }
 
-/// What was read of a service this long ago is read again before a claim counts as not confirmed.
-const FRESH: Duration = Duration::from_secs(2);
-/// Most services whose statements are kept.
-const MOST_SERVICES: usize = 4096;
-/// How many containers' lifetimes are kept in memory at most.
-const MOST_LIVES: usize = 4096;
-/// A container's log is read again after so many times as long as reading it took: a long one takes a tenth of the time at most.
-const PAUSE: u32 = 10;
-
 /// Reads managers' statements as they are needed, and compares.
 pub struct SwarmCheck<H> {
     histories: H,
     /// By their managers' actor and their id.
-    services: BTreeMap<(String, String), Service>,
-    /// When containers were there, by the log that says so, and until when that is taken as it is: a long one is not read again for each of its events.
-    lives: BTreeMap<Vec<u8>, (Duration, Option<Life>)>,
+    services: Readings<(String, String), ServiceTasks>,
+    /// When containers were there, by the log that says so.
+    lives: Readings<Vec<u8>, Option<Life>>,
 }
 
 /// When a container was there.
@@ -44,18 +39,13 @@ enum LifeOf {
     Log(Vec<u8>),
 }
 
-struct Service {
-    read: Duration,
-    statements: Vec<TaskStatement>,
-}
-
 impl<H: Histories> SwarmCheck<H> {
     /// Nothing is read yet.
     pub fn new(histories: H) -> Self {
         Self {
             histories,
-            services: BTreeMap::new(),
-            lives: BTreeMap::new(),
+            services: Readings::default(),
+            lives: Readings::default(),
         }
     }
 
@@ -106,61 +96,45 @@ impl<H: Histories> SwarmCheck<H> {
             LifeOf::Known(life) => *life,
             LifeOf::Log(_) => None,
         };
-        let found = judge(claim, known, self.statements(claim, Duration::MAX).await?);
+        let found = self.tasks(claim, false).await?.judge(claim, known);
         if found.verdict != SwarmVerdict::Unconfirmed {
             return Ok(found);
         }
-        let statements = self.statements(claim, FRESH).await?.to_vec();
+        let has_statements = self.tasks(claim, true).await?.has_statements();
         let life = match life {
             LifeOf::Known(life) => *life,
             // Only where a manager has spoken can it have left this task out.
-            LifeOf::Log(_) if statements.is_empty() => None,
+            LifeOf::Log(_) if !has_statements => None,
             LifeOf::Log(log) => self.life(log).await?,
         };
-        Ok(judge(claim, life, &statements))
+        Ok(self.tasks(claim, false).await?.judge(claim, life))
     }
 
     /// When a container was there, as was read a moment ago.
     async fn life(&mut self, log: &[u8]) -> Result<Option<Life>, H::Error> {
-        if let Some((until, life)) = self.lives.get(log)
-            && self.histories.now() < *until
-        {
-            return Ok(*life);
+        let (key, began) = (log.to_vec(), self.histories.now());
+        if self.lives.is_due(&key, true, began) {
+            let events = self.histories.events(log).await?;
+            let time = began..self.histories.now();
+            self.lives.keep(key.clone(), life_of(&events), events.len(), time);
         }
-        let began = self.histories.now();
-        let life = life_of(&self.histories.events(log).await?);
-        if self.lives.len() >= MOST_LIVES {
-            self.lives.clear();
-        }
-        let now = self.histories.now();
-        let until = now + FRESH.max(now.saturating_sub(began) * PAUSE);
-        self.lives.insert(log.to_vec(), (until, life));
-        Ok(life)
+        Ok(*self.lives.get(&key))
     }
 
-    /// What managers of the claim's actor said of the service that it names, read no longer ago than `age`.
-    async fn statements(&mut self, claim: &SwarmClaim, age: Duration) -> Result<&[TaskStatement], H::Error> {
-        let key = (claim.actor.clone(), claim.service.clone());
-        let (known, read) = (self.services.get(&key), self.histories.now());
-        if known.is_none_or(|known| read.saturating_sub(known.read) > age) {
-            let statements = match Subject::of(&claim.service) {
-                Some(service @ Subject::Service(_)) => {
-                    let log = Recording::by(&claim.actor, "", service).log();
-                    let events = self.histories.events(&log).await?;
-                    events.iter().filter_map(statement_of).collect()
-                }
-                // Whoever starts a container writes what he likes.
-                _ => Vec::new(),
-            };
-            if self.services.len() >= MOST_SERVICES {
-                self.services.clear();
-            }
-            self.services.insert(key.clone(), Service { read, statements });
+    /// What managers of the claim's actor said of the service that it names. With `wants_fresh` an old reading is repeated.
+    async fn tasks(&mut self, claim: &SwarmClaim, wants_fresh: bool) -> Result<&ServiceTasks, H::Error> {
+        let (key, began) = ((claim.actor.clone(), claim.service.clone()), self.histories.now());
+        // Whoever starts a container can write anything into its labels.
+        if let Some(service @ Subject::Service(_)) = Subject::of(&claim.service)
+            && self.services.is_due(&key, wants_fresh, began)
+        {
+            let log = Recording::by(&claim.actor, "", service).log();
+            let events = self.histories.events(&log).await?;
+            let tasks = ServiceTasks::of(&claim.actor, events.iter().filter_map(statement_of).collect());
+            self.services
+                .keep(key.clone(), tasks, events.len(), began..self.histories.now());
         }
-        Ok(self
-            .services
-            .get(&key)
-            .map_or(&[], |service| service.statements.as_slice()))
+        Ok(self.services.get(&key))
     }
 }
 
@@ -195,6 +169,8 @@ mod tests {
     use crate::record::{Endorsers, Place};
     use e2l_ledger::event::{Event, EventKind, Observation};
     use e2l_ledger::{Digest, Member, ValidationCode};
+    use futures::FutureExt;
+    use std::collections::BTreeMap;
 
     fn sample() -> EventRecord {
         let event = Event {
@@ -250,6 +226,38 @@ mod tests {
         );
         said.collector = None;
         assert_eq!(statement_of(&said), None);
+    }
+
+    /// Each reading takes three seconds.
+    struct SlowLogs(u64);
+
+    impl Histories for SlowLogs {
+        type Error = ();
+
+        async fn events(&mut self, _log: &[u8]) -> Result<Vec<EventRecord>, ()> {
+            self.0 += 1;
+            Ok(Vec::new())
+        }
+
+        fn now(&self) -> Duration {
+            Duration::from_secs(3 * self.0)
+        }
+    }
+
+    #[test]
+    fn a_slow_log_is_not_read_again_for_each_claim() {
+        let service = "s".repeat(25);
+        let claim = |task: u32| {
+            let labels = [
+                ("com.docker.swarm.task.id", &*format!("t{task}")),
+                ("com.docker.swarm.service.id", &service),
+            ];
+            event("container", &labels)
+        };
+        let mut events: Vec<EventRecord> = (0..10).map(claim).collect();
+        let mut check = SwarmCheck::new(SlowLogs(0));
+        assert_eq!(check.mark_history(&mut events).now_or_never(), Some(Ok(())));
+        assert_eq!(check.histories.0, 1);
     }
 
     #[test]

@@ -4,6 +4,7 @@
 mod aftermath;
 mod claims;
 mod equivocation;
+mod leaving;
 mod malicious_peer;
 mod messages;
 mod outvoted;
@@ -11,4 +12,5 @@ mod split_logs;
 mod stage;
 mod stalling;
 mod times;
+mod unprovable;
 mod withholding;

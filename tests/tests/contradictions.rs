@@ -204,6 +204,40 @@ async fn one_false_acknowledgement_stops_finality_for_a_while_only() {
     waits.abort();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_false_acknowledgement_of_a_height_with_other_voters_stops_finality_for_a_while_only() {
+    let mut network = Network::start(1);
+    let members = Members::of(&network).unwrap();
+    let mut collector = members.collector(1, "provider").unwrap();
+    network.decide(&["proposal", "create", "vote", "user", "no"]);
+    // Only the liar and the provider vote about this block.
+    let old = collector.submit(vec![event("web", "start")]).await.unwrap();
+    let id = network.run("provider", &["proposal", "create", "vote", "user", "yes"]);
+    network.run("developer", &["proposal", "approve", &id]);
+    wait_until("three vote again", PATIENCE, || {
+        let changes = network
+            .peer_log("provider")
+            .matches("the Raft group has the voters")
+            .count();
+        (changes == 2).then_some(())
+    });
+    collector.submit(vec![event("web", "pause")]).await.unwrap();
+    network.kill_peer("developer");
+    let identity = members.identity("developer", Role::Peer, "peer").unwrap();
+    let false_vote = Vote::Acknowledgement(Acknowledgement {
+        network: members.digest(),
+        height: old.height,
+        proposal: Digest([7; 32]),
+    });
+    let mut stub = speak_as(&members, &identity, "provider").await;
+    announce(&mut stub, says(&identity, false_vote)).await.unwrap();
+    wait_until("the dispute ends", PATIENCE, || {
+        let incidents = network.json("provider", &["incidents"]).to_string();
+        incidents.contains("dispute with developer").then_some(())
+    });
+    collector.submit(vec![event("web", "die")]).await.unwrap();
+}
+
 /// Kills a follower's peer, so that the test can lie with its key. Returns its actor and the other actors.
 fn kill_a_follower(network: &mut Network) -> (&'static str, Vec<&'static str>) {
     let leader = network.wait_for_leader();

@@ -1,5 +1,6 @@
 //! `e2l usage`: what ran, and for how long, from what is on the ledger.
 
+mod bloated;
 mod cache;
 mod proven_export;
 

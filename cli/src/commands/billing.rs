@@ -159,7 +159,7 @@ pub async fn tariff_names(session: &Session, whose: Whose) -> CliResult<Vec<Tari
         true => session.actors(),
         false => BTreeSet::from([caller(session)]),
     };
-    let mut names: Vec<TariffName> = Vec::new();
+    let (mut names, mut seen) = (Vec::new(), BTreeSet::new());
     for actor in actors {
         let read = session.verifier()?.log(CHAINCODE, &logs::tariffs(&actor)).await?;
         for entry in &read.entries {
@@ -167,7 +167,7 @@ pub async fn tariff_names(session: &Session, whose: Whose) -> CliResult<Vec<Tari
                 .ok()
                 .and_then(|text| text.parse().ok());
             // Issuer and customer both have it.
-            names.extend(name.filter(|name| !names.contains(name)));
+            names.extend(name.filter(|name: &TariffName| seen.insert(name.clone())));
         }
     }
     Ok(names)

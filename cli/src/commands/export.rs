@@ -29,6 +29,9 @@ use std::fs::{File, TryLockError};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+/// Most days from long before the genesis that are exported without `--since`.
+const EARLY_DAYS: usize = 100;
+
 /// What is written, and where to.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ExportArgs {
@@ -175,8 +178,7 @@ impl Export<'_> {
         let mut progress = Progress::new(self.args.what.as_str(), "day", days.len() as u64);
         let (mut written, mut had_rows) = (0, true);
         // One start with a clock at 1970 must not make everybody write 20,000 files.
-        let before_genesis = Day::of(self.session.anchor().created_nano().saturating_sub(31 * DAY));
-        let filled_from = self.args.since.unwrap_or(before_genesis);
+        let filled_from = self.args.since.unwrap_or(self.before_genesis());
         for day in days {
             progress.advance();
             let known = files.get(&day.to_string());
@@ -211,9 +213,32 @@ impl Export<'_> {
         let Some((first, last)) = with_events.first().zip(with_events.last()) else {
             return Vec::new();
         };
-        let since = self.args.since.map_or(*first, |since| since.max(*first));
+        let since = self
+            .args
+            .since
+            .unwrap_or_else(|| self.default_since(with_events))
+            .max(*first);
         let until = self.args.until.map_or(*last, |until| until.min(*last));
         since.through(until).collect()
+    }
+
+    /// The day a month before the genesis. Events of earlier days come from wrong clocks, or from very old containers.
+    fn before_genesis(&self) -> Day {
+        Day::of(self.session.anchor().created_nano().saturating_sub(31 * DAY))
+    }
+
+    /// Where an export begins without `--since`. A malicious collector can file an event under each day since 1970.
+    fn default_since(&self, with_events: &BTreeSet<Day>) -> Day {
+        let before_genesis = self.before_genesis();
+        let mut early = with_events.range(..before_genesis).rev().copied();
+        let first = early.by_ref().take(EARLY_DAYS).last().unwrap_or(before_genesis);
+        let left_out = early.count();
+        if left_out > 0 {
+            self.session.note(&format!(
+                "{left_out} days before {first} are left out, because the network did not exist then: --since exports them"
+            ));
+        }
+        first
     }
 
     /// Writes the manifest. `are_current` says that this export has compared all files with the ledger.

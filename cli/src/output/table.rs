@@ -121,6 +121,9 @@ impl Table {
     }
 }
 
+/// Most characters that a column is padded to. A member chooses the longest text, and every row would repeat its length.
+const WIDEST: usize = 256;
+
 /// Widths for a table, fixed when its first rows are known: a table that grows stays aligned.
 #[derive(Debug, Clone)]
 pub struct Layout {
@@ -141,6 +144,7 @@ impl Layout {
             cells
                 .max()
                 .unwrap_or(0)
+                .min(WIDEST.max(terminal.width.unwrap_or(0)))
                 .max(column.reserve)
                 .max(display_width(column.title))
         });

@@ -8,10 +8,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long a node is not believed that a majority contradicts. An honest one can have voted for a candidate that did not win, and takes part
-/// again only after another election. The time doubles with each election that a node has brought about.
+/// again only after another election. The time does not grow with each election: a liar can make an honest node vote later, too.
 const DOUBT: Duration = Duration::from_secs(10);
-/// How often the time doubles: to almost three hours.
-const MOST_DOUBLINGS: u32 = 10;
 
 /// What a node has answered.
 #[derive(Default)]
@@ -22,8 +20,6 @@ struct Follower {
     dissents: Option<Instant>,
     /// Since when it takes none of the entries that it is sent, and by which vote they are sent.
     refuses: Option<(Vote<u64>, Instant)>,
-    /// How often it was believed although a majority followed.
-    believed: u32,
 }
 
 /// What all others have answered to this node as their leader.
@@ -88,10 +84,9 @@ impl Followers {
         }
         let dissenter = nodes.entry(node).or_default();
         let since = *dissenter.dissents.get_or_insert(now);
-        if now.saturating_duration_since(since) < DOUBT * 2_u32.pow(dissenter.believed) {
+        if now.saturating_duration_since(since) < DOUBT {
             return false;
         }
-        dissenter.believed = (dissenter.believed + 1).min(MOST_DOUBLINGS);
         dissenter.dissents = None;
         true
     }
@@ -113,18 +108,14 @@ mod tests {
             "nobody else follows"
         );
         // Node 2 follows all the time, and node 3 dissents all the time.
-        let believed = (0..3600).filter(|second| {
+        let believed = (0..60).filter(|second| {
             let now = start + Duration::from_secs(*second);
             followers.follows(2, &vote, now);
             followers.believes(3, &vote, &voters, now)
         });
         let believed: Vec<u64> = believed.collect();
-        assert_eq!(
-            believed,
-            [10, 31, 72, 153, 314, 635, 1276, 2557],
-            "ever more seldom"
-        );
-        let later = start + Duration::from_secs(3600);
+        assert_eq!(believed, [10, 21, 32, 43, 54], "the wait does not grow");
+        let later = start + Duration::from_secs(60);
         assert!(followers.believes(3, &vote, &voters, later), "node 2 is silent");
         followers.follows(2, &Vote::new_committed(2, 1), later);
         assert!(

@@ -9,7 +9,7 @@ use crate::log_store::LogStore;
 use crate::members::Members;
 use crate::network::Network;
 use crate::participation::SharedParticipation;
-use crate::rewind::NOBODY;
+use crate::rewind::{NOBODY, finish_rewind};
 use crate::state_machine::{Progress, StateMachine};
 use crate::tasks::{Proposed, bound_log, follow, hand_over, watch_refusals};
 use crate::types::{TypeConfig, encode, encode_entry};
@@ -52,10 +52,11 @@ impl Instance {
         let not_started = |error: &dyn std::fmt::Display| ConsensusError::Start(error.to_string());
         begin(&node.log)?;
         let machine = StateMachine::new(node.application.clone(), node.log.clone())?;
+        finish_rewind(&node.log, machine.applied())?;
         let store = LogStore::new(node.log.clone())?;
         let recent = store.recent();
         let machine = machine.of_group(&members, node.progress.clone(), recent.clone());
-        catch_up_term(&node.log, machine.applied_term())?;
+        catch_up_term(&node.log, machine.applied().leader_id.term)?;
         let raft = Raft::new(
             node.node_id,
             node.config.clone(),

@@ -58,7 +58,7 @@ pub(crate) fn holds(
 
 /// Makes the entry of the newest block the last of the log, and the last that is applied. Raft must not run.
 ///
-/// The order of the writes lets a node start after a crash between any two of them.
+/// The order of the writes lets a node start after a crash between any two of them: see [`finish_rewind`].
 pub(crate) async fn rewind(log: &RaftLog, application: &dyn Application) -> Result<(), ConsensusError> {
     // The node takes back what it has confirmed in this term, so it leaves the term.
     let term = vote_of(log)?.leader_id.term.saturating_add(1);
@@ -66,17 +66,32 @@ pub(crate) async fn rewind(log: &RaftLog, application: &dyn Application) -> Resu
 
     let block = application.newest_block();
     let last = log_id(&block.ordered);
+    let has_block = holds(log, &block.ordered, |bytes| {
+        application.is_proposal_of(block.height, bytes)
+    })?;
+    if !has_block {
+        log.note_height(block.height)?;
+    }
     log.save_committed(&encode(&Some(last))?)?;
     log.point_to(last.index)?;
     let marker = encode(&Marker { last: Some(last) })?;
     application.go_on_at(marker).await?;
 
-    if holds(log, &block.ordered, |bytes| {
-        application.is_proposal_of(block.height, bytes)
-    })? {
+    if has_block {
         // The entries below stay: other nodes may need them.
         return Ok(log.truncate_from(last.index.saturating_add(1))?);
     }
-    log.note_height(block.height)?;
     Ok(log.reset_to(last.index, &encode(&last)?)?)
+}
+
+/// Completes a rewind that a crash has interrupted: the log has another entry in the place of the last applied one. Raft must not run.
+pub(crate) fn finish_rewind(log: &RaftLog, applied: LogId<u64>) -> Result<(), ConsensusError> {
+    if let Some((_, bytes)) = log
+        .entries(applied.index..applied.index.saturating_add(1))?
+        .first()
+        && decode::<Entry<TypeConfig>>(bytes)?.log_id != applied
+    {
+        log.reset_to(applied.index, &encode(&applied)?)?;
+    }
+    Ok(())
 }

@@ -29,6 +29,8 @@ pub struct StateMachine {
     progress: Arc<Progress>,
     /// Whether entries are ignored from now on. It is locked while the application works.
     retired: Arc<tokio::sync::Mutex<bool>>,
+    /// Whether openraft has still to ask for the snapshot that it starts with. Later ones go to followers.
+    is_starting: bool,
 }
 
 /// What the state machine tells the rest of the node.
@@ -68,6 +70,7 @@ impl StateMachine {
             recent: Arc::default(),
             progress: Arc::default(),
             retired: Arc::default(),
+            is_starting: false,
         })
     }
 
@@ -85,13 +88,14 @@ impl StateMachine {
             membership: members.stored(),
             progress,
             recent,
+            is_starting: true,
             ..self
         }
     }
 
-    /// Term of the last entry applied.
-    pub(crate) fn applied_term(&self) -> u64 {
-        self.last.map_or(0, |last| last.leader_id.term)
+    /// Id of the last entry applied.
+    pub(crate) fn applied(&self) -> LogId<u64> {
+        self.last.unwrap_or_default()
     }
 
     /// Waits until the application has finished its work. Entries that openraft has queued are ignored from then on.
@@ -116,6 +120,16 @@ impl StateMachine {
             log_id(&point.ordered),
             self.membership.clone(),
         )))
+    }
+
+    /// Ends a snapshot at the last applied entry, for openraft's own use. Fetched blocks may lie beyond that entry. With their snapshot
+    /// openraft would purge entries that it has still to apply, and ignore a leader's pointer to the same block.
+    fn up_to_applied(&self, mut snapshot: Snapshot<TypeConfig>) -> Snapshot<TypeConfig> {
+        let (applied, last) = (self.applied(), &mut snapshot.meta.last_log_id);
+        if last.is_some_and(|last| last > applied || last.index > applied.index) {
+            *last = Some(applied);
+        }
+        snapshot
     }
 
     fn reached(&mut self, last: Option<LogId<u64>>) {
@@ -248,12 +262,16 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>> {
         // openraft ends if a follower needs purged entries and there is no snapshot.
         let is_purged = self.log.purged_index().is_some();
-        Ok(self.current()?.or_else(|| is_purged.then(empty_snapshot)))
+        let current = self.current()?.or_else(|| is_purged.then(empty_snapshot));
+        if std::mem::take(&mut self.is_starting) {
+            return Ok(current.map(|snapshot| self.up_to_applied(snapshot)));
+        }
+        Ok(current)
     }
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>> {
-        Ok(self.current()?.unwrap_or_else(empty_snapshot))
+        Ok(self.up_to_applied(self.current()?.unwrap_or_else(empty_snapshot)))
     }
 }

@@ -207,7 +207,10 @@ impl Executor {
         );
         run.append_header(previous)?;
         run.register_certificates(&proposal.certificates)?;
-        run.note_leader(&proposal.signature.certificate)?;
+        // No digest covers the leader's signature. Only of a certificate that it brings does the proposal determine that it has signed.
+        if proposal.brought_signer().is_some() {
+            run.note_leader(&proposal.signature.certificate)?;
+        }
         for (envelope, inspection) in proposal.envelopes.iter().zip(&inspections) {
             run.envelope(envelope, inspection)?;
         }

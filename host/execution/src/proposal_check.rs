@@ -33,6 +33,9 @@ pub fn is_preparing(view: &View) -> Result<bool, StoreError> {
 /// Why a proposal is void: it is ordered, but no block comes of it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VoidProposal {
+    /// It brings certificates of its leader, and is not signed with the first of them.
+    #[error("it is not signed with the first certificate of its leader that it brings")]
+    OtherCertificate,
     /// Network, roots or limits.
     #[error(transparent)]
     Content(#[from] ProposalError),
@@ -116,7 +119,15 @@ pub fn check_proposal(
     certificate.check(config, header.time_nano)?;
     proposal.check(network, &config.limits)?;
     signatures.verify(&header.digest(), &proposal.signature, certificate)?;
-    Ok(())
+    // Otherwise a leader could sign one header with two keys, and each peer would note another one in its state.
+    let mut brought = proposal
+        .certificates
+        .iter()
+        .filter_map(|der| Certificate::parse(der).ok());
+    match brought.find(|brought| brought.member() == signer) {
+        Some(first) if first.digest() != certificate.digest() => Err(VoidProposal::OtherCertificate),
+        _ => Ok(()),
+    }
 }
 
 /// Checks that a proposal follows the last block.

@@ -1,16 +1,16 @@
 //! What Raft drives: validates what a leader wants to append, applies what is committed.
 
 use crate::admission::inspect;
-use crate::catch_up::catch_up;
+use crate::catch_up::{catch_up, ordered_at};
 use crate::chain::{ChainError, check_calls, leader_certificate};
 use crate::chain_thread::ChainThread;
 use crate::cross_check::cross_check;
-use crate::election::supporters;
+use crate::election::{is_of_peer, supporters};
 use crate::evidence::check_proposals;
 use crate::finality::Finality;
 use crate::links::Links;
 use crate::node::{Executed, Node};
-use crate::out_of_turn::{Account, OutOfTurn, check_signed};
+use crate::proposal_budget::{Account, ProposalBudgets};
 use crate::proposal_cache::Kept;
 use crate::unfinal::check_pile;
 use crate::votes_in::now_nano;
@@ -82,7 +82,7 @@ pub struct LedgerApplication {
     latest_nano: AtomicI64,
     /// Those of the configurations that are known.
     electorates: Mutex<Arc<[Electorate]>>,
-    out_of_turn: OutOfTurn,
+    budgets: ProposalBudgets,
 }
 
 impl LedgerApplication {
@@ -94,7 +94,7 @@ impl LedgerApplication {
             links,
             latest_nano: AtomicI64::new(i64::MIN),
             electorates: Mutex::new(Arc::new([])),
-            out_of_turn: OutOfTurn::default(),
+            budgets: ProposalBudgets::default(),
         }
     }
 
@@ -153,7 +153,7 @@ impl LedgerApplication {
     ) -> Result<ProposalHeader, Objection> {
         let packed = PackedProposal::decode(entry.payload).map_err(|error| error.to_string())?;
         self.check_time(packed.header.time_nano, config)?;
-        if self.out_of_turn.has_room(
+        if self.budgets.has_room(
             self.node.newest().header.height,
             Account::PassedOnBy(leader),
             entry.payload.len(),
@@ -178,7 +178,7 @@ impl LedgerApplication {
             true => Account::Own(signer.clone()),
             false => Account::SignedBy(signer.clone()),
         };
-        if self.out_of_turn.has_room(newest, account, bytes, Instant::now()) {
+        if self.budgets.has_room(newest, account, bytes, Instant::now()) {
             return Ok(());
         }
         Err(early(format!(
@@ -339,8 +339,17 @@ impl Application for LedgerApplication {
     }
 
     fn snapshot_point(&self) -> Option<SnapshotPoint> {
-        let finalized = self.node.finalized()?;
-        Some(point_of(&finalized.at)).filter(|point| point.height > 0)
+        if let Some(finalized) = self.node.finalized() {
+            return Some(point_of(&finalized.at)).filter(|point| point.height > 0);
+        }
+        // After a start no final state is known until the newest block is final. That may need a follower that needs this pointer.
+        let height = self.node.with_finality(Finality::final_height);
+        let proposal = self.node.newest().view.proposal_statement(height).ok()??;
+        Some(SnapshotPoint {
+            height,
+            header: self.node.own_at(height)?.header.0,
+            ordered: ordered_at(&self.node.anchor, &proposal.header),
+        })
     }
 
     fn newest_block(&self) -> SnapshotPoint {
@@ -437,6 +446,21 @@ fn point_of(block: &Executed) -> SnapshotPoint {
         header: block.header.digest().0,
         ordered: block.ordered,
     }
+}
+
+/// Checks that a peer of some known configuration has signed a proposal.
+fn check_signed(node: &Node, proposal: &SignedProposal) -> Result<(), String> {
+    let certificate = leader_certificate(node, proposal).map_err(|error| error.to_string())?;
+    let certificate = certificate.ok_or("its signer's certificate is not known here")?;
+    let signer = &proposal.header.leader;
+    if certificate.member() != signer || !is_of_peer(node, &certificate, |_| true) {
+        return Err(format!(
+            "{signer} is no peer of a configuration that is known here"
+        ));
+    }
+    node.signatures
+        .verify(&proposal.header.digest(), &proposal.signature, &certificate)
+        .map_err(|error| error.to_string())
 }
 
 /// Whether a payload is the proposal with this digest, and has the content that was signed.

@@ -6,6 +6,7 @@ use crate::evidence::check_vote;
 use crate::first_good::first_good;
 use crate::links::{Link, Links};
 use crate::node::Node;
+use crate::soundness::leader_fault;
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::OrderedAt;
 use e2l_ledger::proof::{Anchor, FinalHeaderProof, ProofError};
@@ -110,10 +111,16 @@ async fn block_of(node: &Node, link: &Link, height: u64) -> Result<(Block, Final
     let reply = link.next_block(&mut blocks, BLOCK_TIMEOUT).await?;
     let reply = reply.ok_or_else(|| "it has no such block".to_owned())?;
     let (block, proof) = learn_and_prove(node, link, &reply).await?;
-    if block.header.height == height {
-        return Ok((block, proof));
+    if block.header.height != height {
+        return Err(format!("it sent block {}", block.header.height));
     }
-    Err(format!("it sent block {}", block.header.height))
+    // No proof covers the leader's signature. Of a block that is still to be executed, the chain checks it.
+    if height <= node.newest().header.height
+        && let Some(why) = leader_fault(node, &block).map_err(|error| error.to_string())?
+    {
+        return Err(why);
+    }
+    Ok((block, proof))
 }
 
 /// Learns changes of the configuration from a peer, if the proof of its block cannot be judged without them.
@@ -245,7 +252,15 @@ fn proven_block(node: &Node, reply: &GetBlockReply) -> Result<(Block, FinalHeade
     let block = Block::decode(&reply.block).map_err(|error| error.to_string())?;
     let proof = FinalHeaderProof::decode(&reply.finality).map_err(|error| error.to_string())?;
     let proven = proof.verify(&node.anchor).map_err(|error| error.to_string())?;
-    if proven.header == block.header && block.is_complete() {
+    // Execution also depends on the calls of refused envelopes.
+    let has_its_calls = || {
+        block
+            .proposal
+            .envelopes
+            .iter()
+            .all(|envelope| envelope.is_consistent())
+    };
+    if proven.header == block.header && block.is_complete() && has_its_calls() {
         return Ok((block, proof));
     }
     Err(format!(
@@ -267,9 +282,9 @@ pub(crate) fn keep_endorsements(node: &Node, proof: &FinalHeaderProof) -> Result
         if let Ok(certificate) = Certificate::parse(der) {
             let actor = &certificate.member().actor;
             node.endorsers.keep(&certificate)?;
-            if check_vote(node, (actor, vote), &certificate, &votes)? {
-                votes.push((actor.clone(), vote.clone()));
-            }
+            // It is kept however many false votes its signer has sent before.
+            check_vote(node, (actor, vote), &certificate, &votes)?;
+            votes.push((actor.clone(), vote.clone()));
         }
     }
     node.store.save_votes(&votes)

@@ -104,6 +104,8 @@ pub struct Chain {
     quick: bool,
     /// Height up to which it was said that this peer signs nothing again.
     signed_before: Cell<u64>,
+    /// Whether the executor is ahead of the store. Nothing is executed any more.
+    is_spoiled: bool,
 }
 
 impl Chain {
@@ -121,6 +123,7 @@ impl Chain {
             marker: tip.raft_applied.unwrap_or_default(),
             quick: true,
             signed_before: Cell::new(0),
+            is_spoiled: false,
         })
     }
 
@@ -228,6 +231,13 @@ impl Chain {
         .map_err(|rule| Judged::Void(rule.into()))
     }
 
+    fn check_can_execute(&self) -> Result<(), ChainError> {
+        if self.is_spoiled {
+            return Err(ChainError::Stopped);
+        }
+        Ok(self.node.engine.check(&self.config)?)
+    }
+
     /// Says, before executing, which proposal was committed at this height.
     fn acknowledge(&self, proposal: &SignedProposal) -> Result<(), ChainError> {
         let (height, digest) = (proposal.header.height, proposal.header.digest());
@@ -283,7 +293,7 @@ impl Chain {
     /// peer's execution. For any other that would only be one more sync and one more message: the acknowledgement goes
     /// with the endorsement.
     fn acknowledge_and_execute(&mut self, inspected: InspectedProposal) -> Result<(), ChainError> {
-        self.node.engine.check(&self.config)?;
+        self.check_can_execute()?;
         let votes = self.node.me.votes_under(&self.config);
         let together = self.quick && inspected.proposal.transactions() <= SMALL_BLOCK;
         if votes && !together {
@@ -405,7 +415,7 @@ impl Chain {
         if height <= self.tip.height {
             return Ok(());
         }
-        self.node.engine.check(&self.config)?;
+        self.check_can_execute()?;
         let foreign = |why: String| ChainError::Foreign { height, why };
         match self.check(&block.proposal) {
             Ok(()) => {}
@@ -426,7 +436,12 @@ impl Chain {
                 block.header.digest()
             );
             self.node.alarms.raise(format!("height {height}: {why}"));
-            return Err(foreign(why));
+            // The executor has gone on with its own result, and cannot go back.
+            self.node.stopping.demand(format!(
+                "height {height}: {why}; compare releases and engine profiles, and see docs/operations/recovery.md"
+            ));
+            self.is_spoiled = true;
+            return Err(ChainError::Stopped);
         }
         self.write(execution, false)
     }
@@ -537,14 +552,12 @@ impl From<HeadError> for Judged {
 /// # Errors
 /// The store cannot be read.
 pub fn leader_certificate(node: &Node, proposal: &SignedProposal) -> Result<Option<Certificate>, StoreError> {
-    let digest = proposal.signature.certificate;
     // Only one is parsed: a proposal may bring thousands.
-    let brought = proposal
-        .certificates
-        .iter()
-        .find(|der| Domain::Certificate.hash(der) == digest);
-    match brought.and_then(|der| Certificate::parse(der).ok()) {
+    match proposal
+        .brought_signer()
+        .and_then(|der| Certificate::parse(der).ok())
+    {
         Some(certificate) => Ok(Some(certificate)),
-        None => node.certificate(&digest),
+        None => node.certificate(&proposal.signature.certificate),
     }
 }

@@ -149,10 +149,14 @@ fn place_of(node: &Node, rival: &Rival, newest: &Executed, run: &[Arc<Intention>
 /// each height. A peer that is told anything else asks everybody, and is then asked in return.
 fn publish(node: &Node, links: &Links, newest: &Executed, run: &[Arc<Intention>]) -> Vec<Arc<Link>> {
     let leader = newest.ordered.leader;
-    let goes_on = run.iter().all(|proposal| {
-        let signed = ordered_at(&node.anchor, &proposal.signed.statement);
-        (signed.term, signed.leader) == (newest.ordered.term, leader)
-    });
+    // A later leader may pass on this one's proposals, and after a restart this peer has forgotten who has asked it.
+    let followed = node.standing.reached().get();
+    let is_followed = (followed.term, followed.leader) == (newest.ordered.term, leader);
+    let goes_on = is_followed
+        && run.iter().all(|proposal| {
+            let signed = ordered_at(&node.anchor, &proposal.signed.statement);
+            (signed.term, signed.leader) == (newest.ordered.term, leader)
+        });
     let is_own = node.me.raft_id() == Some(leader);
     node.intentions.publish(newest.header.height, run);
     let mut asked = links.all();

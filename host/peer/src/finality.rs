@@ -130,6 +130,15 @@ impl Finality {
         self.accepted.keys().map(String::as_str)
     }
 
+    /// Forgets the endorsements of this header that came before its block and do not count. Call it before [`executed`](Self::executed).
+    pub fn retain_early(&mut self, height: u64, header: &Digest, counts: impl Fn(&str) -> bool) {
+        for (actor, witness) in &mut self.witnesses {
+            if witness.endorsed_ahead.get(&height) == Some(header) && !counts(actor) {
+                witness.endorsed_ahead.remove(&height);
+            }
+        }
+    }
+
     /// This peer executed a height.
     pub fn executed(&mut self, height: u64, proposal: Digest, header: Digest) {
         self.own.insert(height, Own { proposal, header });
@@ -294,9 +303,14 @@ impl Finality {
         for divergence in headers.filter(|divergence| divergence.what == Disputed::Header) {
             *results.entry((divergence.height, divergence.other)).or_default() += 1;
         }
+        // A liar chooses the height, and at an old one it may have been a quorum by itself.
+        let required = |height: u64| match height <= self.final_height {
+            true => self.required(height).max(self.current().required()),
+            false => self.required(height),
+        };
         let outvoting = results
             .into_iter()
-            .find(|((height, _), actors)| *actors >= self.eras.at(*height).required());
+            .find(|((height, _), actors)| *actors >= required(*height));
         outvoting.map(|((height, _), _)| height)
     }
 

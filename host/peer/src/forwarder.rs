@@ -30,6 +30,9 @@ const LEADERLESS: Duration = Duration::from_secs(2);
 /// How often it asks itself then who leads.
 const LOOK: Duration = Duration::from_millis(500);
 
+/// How long a leader's word holds that it has taken something. It may have dropped it since, and no block would say so.
+const TAKEN_FOR: Duration = Duration::from_secs(25);
+
 /// Leaders one after the other. What one has taken is sent again to the next, also when both say that they lead the same term:
 /// then one of them lies.
 #[derive(Debug, Default)]
@@ -37,13 +40,15 @@ struct Leads {
     number: u64,
     /// Term and Raft id.
     last: (u64, u64),
+    /// When this number began.
+    since: Option<Instant>,
 }
 
 impl Leads {
-    /// The number of this lead, which is the last one or a new one.
-    fn number(&mut self, term: u64, leader: u64) -> u64 {
-        if self.last != (term, leader) {
-            self.last = (term, leader);
+    /// The number of this lead, which is the last one or a new one. After [`TAKEN_FOR`] it is a new one, so that what still waits is sent again.
+    fn number(&mut self, term: u64, leader: u64, now: Instant) -> u64 {
+        if self.last != (term, leader) || self.since.is_none_or(|since| now >= since + TAKEN_FOR) {
+            (self.last, self.since) = ((term, leader), Some(now));
             self.number += 1;
         }
         self.number
@@ -91,7 +96,7 @@ pub async fn forward(node: Arc<Node>, links: Arc<Links>, mut leadership: watch::
         let now = leadership.borrow_and_update().clone();
         let to = leader(&node, &now).and_then(|(term, leader)| {
             let link = links.get(leader)?;
-            let lead = leads.number(term, leader);
+            let lead = leads.number(term, leader, Instant::now());
             let waiting = node.pool.to_forward(lead, MAX_BYTES);
             (!waiting.is_empty()).then_some((link, lead, waiting))
         });
@@ -108,7 +113,7 @@ pub async fn forward(node: Arc<Node>, links: Arc<Links>, mut leadership: watch::
         tokio::select! {
             _ = changes.changed() => {}
             _ = leadership.changed() => {}
-            () = tokio::time::sleep(LOOK), if now.leader.is_none() => {}
+            () = tokio::time::sleep(LOOK) => {}
         }
     }
 }
@@ -213,12 +218,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn what_still_waits_after_a_while_is_sent_again_to_the_same_leader() {
+        let (mut leads, now) = (Leads::default(), Instant::now());
+        let first = leads.number(7, 1, now);
+        assert_eq!(leads.number(7, 1, now + TAKEN_FOR / 2), first);
+        assert!(leads.number(7, 1, now + TAKEN_FOR) > first);
+    }
+
+    #[test]
     fn what_a_liar_took_is_sent_again_to_who_leads_the_same_term() {
-        let mut leads = Leads::default();
-        let first = leads.number(7, 1);
-        assert_eq!(leads.number(7, 1), first, "heard or named, it is the same lead");
-        let second = leads.number(7, 2);
+        let (mut leads, now) = (Leads::default(), Instant::now());
+        let first = leads.number(7, 1, now);
+        assert_eq!(
+            leads.number(7, 1, now),
+            first,
+            "heard or named, it is the same lead"
+        );
+        let second = leads.number(7, 2, now);
         assert!(second > first);
-        assert!(leads.number(8, 2) > second);
+        assert!(leads.number(8, 2, now) > second);
     }
 }

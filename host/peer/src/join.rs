@@ -25,11 +25,11 @@ const NEAR: u64 = 32;
 /// Waits until the configuration has this peer, executing on the way all that led there; returns its Raft id.
 ///
 /// # Errors
-/// It was its actor's peer before, and is no more; its own store or engine fails.
+/// A final block has removed this peer; its own store or engine fails.
 pub async fn join(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Result<u64> {
     let mut said: Option<Instant> = None;
     loop {
-        if let Some(raft_id) = node.me.raft_id_in(&node.config()) {
+        if let Some(raft_id) = node.seat() {
             return Ok(raft_id);
         }
         refuse_if_removed(node)?;

@@ -5,7 +5,7 @@
 //! who have signed something else there, too, are not counted on this peer's side.
 
 use crate::election::is_of_peer;
-use crate::finality::{Disputed, Divergence};
+use crate::finality::{Disputed, Divergence, Finality};
 use crate::inquiry::decode;
 use crate::links::Links;
 use crate::node::Node;
@@ -80,17 +80,32 @@ async fn is_alone(node: &Arc<Node>, links: &Links, dispute: &Divergence) -> bool
             .iter()
             .filter_map(|vote| contradictor(&shared, vote))
             .collect();
-        let agree = shared.with_finality(|finality| finality.endorsed_by(height));
-        let only_here = agree
-            .iter()
-            .filter(|actor| !two_faced.contains(actor) && !shared.evidence.convicts_peer_of(actor));
-        // Where all must endorse, all the others are enough to end the dispute. They can then remove the actor.
-        let voters = shared.anchor.config_at(height).voters().count();
-        let all_others = voters.saturating_sub(1).max(voters / 2 + 1);
-        only_here.count() >= all_others.min(shared.with_finality(|finality| finality.required(height)))
+        // The liar chooses the height, and its voters may be gone. An endorsement of a later height covers it too.
+        let final_height = shared.with_finality(Finality::final_height);
+        let heights = [height, final_height, final_height.saturating_add(1)];
+        heights
+            .into_iter()
+            .any(|later| later >= height && has_quorum(&shared, later, &two_faced))
     });
     // The process ends.
     judged.await.unwrap_or(false)
+}
+
+/// Whether enough actors have endorsed this peer's block at a height, without those that have signed both stories.
+fn has_quorum(node: &Node, height: u64, two_faced: &[String]) -> bool {
+    let (agree, voters, required) = node.with_finality(|finality| {
+        (
+            finality.endorsed_by(height),
+            finality.voters(height),
+            finality.required(height),
+        )
+    });
+    let only_here = agree
+        .iter()
+        .filter(|actor| !two_faced.contains(actor) && !node.evidence.convicts_peer_of(actor));
+    // Where all must endorse, all the others are enough to end the dispute. They can then remove the actor.
+    let all_others = voters.saturating_sub(1).max(voters / 2 + 1);
+    only_here.count() >= all_others.min(required)
 }
 
 /// Votes that the other actor's peer has heard; none if it does not answer.

@@ -2,6 +2,7 @@
 
 use crate::announcer::announce;
 use crate::chain_thread::ChainThread;
+use crate::finality::Finality;
 use crate::inquiry::inquire;
 use crate::join::{fetch_new, no_peer_since, observe};
 use crate::links::{Link, Links};
@@ -14,7 +15,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
-/// How often a peer looks whether it knows a leader.
+/// How often a peer checks whether it knows a leader, and whether a change is final.
 const TICK: Duration = Duration::from_millis(250);
 /// Longest time for which the old voters go on after a block that has changed them. They tell each other that it is committed.
 const HAND_OVER: Duration = Duration::from_secs(2);
@@ -88,20 +89,14 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
 
 /// Gives Raft the voters that the ledger names. No leader has a say in that. Runs until the process ends.
 pub async fn follow_voters(node: Arc<Node>, raft: Arc<RaftNode>) {
-    let (mut config, mut finalized) = (node.configs.watch_next(), node.watch_finalized());
     loop {
-        if !raft.has_ledgers_voters() {
-            hand_over(&node, &raft).await;
-            raft.adopt_voters().await;
-            tracing::info!("the Raft group has the voters that the actors have decided on");
-        }
-        let changed = tokio::select! {
-            changed = config.changed() => changed,
-            changed = finalized.changed() => changed,
-        };
-        if changed.is_err() {
+        until(&node, || !raft.has_ledgers_voters()).await;
+        hand_over(&node, &raft).await;
+        raft.adopt_voters().await;
+        if raft.fatal().borrow().is_some() {
             return;
         }
+        tracing::info!("the Raft group has the voters that the actors have decided on");
     }
 }
 
@@ -123,6 +118,9 @@ fn last_change(node: &Node) -> u64 {
 
 /// Votes while the configuration says so, and observes otherwise. Runs until the process ends.
 ///
+/// A voter that leaves may be the only peer that has executed the change. So it takes part in Raft until that block is final, also
+/// after a restart.
+///
 /// # Errors
 /// The log or the ledger cannot be read or written.
 pub async fn serve_in_role(
@@ -132,30 +130,44 @@ pub async fn serve_in_role(
     chain: ChainThread,
     rejoining: bool,
 ) -> anyhow::Result<()> {
-    let mut config = node.configs.watch_next();
-    loop {
-        observe(&node, &links, &chain).await?;
-        let taking_part = take_part(node.clone(), raft.clone(), links.clone(), rejoining);
-        let unseated = config.wait_for(|config| !node.me.votes_under(config));
-        tokio::select! {
-            taken = async {
-                taking_part.await?;
-                std::future::pending::<anyhow::Result<()>>().await
-            } => return taken,
-            changed = unseated => if changed.is_err() {
-                return Ok(());
-            },
+    let observing = async {
+        let mut config = node.configs.watch_next();
+        loop {
+            observe(&node, &links, &chain).await?;
+            // The sender is a part of `node`, so the channel stays open.
+            let _ = config.wait_for(|config| !node.me.votes_under(config)).await;
+            tracing::warn!("this peer does not vote any more");
         }
-        tracing::warn!("this peer does not vote any more");
-        // It may be the only peer that has executed that block, so it takes part in Raft until the block is final.
-        let resigning = async {
-            node.until_final(last_change(&node)).await;
-            raft.resign().await;
-            std::future::pending().await
-        };
+    };
+    let voting = async {
+        loop {
+            until(&node, || node.is_voter()).await;
+            tokio::select! {
+                Err(error) = take_part(node.clone(), raft.clone(), links.clone(), rejoining) => return Err(error.into()),
+                () = until(&node, || !node.is_voter()) => raft.resign().await,
+            }
+        }
+    };
+    tokio::select! {
+        failed = observing => failed,
+        failed = voting => failed,
+    }
+}
+
+/// Waits until a condition holds that depends on the configuration, and on whether its last change is final.
+async fn until(node: &Node, holds: impl Fn() -> bool) {
+    let (mut config, mut finalized) = (node.configs.watch_next(), node.watch_finalized());
+    loop {
+        let is_changing = node.with_finality(Finality::final_height) < last_change(node);
+        if holds() {
+            return;
+        }
+        // The senders are parts of `node`, so the channels stay open.
         tokio::select! {
-            observed = observe(&node, &links, &chain) => observed?,
-            () = resigning => {}
+            _ = config.changed() => {}
+            _ = finalized.changed(), if is_changing => {}
+            // After a start nobody is told of a final height below the newest block.
+            () = tokio::time::sleep(TICK), if is_changing => {}
         }
     }
 }
@@ -167,20 +179,19 @@ pub async fn leave_when_removed(node: Arc<Node>) {
     if removed.await.is_err() {
         return;
     }
-    let from = node.anchor.newest_from();
-    let before = node.anchor.config_at(from.saturating_sub(1));
-    if node.me.votes_under(&before) {
+    let removal = last_change(&node);
+    if node.me.votes_under(&node.anchor.config_at(removal)) {
         // Peers that have executed its removal take it for a stranger, and need not tell it. Peers that still answer may need it.
         let is_needed = || {
             node.config()
                 .voters()
                 .any(|(actor, _)| node.heard_peers.is_linked(&actor.name))
         };
-        let reached = || tokio::time::timeout(FAREWELL, node.until_final(from.saturating_sub(1)));
+        let reached = || tokio::time::timeout(FAREWELL, node.until_final(removal));
         while reached().await.is_err() && is_needed() {}
         tokio::time::sleep(LINGER).await;
     }
-    node.stopping.demand(no_peer_since(&node, from));
+    node.stopping.demand(no_peer_since(&node, removal + 1));
 }
 
 /// A peer that votes and finds no leader may have missed who does by now: it asks the others for what is final. Runs until

@@ -128,7 +128,7 @@ impl Peer {
         let introduction = introduction_config(&identity, identity.network())?;
         node.run(get_introduced(node.clone(), links.clone(), introduction));
         // What is restored is endorsed again.
-        if let Some(raft_id) = node.me.raft_id_in(&node.config()) {
+        if let Some(raft_id) = node.seat() {
             node.me.take_part_as(raft_id);
         }
         if let Some(why) = restoring {

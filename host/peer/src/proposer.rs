@@ -13,7 +13,8 @@ use e2l_client::wire::refusal::Reason;
 use e2l_consensus::{Leadership, RaftNode};
 use e2l_execution::is_preparing;
 use e2l_ledger::{
-    Canonical, Digest, Envelope, InspectedProposal, PackedProposal, ProposalHeader, SignedProposal, Signer,
+    Canonical, Certificate, Digest, Envelope, InspectedProposal, PackedProposal, ProposalHeader,
+    SignedProposal, Signer, StateKey,
 };
 use futures::stream::{FuturesUnordered, StreamExt};
 use std::collections::BTreeMap;
@@ -256,10 +257,11 @@ fn cut(node: &Node, next: Next, in_flight: usize, head: &Head, oldest: &mut Opti
     };
     let unfinal = head.height.saturating_sub(final_height);
     if let Some(surplus) = unfinal.checked_sub(limits.max_unfinal_blocks) {
-        // Another leader's blocks do not count: it may have piled them up to delay its removal. This peer's blocks of earlier terms do.
+        // Only this peer's blocks beyond the limit count, also those of earlier terms. Another leader may have piled up blocks to delay its removal.
+        let limit_at = final_height.saturating_add(limits.max_unfinal_blocks);
         let own_blocks = node
             .heights
-            .ordered_by(&node.me.raft_id().into_iter().collect(), final_height);
+            .ordered_by(&node.me.raft_id().into_iter().collect(), limit_at);
         let pace = governance_pace(surplus.min(own_blocks));
         return cut_governance(node, (next, limit), in_flight, head, pace);
     }
@@ -369,25 +371,37 @@ fn build(node: &Node, next: Next, head: &Head, pooled: Vec<Pooled>) -> Inspected
         envelopes: 0,
     };
     let signer = node.me.signer();
-    let mine = signer.certificate();
-    let needed = pooled.iter().map(|pooled| &pooled.certificate).chain([mine]);
-    let mut certificates = BTreeMap::new();
-    for certificate in needed {
-        // A certificate too many costs its bytes; a missing one would cost its sender's envelope.
-        let known = node.certificate(&certificate.digest()).ok().flatten().is_some();
-        if !known {
-            certificates.insert(certificate.digest(), certificate.der().to_vec());
-        }
-    }
+    let certificates = certificates_to_bring(node, signer.certificate(), &pooled);
     let (envelopes, inspections): (Vec<_>, _) = pooled
         .into_iter()
         .map(|pooled| (pooled.envelope, pooled.inspection))
         .unzip();
-    let certificates = certificates.into_values().collect();
     InspectedProposal {
         proposal: SignedProposal::sign(header, certificates, envelopes, &*signer),
         inspections,
     }
+}
+
+/// DER bytes of the certificates that the ledger lacks. If one of them is this peer's, `mine` comes first: the others demand that.
+fn certificates_to_bring(node: &Node, mine: &Certificate, pooled: &[Pooled]) -> Vec<Vec<u8>> {
+    // A certificate too many costs its bytes; a missing one would cost its sender's envelope.
+    let is_missing =
+        |certificate: &&Certificate| !matches!(node.certificate(&certificate.digest()), Ok(Some(_)));
+    let needed = pooled.iter().map(|pooled| &pooled.certificate).chain([mine]);
+    let mut missing: BTreeMap<Digest, &Certificate> = needed
+        .filter(is_missing)
+        .map(|certificate| (certificate.digest(), certificate))
+        .collect();
+    // The ledger notes whose key it is only when this peer brings the certificate, and another leader may have brought it first.
+    let holder = StateKey::holder(&mine.key_digest(), &mine.member().actor);
+    let is_noted = matches!(node.newest().view.get(&holder), Ok(Some(_)));
+    let has_own = !is_noted
+        || missing
+            .values()
+            .any(|certificate| certificate.member() == mine.member());
+    missing.remove(&mine.digest());
+    let ordered = has_own.then_some(mine).into_iter().chain(missing.into_values());
+    ordered.map(|certificate| certificate.der().to_vec()).collect()
 }
 
 #[cfg(test)]

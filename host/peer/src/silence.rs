@@ -75,7 +75,7 @@ impl Watch {
         }
     }
 
-    /// Who is silent, and not for having been revoked.
+    /// Who is silent, unless its key is revoked or its actor removed.
     fn silent(&mut self, node: &Node, at: &Executed, now: Instant) -> Result<BTreeSet<Member>, StoreError> {
         let config = node.config();
         let mut silent = BTreeSet::new();
@@ -87,7 +87,7 @@ impl Watch {
                 .certificate
                 .as_ref()
                 .is_some_and(|certificate| config.revokes(certificate));
-            if !revoked {
+            if !revoked && config.actor(&member.actor).is_some() {
                 silent.insert(member.clone());
             }
         }

@@ -3,6 +3,7 @@
 use crate::chain::{ChainError, leader_certificate};
 use crate::node::Node;
 use crate::proofs::{self, NoProof};
+use e2l_execution::check_proposal;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, SignedVote};
 use e2l_store::StoreError;
@@ -139,15 +140,17 @@ pub fn vote_holds(node: &Node, height: u64, actor: &str, vote: &SignedVote) -> R
 
 /// What does not hold of the leader's signature, which no root covers. Its certificate is on the ledger since its first
 /// proposal at the latest.
-fn leader_fault(node: &Node, block: &Block) -> Result<Option<String>, StoreError> {
+///
+/// # Errors
+/// The store cannot be read.
+pub fn leader_fault(node: &Node, block: &Block) -> Result<Option<String>, StoreError> {
     let proposal = &block.proposal;
     let Some(certificate) = leader_certificate(node, proposal)? else {
         let why = "the certificate that its leader signed with is not on the ledger";
         return Ok(Some(why.to_owned()));
     };
-    let checked = node
-        .signatures
-        .verify(&proposal.header.digest(), &proposal.signature, &certificate);
+    let config = node.anchor.config_at(block.header.height);
+    let checked = check_proposal(proposal, &certificate, &node.network, &config, &node.signatures);
     Ok(checked
         .err()
         .map(|error| format!("the leader's signature: {error}")))

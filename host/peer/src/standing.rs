@@ -1,6 +1,7 @@
 //! What peers know of each other's standing. A peer that has just been started asks: its own files may have been
 //! lost or replaced by older ones, and only others can tell.
 
+use crate::finality::Finality;
 use crate::links::{Link, Links};
 use crate::node::Node;
 use bytes::Bytes;
@@ -54,7 +55,6 @@ pub fn reply(
     raft: &RaftNode,
     (actor, raft_id): (&str, u64),
 ) -> Result<StandingReply, StoreError> {
-    let finalized = node.finalized();
     let (mut votes, mut certificates) = (Vec::new(), Vec::new());
     for (voter, vote) in node.store.newest_votes() {
         if voter == actor
@@ -72,7 +72,7 @@ pub fn reply(
     }
     let reach = raft.reach();
     Ok(StandingReply {
-        final_height: finalized.as_ref().map_or(0, |known| known.at.header.height),
+        final_height: node.with_finality(Finality::final_height),
         votes,
         certificates,
         term: reach.term,

@@ -35,14 +35,28 @@ pub fn check_pile(node: &Node, leader: u64, height: u64) -> Result<(), String> {
     let final_height = node.with_finality(Finality::final_height);
     if config.finality.required(voters) == voters
         && newest.header.height.saturating_sub(final_height) >= most
-        && node
-            .heights
-            .ordered_by(&peers_of_actor(node, leader), final_height)
-            >= most
+        && pile_of(node, leader, final_height) >= most
     {
         return Err(format!("{most} blocks of its leader wait to be final already"));
     }
     Ok(())
+}
+
+/// How many blocks above the final height count against the leader with this Raft id. It is not known who has ordered the blocks from before
+/// this process began: they count against a leader that has not endorsed them.
+fn pile_of(node: &Node, leader: u64, final_height: u64) -> u64 {
+    let known = node
+        .heights
+        .ordered_by(&peers_of_actor(node, leader), final_height);
+    let endorsers = node.with_finality(|finality| finality.endorsed_by(final_height.saturating_add(1)));
+    let has_endorsed = node
+        .config()
+        .voters()
+        .any(|(actor, peer)| peer.raft_id == leader && endorsers.contains(&actor.name));
+    match has_endorsed {
+        true => known,
+        false => known.saturating_add(node.heights.started_at().saturating_sub(final_height)),
+    }
 }
 
 /// Raft ids of all peers that the actor of this one has ever had. An actor can replace its peer by itself.

@@ -100,7 +100,7 @@ impl<'a> Auditor<'a> {
         if !block.is_complete() {
             return Err(fail("its content is not what its header commits to".to_owned()));
         }
-        self.learn(block).map_err(fail)?;
+        self.learn(block);
         self.check_leader(block, &config).map_err(fail)?;
         self.check_envelopes(block, &config)?;
         self.tip = block.header.clone();
@@ -134,14 +134,15 @@ impl<'a> Auditor<'a> {
             .map_err(|error| error.to_string())
     }
 
-    /// Certificates are on the ledger once, and named by their digest from then on.
-    fn learn(&mut self, block: &Block) -> Result<(), String> {
-        for der in &block.proposal.certificates {
-            let certificate =
-                Certificate::parse(der).map_err(|error| format!("a certificate it brings: {error}"))?;
-            self.certificates.insert(certificate.digest(), certificate);
-        }
-        Ok(())
+    /// Certificates are on the ledger once, and named by their digest from then on. Peers skip bytes that are no certificate.
+    fn learn(&mut self, block: &Block) {
+        let brought = block
+            .proposal
+            .certificates
+            .iter()
+            .filter_map(|der| Certificate::parse(der).ok());
+        self.certificates
+            .extend(brought.map(|certificate| (certificate.digest(), certificate)));
     }
 
     fn check_leader(&self, block: &Block, config: &InForce) -> Result<(), String> {

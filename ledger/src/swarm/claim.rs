@@ -58,9 +58,14 @@ impl Life {
         life
     }
 
+    /// Whether it began more than `margin_nano` before this moment.
+    pub(super) fn began_before(self, moment_nano: i64, margin_nano: i64) -> bool {
+        self.from_nano < moment_nano.saturating_sub(margin_nano)
+    }
+
     /// Whether it was there at this moment, and `margin_nano` before and after.
     pub fn spans(self, moment_nano: i64, margin_nano: i64) -> bool {
         let ended_later = |to_nano: i64| to_nano > moment_nano.saturating_add(margin_nano);
-        self.from_nano < moment_nano.saturating_sub(margin_nano) && self.to_nano.is_none_or(ended_later)
+        self.began_before(moment_nano, margin_nano) && self.to_nano.is_none_or(ended_later)
     }
 }

@@ -1,7 +1,7 @@
 //! The comparison of claims and statements.
 
 use super::{Life, SwarmClaim, SwarmTask, TaskStatement};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// A container that was there for so long before and after a whole statement was in it, if it is a task; nanoseconds.
@@ -44,38 +44,107 @@ pub struct Judgement {
     pub why: String,
 }
 
-/// Compares a claim with all statements about the service that it names. `life` is needed only where no statement names the
-/// task: it tells whether one should have.
-pub fn judge(claim: &SwarmClaim, life: Option<Life>, statements: &[TaskStatement]) -> Judgement {
-    let own: Vec<&TaskStatement> = statements
-        .iter()
-        .filter(|said| said.actor == claim.actor)
-        .collect();
-    let found = |verdict, why| Judgement { verdict, why };
-    let mut confirmed = None;
-    for (said, task) in own
-        .iter()
-        .flat_map(|said| said.tasks.iter().map(move |task| (*said, task)))
-    {
-        match denial(claim, task) {
-            Some(why) => return found(SwarmVerdict::Contradicted, format!("{}: {why}", name(said))),
-            None if task.id == claim.task => confirmed = confirmed.or(Some(name(said))),
-            None => {}
+/// What one actor's managers have said about one service. It is indexed, so that a claim costs about the same however much they have said.
+#[derive(Debug, Default)]
+pub struct ServiceTasks {
+    /// Who has named which task, in the order of the ledger. What repeats an earlier contradiction is left out.
+    named: Vec<(String, SwarmTask)>,
+    /// Places in `named`, by task id and by container id.
+    by_task: BTreeMap<String, Vec<usize>>,
+    by_container: BTreeMap<String, Vec<usize>>,
+    /// Statements that name every task, the earliest first.
+    whole: Vec<Whole>,
+    has_statements: bool,
+}
+
+/// All parts of a statement that names every task.
+#[derive(Debug)]
+struct Whole {
+    /// Times of the blocks of its first and last part, nanoseconds since the Unix epoch.
+    blocks_nano: (i64, i64),
+    by: String,
+}
+
+impl ServiceTasks {
+    /// From all statements about a service, in the order of the ledger. Only those of this actor count.
+    pub fn of(actor: &str, mut statements: Vec<TaskStatement>) -> Self {
+        statements.retain(|said| said.actor == actor);
+        let mut tasks = Self {
+            whole: whole_ones(&statements),
+            has_statements: !statements.is_empty(),
+            ..Self::default()
+        };
+        for said in statements {
+            let by = name(&said);
+            for task in said.tasks {
+                tasks.add(&by, task);
+            }
+        }
+        tasks
+    }
+
+    /// Keeps a task unless two different containers, nodes and task ids are known for it: of two, one contradicts every claim.
+    fn add(&mut self, by: &str, task: SwarmTask) {
+        let (named, place) = (&self.named, self.named.len());
+        let is_news = |known: &[usize], field: fn(&SwarmTask) -> &String| {
+            let mut values = known.iter().map(|place| field(&named[*place].1));
+            let first = values.next();
+            first != Some(field(&task)) && values.all(|value| Some(value) == first)
+        };
+        let of_task = self.by_task.entry(task.id.clone()).or_default();
+        if is_news(of_task, |task| &task.container) || is_news(of_task, |task| &task.node) {
+            of_task.push(place);
+        }
+        let of_container = self.by_container.entry(task.container.clone()).or_default();
+        if is_news(of_container, |task| &task.id) {
+            of_container.push(place);
+        }
+        if of_task.last() == Some(&place) || of_container.last() == Some(&place) {
+            self.named.push((by.to_owned(), task));
         }
     }
-    if let Some(by) = confirmed {
-        return found(SwarmVerdict::Confirmed, format!("{by} says the same"));
+
+    /// Whether any manager has spoken about the service.
+    pub fn has_statements(&self) -> bool {
+        self.has_statements
     }
-    if let Some(by) = life.and_then(|life| left_out(life, &own)) {
-        let why = format!("{by}: the service has no task {}", claim.task);
-        return found(SwarmVerdict::Contradicted, why);
+
+    /// Compares a claim with the statements. `life` is needed only where no statement names the task: it tells whether one should have.
+    pub fn judge(&self, claim: &SwarmClaim, life: Option<Life>) -> Judgement {
+        let found = |verdict, why| Judgement { verdict, why };
+        let places = [
+            self.by_task.get(&claim.task),
+            self.by_container.get(&claim.container),
+        ];
+        let places: BTreeSet<usize> = places.into_iter().flatten().flatten().copied().collect();
+        let mut named = places.iter().map(|place| &self.named[*place]);
+        if let Some((by, why)) = named
+            .clone()
+            .find_map(|(by, task)| Some((by, denial(claim, task)?)))
+        {
+            return found(SwarmVerdict::Contradicted, format!("{by}: {why}"));
+        }
+        if let Some((by, _)) = named.next() {
+            return found(SwarmVerdict::Confirmed, format!("{by} says the same"));
+        }
+        if let Some(by) = life.and_then(|life| self.left_out(life)) {
+            let why = format!("{by}: the service has no task {}", claim.task);
+            return found(SwarmVerdict::Contradicted, why);
+        }
+        let who = format!("no manager's collector of {} has named", claim.actor);
+        let what = match self.has_statements {
+            true => format!("task {}", claim.task),
+            false => format!("a task of service {}", claim.service),
+        };
+        found(SwarmVerdict::Unconfirmed, format!("{who} {what}"))
     }
-    let who = format!("no manager's collector of {} has named", claim.actor);
-    let what = match own.is_empty() {
-        true => format!("a task of service {}", claim.service),
-        false => format!("task {}", claim.task),
-    };
-    found(SwarmVerdict::Unconfirmed, format!("{who} {what}"))
+
+    /// Who named every task of the service while the container was there.
+    fn left_out(&self, life: Life) -> Option<&str> {
+        let too_early = |whole: &Whole| !life.began_before(whole.blocks_nano.0, MARGIN);
+        let first = self.whole.get(self.whole.partition_point(too_early))?;
+        life.spans(first.blocks_nano.1, MARGIN).then_some(&first.by)
+    }
 }
 
 /// What a manager's task says against a claim.
@@ -91,21 +160,29 @@ fn denial(claim: &SwarmClaim, task: &SwarmTask) -> Option<String> {
     elsewhere.then(|| format!("task {} is on node {}", task.id, task.node))
 }
 
-/// Who named every task of the service while the container was there. What comes late tells of another time than its block's.
-fn left_out(life: Life, statements: &[&TaskStatement]) -> Option<String> {
-    let mut parts: BTreeMap<(&str, i64), u64> = BTreeMap::new();
-    for said in statements.iter().filter(|said| said.is_whole) {
-        let punctual = said.block_time_nano.abs_diff(said.time_nano) < MARGIN.unsigned_abs();
-        if !punctual || !life.spans(said.block_time_nano, MARGIN) {
-            continue;
-        }
-        let count = parts.entry((&said.collector, said.time_nano)).or_default();
-        *count += 1;
-        if *count >= said.parts {
-            return Some(name(said));
+/// The statements that name every task and of which all parts have come. One that comes late tells of another time than its block's.
+fn whole_ones(statements: &[TaskStatement]) -> Vec<Whole> {
+    let is_punctual =
+        |said: &TaskStatement| said.block_time_nano.abs_diff(said.time_nano) < MARGIN.unsigned_abs();
+    let mut begun: BTreeMap<(&str, i64), (i64, u64)> = BTreeMap::new();
+    let mut whole = Vec::new();
+    for said in statements
+        .iter()
+        .filter(|said| said.is_whole && is_punctual(said))
+    {
+        let (first_nano, parts) = begun
+            .entry((&said.collector, said.time_nano))
+            .or_insert((said.block_time_nano, 0));
+        *parts += 1;
+        if *parts >= said.parts {
+            whole.push(Whole {
+                blocks_nano: (*first_nano, said.block_time_nano),
+                by: name(said),
+            });
         }
     }
-    None
+    whole.sort_by_key(|whole| whole.blocks_nano);
+    whole
 }
 
 fn name(said: &TaskStatement) -> String {
@@ -138,6 +215,30 @@ mod tests {
             parts: 1,
             tasks: tasks.iter().filter_map(|text| SwarmTask::parse(text)).collect(),
         }
+    }
+
+    fn judge(claim: &SwarmClaim, life: Option<Life>, statements: &[TaskStatement]) -> Judgement {
+        ServiceTasks::of(&claim.actor, statements.to_vec()).judge(claim, life)
+    }
+
+    #[test]
+    fn many_claims_about_a_service_with_many_statements() {
+        const MANY: i64 = 100_000;
+        let statements =
+            (0..MANY).map(|n| said("provider", n, &[&format!("t@n1@1@c{n}"), &format!("t{n}@n1@1@c")]));
+        let tasks = ServiceTasks::of("provider", statements.collect());
+        let late = Life::of([("start", MANY * SECOND, 0)]);
+        for n in 0..MANY {
+            let why = |container: &str, task: &str| tasks.judge(&claim(container, task), late).why;
+            assert!(why("x", &format!("x{n}")).starts_with("no manager"));
+            assert_eq!(why("c0", "t"), "provider/c1: task t has container c1");
+            assert_eq!(why("c", "t0"), "provider/c1: this is the container of task t1");
+        }
+    }
+
+    #[test]
+    fn an_id_that_no_engine_gives_is_not_repeated() {
+        assert_eq!(SwarmTask::parse(&format!("t1@n1@1@{}", "c".repeat(1000))), None);
     }
 
     fn verdict(claim: &SwarmClaim, life: Option<Life>, statements: &[TaskStatement]) -> SwarmVerdict {

@@ -53,8 +53,11 @@ impl SwarmTask {
     }
 }
 
+/// Longest id, in bytes. Docker's have 25 or 64, and a verdict repeats them for each event.
+const MAX_ID: usize = 128;
+
 fn is_id(text: &str) -> bool {
-    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric())
+    (1..=MAX_ID).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric())
 }
 
 /// What one event says of a service's tasks.

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use e2l_client::wire::{FetchBlocksRequest, StatusReply};
 use e2l_consensus::{MessageKind, forge};
 use e2l_ledger::{Block, Canonical, Envelope, PackedProposal};
-use e2l_tests::PATIENCE;
+use e2l_tests::{PATIENCE, event};
 use std::time::Duration;
 
 /// The leader endorses nothing. So no block is final, and none can be fetched.
@@ -200,9 +200,8 @@ async fn a_pointer_is_refused_while_nobody_proves_the_blocks_below_it() {
     stage.the_honest_order_a_request().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_made_up_rival_stops_ordering_only_while_it_is_named() {
-    let mut stage = stage().await;
+/// The liar claims in every cross-check that it has executed a first block, and one honest peer believes that.
+async fn names_a_rival(stage: &mut Stage) {
     let batch = stage.batch(0);
     stage
         .liar
@@ -215,5 +214,37 @@ async fn a_made_up_rival_stops_ordering_only_while_it_is_named() {
             all[0].alarms.iter().any(names_the_liar)
         })
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_made_up_rival_stops_ordering_only_while_it_is_named() {
+    let mut stage = stage().await;
+    names_a_rival(&mut stage).await;
     stage.the_honest_go_on(1).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn operators_leave_out_a_peer_that_goes_on_naming_a_rival() {
+    let mut stage = stage().await;
+    names_a_rival(&mut stage).await;
+    for actor in HONEST {
+        stage.network.stop_peer(actor);
+        stage
+            .network
+            .try_start_peer(actor, &["--without", ACTOR])
+            .unwrap();
+    }
+    // The liar still runs.
+    let id = stage
+        .network
+        .run(HONEST[0], &["--timeout", "60s", "peer", "remove", ACTOR]);
+    stage.network.run(HONEST[1], &["proposal", "approve", &id]);
+    for actor in HONEST {
+        stage.network.stop_peer(actor);
+        stage.network.start_peer(actor);
+    }
+    stage.collectors[1]
+        .submit(vec![event("web", "die")])
+        .await
+        .unwrap();
 }

@@ -39,6 +39,11 @@ pub struct Outcome {
 impl Stage {
     /// The malicious peer leads, and nothing is on the ledgers yet.
     pub async fn set(finality: &str) -> Self {
+        Self::set_with(&["--finality", finality]).await
+    }
+
+    /// The same, with these arguments for `e2l network init`.
+    pub async fn set_with(arguments: &[&str]) -> Self {
         let ports: [u16; 3] = free_ports();
         let [listen, one, other] = ports.map(|port| format!("127.0.0.1:{port}"));
         let between = [&one, &other].map(|address| Relay::to(address.clone(), Line::SHORT));
@@ -48,7 +53,7 @@ impl Stage {
             listen.clone(),
             between[1].address.clone(),
         ];
-        let mut network = Network::laid_out(&named, 2, &["--finality", finality]);
+        let mut network = Network::laid_out(&named, 2, arguments);
         let behind: BTreeMap<String, String> =
             HONEST.map(str::to_owned).into_iter().zip([one, other]).collect();
         for actor in HONEST {

@@ -18,6 +18,8 @@ use std::sync::Arc;
 
 /// Rows that are in memory at a time.
 const GROUP: usize = 10_000;
+/// A group of rows also ends when they take about so many bytes of memory. Usual events take a few thousand each.
+const GROUP_BYTES: usize = 256 << 20;
 
 /// A file to which rows are added one by one.
 pub struct RowFile<'a> {
@@ -33,6 +35,8 @@ enum Out {
     Parquet {
         writer: Box<SerializedFileWriter<File>>,
         waiting: Vec<Value>,
+        /// Their [`weight`].
+        bytes: usize,
     },
 }
 
@@ -52,6 +56,7 @@ impl<'a> RowFile<'a> {
             FileFormat::Parquet => Out::Parquet {
                 writer: Box::new(parquet_file(file, columns).map_err(unwritable)?),
                 waiting: Vec::new(),
+                bytes: 0,
             },
         };
         Ok(Self {
@@ -77,9 +82,15 @@ impl<'a> RowFile<'a> {
                 writeln!(out, "{}", sanitise_json(&object.to_string()))?;
             }
             Out::Csv(out) => out.write_all(csv_row(&names(self.columns), &row).as_bytes())?,
-            Out::Parquet { writer, waiting } => {
+            Out::Parquet {
+                writer,
+                waiting,
+                bytes,
+            } => {
+                *bytes += weight(&row);
                 waiting.push(row);
-                if waiting.len() >= GROUP {
+                if waiting.len() >= GROUP || *bytes >= GROUP_BYTES {
+                    *bytes = 0;
                     write_group(writer, self.columns, waiting).map_err(unwritable)?;
                 }
             }
@@ -100,6 +111,7 @@ impl<'a> RowFile<'a> {
             Out::Parquet {
                 mut writer,
                 mut waiting,
+                ..
             } => {
                 let finish = || {
                     write_group(&mut writer, self.columns, &mut waiting)?;
@@ -109,6 +121,19 @@ impl<'a> RowFile<'a> {
             }
         }
         Ok(())
+    }
+}
+
+/// About how many bytes of memory a value takes. It is the same on every machine, because it decides on a file's bytes.
+fn weight(value: &Value) -> usize {
+    64 + match value {
+        Value::String(text) => text.len(),
+        Value::Array(items) => items.iter().map(weight).sum(),
+        Value::Object(fields) => fields
+            .iter()
+            .map(|(name, field)| name.len() + weight(field))
+            .sum(),
+        Value::Null | Value::Bool(_) | Value::Number(_) => 0,
     }
 }
 

@@ -1,6 +1,6 @@
 //! Proposals as the ledger has them, proven.
 
-use crate::error::{CliError, CliResult};
+use crate::error::{CliError, CliResult, Exit};
 use crate::session::Session;
 use e2l_ledger::governance::{ProposalIndex, ProposalRecord};
 use e2l_ledger::proof::FinalHeader;
@@ -70,25 +70,39 @@ pub(super) async fn seen(session: &Session, id: &Digest) -> CliResult<Seen> {
     let mut proven = pin!(record(session, id));
     let mut last_final = session.status().await?.final_height;
     loop {
-        if let Ok(proven) = tokio::time::timeout(STILL, &mut proven).await {
-            let (record, block) = proven?;
-            return Ok(Seen {
-                record,
-                height: block.header.height,
-                is_proven: true,
-            });
+        match tokio::time::timeout(STILL, &mut proven).await {
+            Ok(Ok((record, block))) => {
+                return Ok(Seen {
+                    record,
+                    height: block.header.height,
+                    is_proven: true,
+                });
+            }
+            // A peer that was started while blocks wait to be final refuses to prove anything.
+            Ok(Err(error)) if error.exit() == Exit::Usage => {
+                return unproven(session, id, last_final).await?.ok_or(error);
+            }
+            Ok(Err(error)) => return Err(error),
+            Err(_) => {}
         }
         let before = std::mem::replace(&mut last_final, session.status().await?.final_height);
         // Blocks that came since the last look wait as well.
         if before == last_final
-            && let Some((record, height)) = newest(session, id).await?
-            && last_final < height
+            && let Some(seen) = unproven(session, id, last_final).await?
         {
-            return Ok(Seen {
-                record,
-                height,
-                is_proven: false,
-            });
+            return Ok(seen);
         }
     }
+}
+
+/// A proposal as one peer has it, if that peer has blocks above the final height.
+async fn unproven(session: &Session, id: &Digest, last_final: u64) -> CliResult<Option<Seen>> {
+    let newest = newest(session, id)
+        .await?
+        .filter(|(_, height)| last_final < *height);
+    Ok(newest.map(|(record, height)| Seen {
+        record,
+        height,
+        is_proven: false,
+    }))
 }

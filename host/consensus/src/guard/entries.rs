@@ -48,6 +48,9 @@ impl Guard {
                 fresh.push(entry);
             }
         }
+        if fresh.is_empty() {
+            return Ok(());
+        }
         self.check_distance(&fresh)?;
         self.check_fresh(present, &fresh)
     }

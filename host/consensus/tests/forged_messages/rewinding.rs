@@ -2,8 +2,8 @@
 
 use super::{Follower, append, entry, log_id, proposal};
 use crate::support::{MemoryLedger, eventually};
-use e2l_consensus::conformance::{Pointer, SnapshotMessage, TypeConfig, encode};
-use e2l_consensus::{HandleError, MessageKind, OrderedAt};
+use e2l_consensus::conformance::{Marker, Pointer, SnapshotMessage, TypeConfig, encode};
+use e2l_consensus::{Application, HandleError, MessageKind, OrderedAt};
 use futures::FutureExt;
 use openraft::raft::AppendEntriesResponse;
 use openraft::{Entry, EntryPayload, LogId, Vote};
@@ -237,4 +237,39 @@ async fn entries_without_a_block_are_bounded_and_given_up_before_an_election() {
         AppendEntriesResponse::PartialSuccess(Some(log_id(1, 1, 1026)))
     );
     follower.rewinds_to(2).await;
+}
+
+/// Node 3 has ordered a second block at this index, and the node has fetched it. Raft has not come to it.
+fn fetch(follower: &Follower, index: u64) {
+    let (term, leader) = (3, 3);
+    follower
+        .ledger
+        .import("fetched", OrderedAt { index, term, leader });
+}
+
+#[tokio::test]
+async fn a_pointer_to_a_block_that_was_fetched_before_a_restart_is_installed() {
+    let follower = Follower::new().await;
+    fetch(&follower, 9);
+    follower.node.adopt_voters().await;
+    follower.point(3, 2).await.unwrap();
+    follower
+        .goes_on_after(log_id(3, 3, 9), &["first", "fetched", "next"])
+        .await;
+}
+
+#[tokio::test]
+async fn a_rewind_that_a_crash_has_interrupted_is_completed() {
+    let follower = Follower::new().await;
+    let longer_log = append(1, Some(log_id(1, 1, 3)), blanks(), None);
+    follower.append(&longer_log).await.unwrap();
+    fetch(&follower, 4);
+    // The ledger has its new marker, and the log is still the old one.
+    let last = Some(log_id(3, 3, 4));
+    let marker = encode(&Marker { last }).unwrap();
+    follower.ledger.go_on_at(marker).await.unwrap();
+    follower.node.adopt_voters().await;
+    follower
+        .goes_on_after(log_id(3, 3, 4), &["first", "fetched", "next"])
+        .await;
 }

@@ -42,9 +42,10 @@ pub(super) fn on_ledger(node: &Node, pooled: &Pooled) -> Result<Settled, Unsound
         return Ok(refuse(refusal(Reason::Conflict, message)));
     }
     let source = pooled.envelope.source();
+    // A leader can put a forgery with the same number before the batch.
     let answer = answers(&block)
         .into_iter()
-        .find(|(envelope, _)| envelope.source() == source);
+        .find(|(envelope, answer)| answer.is_ok() && envelope.source() == source);
     let answer = answer.map_or_else(
         || {
             Err(refusal(

@@ -383,3 +383,16 @@ fn a_new_peer_does_not_speak_about_the_heights_of_the_lost_one() {
     assert_eq!(finality.advance(now), 4);
     assert!(finality.is_sealed(4) && !finality.is_sealed(3));
 }
+
+#[test]
+fn a_founder_outvotes_nobody_at_a_height_where_it_was_alone() {
+    let mut finality = Finality::new(era(0, Policy::Majority, &["one"]), "me", 2);
+    finality.begin(era(2, Policy::Majority, &["me", "one", "two"]));
+    let own = Own {
+        proposal: proposal(1),
+        header: header(1),
+    };
+    finality.voted("one", &endorsed(1, Digest([7; 32])), Some(own));
+    assert_eq!(finality.divergences().len(), 1);
+    assert_eq!(finality.outvoted(), None);
+}

@@ -4,7 +4,9 @@ use super::{Executed, Node};
 use crate::dispute::{AcceptError, Dispute};
 use crate::finality::{Divergence, Finality, Own};
 use crate::pool::{Pooled, heads_after};
-use e2l_ledger::{Block, Header, InForce, SignedVote};
+use e2l_client::refusal;
+use e2l_client::wire::refusal::Reason;
+use e2l_ledger::{Block, Header, InForce, SignedVote, Vote};
 use e2l_store::{StoreError, View};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -32,18 +34,38 @@ impl Node {
         }
     }
 
+    /// The Raft id of this peer: in the newest configuration, or else in the one whose actors have still to vote. `None` if the network
+    /// does not have this peer.
+    pub fn seat(&self) -> Option<u64> {
+        let configs = self.deciding();
+        configs.iter().rev().find_map(|config| self.me.raft_id_in(config))
+    }
+
+    /// Whether this peer votes, or has lost its vote by a block that is not final yet.
+    pub fn is_voter(&self) -> bool {
+        self.deciding().iter().any(|config| self.me.votes_under(config))
+    }
+
     /// A block was executed and is durable, together with this peer's endorsement if it gave one. Returns envelopes that
     /// waited under a number that the block gives to another.
     pub fn on_executed(&self, block: &Block, executed: Executed, endorsed: bool) -> Vec<Pooled> {
         let height = block.header.height;
         self.heights.on_executed(executed);
         let rivals = self.pool.executed(block, heads_after(block));
-        for outcome in block.outcomes().filter(|outcome| outcome.refused) {
-            self.pool.drop_envelope(outcome.envelope);
-        }
+        let refused = block.outcomes().filter(|outcome| outcome.refused);
+        // The first that is dropped is the refused one, and the block answers it.
+        let chained: Vec<_> = refused
+            .flat_map(|outcome| self.pool.drop_envelope(outcome.envelope).into_iter().skip(1))
+            .collect();
         self.waiters.executed(block);
+        for batch in &chained {
+            let why = "the batch before it was refused: send both again";
+            self.waiters.refuse(batch, &refusal(Reason::Unavailable, why));
+        }
         let mut finality = self.finality.lock();
-        finality.executed(height, block.header.proposal, block.header.digest());
+        let header = block.header.digest();
+        finality.retain_early(height, &header, |actor| can_prove(self, actor, &block.header));
+        finality.executed(height, block.header.proposal, header);
         if endorsed {
             finality.endorsed(height);
         }
@@ -58,12 +80,21 @@ impl Node {
         self.advance();
     }
 
-    /// Another actor's peer voted; its signature was checked.
+    /// Another actor's peer voted. Its signature was checked, and it is stored unless there are too many.
     pub fn on_vote(&self, actor: &str, vote: &SignedVote) {
         let height = vote.vote.height();
         let forgotten = self.with_finality(|finality| finality.has_forgotten(height));
         let own = if forgotten { self.own_at(height) } else { None };
-        self.finality.lock().voted(actor, &vote.vote, own);
+        // Under the lock, a block is either known here or still to be announced by `on_executed`.
+        let mut finality = self.finality.lock();
+        if let Vote::Endorsement(endorsement) = &vote.vote
+            && let Ok(Some(header)) = self.newest().view.header(height)
+            && header.digest() == endorsement.header
+            && !can_prove(self, actor, &header)
+        {
+            return;
+        }
+        finality.voted(actor, &vote.vote, own);
     }
 
     /// Another actor's peer has endorsed this header; its signature was checked.
@@ -98,9 +129,11 @@ impl Node {
     /// # Errors
     /// There is none, or this peer alone is on its side.
     pub fn accept_dispute(&self, height: u64) -> Result<(), AcceptError> {
+        let mut finality = self.finality.lock();
         for actor in self.disputes.accept(self, height)? {
-            self.finality.lock().accept(&actor, height);
+            finality.accept(&actor, height);
         }
+        drop(finality);
         self.advance();
         Ok(())
     }
@@ -111,10 +144,12 @@ impl Node {
     /// The store cannot be written.
     pub fn go_on_without(&self, actor: &str, heights: u64) -> Result<(), StoreError> {
         let heard_from = self.newest().header.height.saturating_add(heights);
+        let mut finality = self.finality.lock();
         if self.disputes.go_on_without(self, actor, heard_from)? {
-            self.finality.lock().accept(actor, heard_from);
-            self.advance();
+            finality.accept(actor, heard_from);
         }
+        drop(finality);
+        self.advance();
         Ok(())
     }
 
@@ -143,7 +178,7 @@ impl Node {
                 .tell_first(&Dispute::name(divergence), divergence.alarm());
         }
         let accepted: BTreeSet<String> = finality.accepted().map(str::to_owned).collect();
-        drop(finality);
+        // Still under the lock: a dispute that ends meanwhile must not be written down again.
         self.disputes.keep(self, disputes, &accepted);
         height
     }
@@ -163,4 +198,29 @@ pub(super) fn own_at(view: &View, height: u64) -> Result<Option<Own>, StoreError
         proposal: header.proposal,
         header: header.digest(),
     }))
+}
+
+/// Whether an actor's endorsement of this header can be part of a proof. It cannot if it was not stored, its certificate does not hold at the block's
+/// time, or its signer is not the actor's peer at that height. With such votes a liar could make blocks final that nobody can prove.
+///
+/// What cannot be read counts: it is damage, and is repaired elsewhere.
+fn can_prove(node: &Node, actor: &str, header: &Header) -> bool {
+    let Ok(votes) = node.store.votes(header.height) else {
+        return true;
+    };
+    let (config, digest) = (node.anchor.config_at(header.height), header.digest());
+    let mut stored = votes.iter().filter(|(voter, vote)| {
+        voter == actor && matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == digest)
+    });
+    stored.any(
+        |(_, vote)| match node.endorsers.get(&vote.signature.certificate) {
+            Ok(Some(certificate)) => {
+                let holds = |config: &InForce| certificate.check_since(config, header.time_nano).is_ok();
+                // An honest peer signs its last vote again when it has a new authority, which only a later configuration trusts.
+                config.is_voting_peer(certificate.member())
+                    && (holds(&config) || holds(&node.configs.trusted()))
+            }
+            Ok(None) | Err(_) => true,
+        },
+    )
 }

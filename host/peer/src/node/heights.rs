@@ -38,6 +38,7 @@ pub struct Finalized {
 /// views of all.
 pub struct Heights {
     store: LedgerStore,
+    started_at: u64,
     newest: RwLock<Executed>,
     /// Those that are not final, and the newest that is.
     open: Mutex<BTreeMap<u64, Executed>>,
@@ -71,12 +72,18 @@ impl Heights {
         };
         Ok(Self {
             store,
+            started_at: tip.height,
             open: Mutex::new(BTreeMap::from([(tip.height, newest.clone())])),
             newest: RwLock::new(newest),
             finalized: watch::Sender::new(None),
             past: Mutex::default(),
             uncounted: Mutex::new(uncounted),
         })
+    }
+
+    /// The newest height when this process began.
+    pub fn started_at(&self) -> u64 {
+        self.started_at
     }
 
     /// The newest height executed here.

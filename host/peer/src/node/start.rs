@@ -30,7 +30,7 @@ use crate::waiters::Waiters;
 use e2l_identity::CurrentIdentity;
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Acknowledgement, Endorsement, Genesis, Signer, Vote};
-use e2l_store::{LedgerStore, StoreError, View};
+use e2l_store::{LedgerStore, StoreError};
 use parking_lot::Mutex;
 use std::sync::Arc;
 
@@ -60,7 +60,7 @@ impl Node {
         for epoch in anchor.epochs() {
             finality.begin(Era::of(epoch.from, &epoch.config));
         }
-        recall(&mut finality, &store, &newest)?;
+        recall(&mut finality, &newest)?;
         let disputes = DisputeBook::load(&store, &mut finality, |height| own_at(&newest.view, height))?;
         let node = Self {
             network: genesis.digest(),
@@ -103,14 +103,20 @@ impl Node {
         node.endorsers.remember(node.me.signer().certificate())?;
         node.repeat_votes()?;
         node.disputes.alarm(&node);
-        node.advance();
+        node.count_stored_votes();
         Ok(node)
     }
 
-    /// Makes final what the endorsements in the store prove. They came with fetched blocks.
+    /// Counts everyone's newest votes in the store. They are from before the start, or came with fetched blocks.
     pub fn count_stored_votes(&self) {
-        let view = self.newest().view;
-        recall_votes(&mut self.finality.lock(), &self.store, &view);
+        if let Some((height, header)) = self.store.signed().endorsement
+            && self.own_at(height).is_some_and(|own| own.header == header)
+        {
+            self.finality.lock().endorsed(height);
+        }
+        for (actor, vote) in self.store.newest_votes() {
+            self.on_vote(&actor, &vote);
+        }
         self.advance();
     }
 
@@ -135,28 +141,11 @@ impl Node {
     }
 }
 
-/// Tells finality what the store knows: what was executed from the last final height on, and everyone's newest votes.
-fn recall(finality: &mut Finality, store: &LedgerStore, newest: &Executed) -> Result<(), StoreError> {
+/// Tells finality what was executed from the last final height on.
+fn recall(finality: &mut Finality, newest: &Executed) -> Result<(), StoreError> {
     for height in finality.final_height()..=newest.header.height {
         let header = newest.view.header(height)?.ok_or_else(|| missing(height))?;
         finality.executed(height, header.proposal, header.digest());
     }
-    recall_votes(finality, store, &newest.view);
     Ok(())
-}
-
-fn recall_votes(finality: &mut Finality, store: &LedgerStore, view: &View) {
-    // A damaged header is found and repaired later; it is no reason not to start.
-    let readable = |height| own_at(view, height).ok().flatten();
-    if let Some((height, header)) = store.signed().endorsement
-        && readable(height).is_some_and(|own| own.header == header)
-    {
-        finality.endorsed(height);
-    }
-    for (actor, vote) in store.newest_votes() {
-        let height = vote.vote.height();
-        let forgotten = finality.has_forgotten(height);
-        let own = if forgotten { readable(height) } else { None };
-        finality.voted(&actor, &vote.vote, own);
-    }
 }

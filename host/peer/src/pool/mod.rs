@@ -167,6 +167,15 @@ impl Inner {
         Some(request.entry)
     }
 
+    /// Drops a sender's queue if nothing waits in it. An actor can make up any number of senders.
+    fn forget_if_empty(&mut self, sender: &Member) {
+        if self.queues.get(sender).is_some_and(|queue| queue.len() == 0)
+            && self.queues.remove(sender).is_some_and(|queue| queue.in_round)
+        {
+            self.round.retain(|member| member != sender);
+        }
+    }
+
     fn account(&mut self, gone: &Gone) {
         self.held -= gone.held();
         self.unproposed -= gone.unproposed;
@@ -214,11 +223,7 @@ impl Pool {
                     inner.queues.insert(sender.clone(), Queue::new(head));
                 }
                 let taken = self.take_batch(&mut inner, batch, pooled);
-                // Members without number can be refused.
-                if taken.is_err() && inner.queues.get(sender).is_some_and(|queue| queue.len() == 0) {
-                    inner.queues.remove(sender);
-                    inner.round.retain(|member| member != sender);
-                }
+                inner.forget_if_empty(sender);
                 taken
             }
             Envelope::Request(request) => {
@@ -432,6 +437,7 @@ impl Pool {
                 let gone = queue.map(|queue| queue.drop_from((*incarnation, *sequence)));
                 let gone = gone.unwrap_or_default();
                 inner.account(&gone);
+                inner.forget_if_empty(sender);
                 gone.entries
             }
             EnvelopeSource::Request(id) => inner.remove_request(id).into_iter().collect(),

@@ -4,10 +4,7 @@
 //! Each signer therefore has a budget of bytes, which every new block resets.
 //! A full budget is also reset after a while: an honest leader may have taken more than one budget between two blocks.
 
-use crate::chain::leader_certificate;
-use crate::election::is_of_peer;
-use crate::node::Node;
-use e2l_ledger::{Member, SignedProposal};
+use e2l_ledger::Member;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -30,9 +27,9 @@ pub enum Account {
     PassedOnBy(u64),
 }
 
-/// How much was taken of whom since the newest block.
+/// Bytes that were appended since the newest block, by account.
 #[derive(Default)]
-pub struct OutOfTurn(Mutex<Counted>);
+pub struct ProposalBudgets(Mutex<Counted>);
 
 #[derive(Default)]
 struct Counted {
@@ -47,7 +44,7 @@ struct Budget {
     full_since: Option<Instant>,
 }
 
-impl OutOfTurn {
+impl ProposalBudgets {
     /// Whether an account has room for so many more bytes. If so they are counted.
     pub fn has_room(&self, newest: u64, account: Account, bytes: usize, now: Instant) -> bool {
         let mut counted = self.0.lock();
@@ -75,31 +72,13 @@ impl OutOfTurn {
     }
 }
 
-/// Whether a peer of some configuration that is known here has signed a proposal.
-///
-/// # Errors
-/// Why that cannot be said.
-pub fn check_signed(node: &Node, proposal: &SignedProposal) -> Result<(), String> {
-    let certificate = leader_certificate(node, proposal).map_err(|error| error.to_string())?;
-    let certificate = certificate.ok_or("its signer's certificate is not known here")?;
-    let signer = &proposal.header.leader;
-    if certificate.member() != signer || !is_of_peer(node, &certificate, |_| true) {
-        return Err(format!(
-            "{signer} is no peer of a configuration that is known here"
-        ));
-    }
-    node.signatures
-        .verify(&proposal.header.digest(), &proposal.signature, &certificate)
-        .map_err(|error| error.to_string())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn one_signer_fills_no_log_and_a_new_block_gives_room_again() {
-        let (taken, liar) = (OutOfTurn::default(), Member::peer("a", "peer"));
+        let (taken, liar) = (ProposalBudgets::default(), Member::peer("a", "peer"));
         let (other, now) = (Member::peer("b", "peer"), Instant::now());
         assert!(
             taken.has_room(5, Account::Own(liar.clone()), FIRST_HAND * 2, now),

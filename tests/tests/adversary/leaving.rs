@@ -1,0 +1,97 @@
+//! A leader commits the block that takes a peer's vote at that peer only, and goes. The other peer still gets that block.
+
+use super::malicious_peer::ACTOR;
+use super::stage::{HONEST, Stage};
+use e2l_ledger::governance::{
+    Change, Decision, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function,
+};
+use e2l_ledger::{Call, Canonical, Envelope, Role, SignedRequest, Signer};
+use e2l_tests::{PATIENCE, wait_until};
+
+const STAYING: usize = 0;
+const LEAVING: usize = 1;
+
+fn loss_of_vote() -> Change {
+    Change::Vote {
+        actor: HONEST[LEAVING].to_owned(),
+        votes: false,
+    }
+}
+
+fn has_change(stage: &Stage, peer: usize) -> bool {
+    stage
+        .network
+        .peer_log(HONEST[peer])
+        .contains("configuration changes")
+}
+
+/// An administrator's request to the governance, and its certificate.
+fn request(stage: &Stage, actor: &str, function: &str, argument: Vec<u8>) -> (Envelope, Vec<u8>) {
+    let admin = stage.members.identity(actor, Role::Admin, "admin").unwrap();
+    let call = Call {
+        chaincode: GOVERNANCE.to_owned(),
+        function: function.to_owned(),
+        argument,
+    };
+    let request = SignedRequest::sign(stage.members.digest(), [7; 16], 100, call, &*admin);
+    (Envelope::Request(request), admin.certificate().der().to_vec())
+}
+
+/// The leader has the leaving peer execute a change that these actors approve, and goes. That peer is then restarted. Returns the height of
+/// the deciding block.
+async fn decide_and_restart(stage: &mut Stage, change: Change, approvers: &[&str]) -> u64 {
+    stage.liar.sign_no_votes();
+    stage.liar.be_silent_to(HONEST[STAYING]);
+    let proposal = GovernanceProposal {
+        changes: vec![ProposedChange::of(stage.members.config(), change)],
+        expires_at: 100,
+        note: String::new(),
+    };
+    let decision = Decision {
+        proposal: proposal.id(),
+    };
+    let proposing = Proposing {
+        proposal,
+        components: Vec::new(),
+    };
+    let mut requests = vec![request(stage, ACTOR, function::PROPOSE, proposing.encode())];
+    let approval = |actor: &&str| request(stage, actor, function::APPROVE, decision.encode());
+    requests.extend(approvers.iter().map(approval));
+    // The other peer must not fetch the block or elect a leader before the test has restarted this one.
+    stage.cut(true);
+    let mut story = stage.liar.beginning.clone();
+    for request in requests {
+        let payload = stage.liar.continue_story(&mut story, request);
+        stage.liar.raft.propose(payload).await.unwrap();
+    }
+    wait_until("it has executed the change", PATIENCE, || {
+        has_change(stage, LEAVING).then_some(())
+    });
+    stage.liar.stop().await;
+    stage.network.stop_peer(HONEST[LEAVING]);
+    stage.cut(false);
+    stage.network.start_peer(HONEST[LEAVING]);
+    story.height
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_has_lost_its_vote_hands_that_block_on_after_a_restart() {
+    let mut stage = Stage::set("majority").await;
+    let height = decide_and_restart(&mut stage, loss_of_vote(), &HONEST).await;
+    stage
+        .until("the change is final", PATIENCE, |all| {
+            all.iter().all(|one| one.final_height == height)
+        })
+        .await;
+    assert!(has_change(&stage, STAYING));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removed_peer_starts_again_and_hands_its_removal_on() {
+    let mut stage = Stage::set("majority").await;
+    let removal = Change::RemoveActor(HONEST[LEAVING].to_owned());
+    decide_and_restart(&mut stage, removal, &[HONEST[STAYING]]).await;
+    wait_until("the other peer has the removal", PATIENCE, || {
+        has_change(&stage, STAYING).then_some(())
+    });
+}

@@ -1,0 +1,79 @@
+//! A peer endorses blocks with votes that no proof can contain. Such votes make nothing final.
+
+use super::malicious_peer::{ACTOR, now_nano};
+use super::stage::{HONEST, Stage};
+use crate::hostile_input::issue;
+use e2l_identity::{Authority, Identity, Validity};
+use e2l_ledger::{Canonical, Digest, Endorsement, PackedProposal, SignedVote, Signer, Vote};
+use e2l_tests::{PATIENCE, wait_until};
+use time::{Duration, OffsetDateTime};
+
+/// All must endorse. The honest peers execute a first block of this time; returns their endorsement.
+async fn first_block(stage: &mut Stage, time_nano: i64) -> Vote {
+    stage.liar.sign_no_votes();
+    let batch = stage.batch(0);
+    let proposal = stage.liar.sign(&stage.liar.beginning, time_nano, batch);
+    stage
+        .liar
+        .propose(PackedProposal::pack(&proposal).encode().into(), None);
+    let endorsements = HONEST.map(|actor| {
+        wait_until("it has endorsed the block", PATIENCE, || {
+            let heard = stage.liar.heard_from(actor)?.votes;
+            let mut votes = heard.iter().map(|vote| SignedVote::decode(vote).unwrap().vote);
+            votes.find(|vote| matches!(vote, Vote::Endorsement(vote) if vote.height == 1))
+        })
+    });
+    endorsements[0].clone()
+}
+
+async fn tell(stage: &Stage, actor: &str, signer: &Identity, vote: &Vote) {
+    let signed = SignedVote::sign(vote.clone(), signer);
+    stage.liar.announce(actor, signer, &signed).await;
+}
+
+/// The liar endorses properly at the second peer. The block is then final there, and not at the first.
+async fn is_final_at_second_peer_only(stage: &Stage, endorsement: &Vote) {
+    tell(stage, HONEST[1], &stage.liar.identity, endorsement).await;
+    stage
+        .until("one proper vote suffices", PATIENCE, |all| {
+            all[1].final_height == 1
+        })
+        .await;
+    assert_eq!(stage.status(0).await.final_height, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_true_endorsement_after_two_false_ones_does_not_count() {
+    let mut stage = Stage::set("all").await;
+    let endorsement = first_block(&mut stage, now_nano()).await;
+    let false_ones = [7, 8].map(|byte| {
+        Vote::Endorsement(Endorsement {
+            network: stage.members.digest(),
+            height: 1,
+            header: Digest([byte; 32]),
+        })
+    });
+    for vote in false_ones.iter().chain([&endorsement]) {
+        tell(&stage, HONEST[0], &stage.liar.identity, vote).await;
+    }
+    is_final_at_second_peer_only(&stage, &endorsement).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_endorsement_whose_certificate_expires_before_its_block_does_not_count() {
+    let mut stage = Stage::set_with(&["--finality", "all", "--limit", "clock_drift_ms=60000"]).await;
+    let now = OffsetDateTime::now_utc();
+    let validity = Validity {
+        not_after: now + Duration::seconds(50),
+        ..Validity::days(now, 1)
+    };
+    let authority = Authority::load(ACTOR, &stage.members.home(ACTOR, "ca")).unwrap();
+    let member = stage.liar.identity.certificate().member().clone();
+    let brief = issue(&authority, &stage.members.config().network, member, validity);
+    let endorsement = first_block(&mut stage, now_nano() + 55_000_000_000).await;
+    // The first is the one that the peer stores.
+    for signer in [&brief, &*stage.liar.identity] {
+        tell(&stage, HONEST[0], signer, &endorsement).await;
+    }
+    is_final_at_second_peer_only(&stage, &endorsement).await;
+}
