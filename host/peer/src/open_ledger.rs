@@ -165,7 +165,8 @@ fn unendorsed(node: &Node) -> Result<Option<String>, StoreError> {
             continue;
         };
         let config = node.anchor.config_at(header.height);
-        let trusted = certificate.check(&config, header.time_nano).is_ok();
+        // A leader can date a block back to before this peer's certificate began.
+        let trusted = certificate.check_since(&config, header.time_nano).is_ok();
         let signed = node
             .signatures
             .verify(&vote.vote.digest(), &vote.signature, &certificate);
