@@ -144,6 +144,13 @@ mod tests {
     }
 
     #[test]
+    fn a_whole_node_id_is_not_the_start_of_another() {
+        let whole = "n".repeat(25);
+        assert!(is_node(&whole, &whole) && is_node(&whole, "nnn"));
+        assert!(!is_node(&format!("{whole}x"), &whole));
+    }
+
+    #[test]
     fn whoever_knows_the_ids_is_shown_no_other_that_begins_so() {
         let sender: Member = "provider/collector/c1".parse().unwrap();
         let [db, api] = ["778b", "db18"].map(|start| format!("{start}{}", "0".repeat(60)));

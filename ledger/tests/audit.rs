@@ -139,6 +139,18 @@ fn a_request_is_executed_while_it_lives_and_not_before_or_after() {
 }
 
 #[test]
+fn bytes_that_are_no_certificate_are_skipped_as_by_the_peers() {
+    let (mut ledger, anchor) = small_ledger();
+    // The second block needs no certificate: the first has brought them.
+    ledger.blocks.truncate(2);
+    let mut block = ledger.blocks.remove(1);
+    block.proposal.certificates = vec![vec![0]];
+    ledger.sign_again(&mut block);
+    ledger.blocks.push(block);
+    audit(&ledger, &anchor).unwrap();
+}
+
+#[test]
 fn blocks_must_follow_each_other() {
     let (mut ledger, anchor) = small_ledger();
     let endorsers: Vec<Identity> = ["developer", "user"]

@@ -3,11 +3,13 @@
 
 mod aftermath;
 mod claims;
+mod copies;
 mod equivocation;
 mod leaving;
 mod malicious_peer;
 mod messages;
 mod outvoted;
+mod restarts;
 mod split_logs;
 mod stage;
 mod stalling;

@@ -405,10 +405,15 @@ fn a_new_voter_is_not_needed_before_the_block_that_admits_it_is_final() {
         (applied() > admitted).then_some(())
     });
     // That block is not final, so the fourth peer cannot fetch it. Two of four could order nothing more.
-    let (mut proposing, _) = propose_removal(&network, "provider", "user");
+    let (mut proposing, id) = propose_removal(&network, "provider", "user");
     wait_until("the next request is ordered", PATIENCE, || {
         (applied() > admitted + 1).then_some(())
     });
-    proposing.kill().unwrap();
+    // The removal makes the admission final, and is final itself when the fourth peer has caught up.
+    let approve = ["proposal", "approve", &id];
+    let mut approving = network.e2l_command("developer", &approve).spawn().unwrap();
+    assert_eq!(proposal(&fourth.e2l(&approve)), id);
     proposing.wait().unwrap();
+    approving.wait().unwrap();
+    record(&network, 1, "eventdb", event("after-the-change", "start"));
 }

@@ -157,13 +157,19 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
         .epochs()
         .into_iter()
         .partition(|epoch| epoch.from <= after);
-    let new = new
+    let (mut new, unfinal): (Vec<Epoch>, Vec<Epoch>) = new
         .into_iter()
-        .take_while(|epoch| epoch.from <= final_height.saturating_add(1));
-    let new: Vec<Epoch> = new.take(MAX_CHANGES).collect();
+        .partition(|epoch| epoch.from <= final_height.saturating_add(1));
+    new.truncate(MAX_CHANGES);
     let asker = node.anchor.afresh_with(known);
     let prove = |epoch: &Epoch| Ok((epoch.clone(), final_header(node, epoch.from - 1)?));
-    let changes = asker.reach_all(new.iter().map(prove).collect::<Result<_, NoProof>>()?);
+    let mut proofs: Vec<_> = new.iter().map(prove).collect::<Result<_, NoProof>>()?;
+    let mut changes = asker.reach_all(proofs.clone());
+    proofs.retain(|(epoch, _)| !asker.begins(epoch.from));
+    if let Some((_, last)) = proofs.last() {
+        let later = changes_above(&unfinal, last);
+        changes.extend(asker.reach_all([later, proofs].concat()));
+    }
     // Endorsements of a header above do not prove a change to everybody. Others may have those of its own.
     match new.iter().find(|epoch| !asker.begins(epoch.from)) {
         Some(missing) => {
@@ -173,6 +179,28 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
         }
         None => Ok(changes),
     }
+}
+
+/// The changes among a proof's descendants, the highest first, each with the rest of that proof.
+///
+/// Where all must endorse, the block that admits a voter may be final only by a later one that removes another. That block in turn waits for
+/// the new voter, which needs both changes to fetch its first blocks.
+fn changes_above(unfinal: &[Epoch], proof: &FinalHeaderProof) -> Vec<(Epoch, FinalHeaderProof)> {
+    let rest = |epoch: &Epoch| {
+        let place = proof
+            .descendants
+            .iter()
+            .position(|header| header.height + 1 == epoch.from)?;
+        let (header, descendants) = proof.descendants.get(place..)?.split_first()?;
+        let rest = FinalHeaderProof {
+            header: header.clone(),
+            descendants: descendants.to_vec(),
+            endorsements: proof.endorsements.clone(),
+            certificates: proof.certificates.clone(),
+        };
+        Some((epoch.clone(), rest))
+    };
+    unfinal.iter().rev().filter_map(rest).take(MAX_CHANGES).collect()
 }
 
 /// What the state holds under a key, proven as of the newest height, once that is final.

@@ -243,7 +243,7 @@ PEER = Struct(("name", STR), ("raft_id", U64), ("address", STR))
 SUFFRAGE = Enum(NONE, NONE, NONE)  # nonvoter, voter, staging
 ACTOR = Struct(("name", STR), ("authorities", List(BYTES)), ("peer", Opt(PEER)), ("suffrage", SUFFRAGE))
 LIMITS = {  # name: default, from, to
-    "block_max_transactions": (1000, 1, 100000), "block_max_bytes": (2097152, 65536, 33554432),
+    "block_max_transactions": (1000, 1, 100000), "block_max_bytes": (2097152, 65536, 3145728),
     "block_timeout_ms": (0, 0, 60000), "batch_max_transactions": (500, 1, 100000),
     "batch_max_bytes": (1048576, 8192, 16777216), "argument_max_bytes": (262144, 4096, 4194304),
     "max_unfinal_blocks": (64, 1, 4096), "clock_drift_ms": (5000, 1000, 3600000),

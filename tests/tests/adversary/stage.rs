@@ -1,8 +1,10 @@
 //! Two honest peers as processes, the malicious one, and the network between the two.
 
 use super::malicious_peer::{ACTOR, MaliciousPeer};
+use crate::hostile_input::issue;
 use e2l_client::{ClientOptions, LedgerClient, PeerAddress, wire};
-use e2l_ledger::{Envelope, Role, Signer};
+use e2l_identity::{Authority, Identity, Validity};
+use e2l_ledger::{Envelope, Member, Role, Signer};
 use e2l_tests::{LedgerCopy, Line, Members, Network, Relay, TestCollector, event, free_ports, wait_until};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -104,6 +106,47 @@ impl Stage {
             assert!(began.elapsed() < within, "not within {within:?}: {what}: {now:?}");
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
+    }
+
+    /// Looks until one honest peer's status is as expected. The other one may be down.
+    pub async fn until_one(&self, honest: usize, what: &str, holds: impl Fn(&wire::StatusReply) -> bool) {
+        let look = || async {
+            let status = self.readers[honest].status().await?;
+            anyhow::ensure!(holds(&status), "{status:?}");
+            Ok(())
+        };
+        e2l_tests::eventually(what, e2l_tests::PATIENCE, look)
+            .await
+            .unwrap();
+    }
+
+    /// Another key and certificate for an actor's peer.
+    pub fn peer_identity(&self, actor: &str, validity: Validity) -> Identity {
+        let network = &self.members.config().network;
+        issue(
+            &self.authority(actor),
+            network,
+            Member::peer(actor, "peer"),
+            validity,
+        )
+    }
+
+    /// Replaces the key and certificate in the files of an actor's peer.
+    pub fn renew_peer(&self, actor: &str, validity: Validity) {
+        let (network, member) = (&self.members.config().network, Member::peer(actor, "peer"));
+        let issued = self
+            .authority(actor)
+            .issue(network, &member, validity, &[])
+            .unwrap();
+        let home = self.members.home(actor, "peer");
+        for name in ["peer.pem", "peer.key"] {
+            std::fs::remove_file(home.join(name)).unwrap();
+        }
+        issued.write(&home, "peer").unwrap();
+    }
+
+    fn authority(&self, actor: &str) -> Authority {
+        Authority::load(actor, &self.members.home(actor, "ca")).unwrap()
     }
 
     pub fn genesis_header(&self) -> e2l_ledger::Header {

@@ -2,9 +2,8 @@
 
 use super::malicious_peer::{ACTOR, now_nano};
 use super::stage::{HONEST, Stage};
-use crate::hostile_input::issue;
-use e2l_identity::{Authority, Identity, Validity};
-use e2l_ledger::{Canonical, Digest, Endorsement, PackedProposal, SignedVote, Signer, Vote};
+use e2l_identity::{Identity, Validity};
+use e2l_ledger::{Canonical, Digest, Endorsement, PackedProposal, SignedVote, Vote};
 use e2l_tests::{PATIENCE, wait_until};
 use time::{Duration, OffsetDateTime};
 
@@ -67,9 +66,7 @@ async fn an_endorsement_whose_certificate_expires_before_its_block_does_not_coun
         not_after: now + Duration::seconds(50),
         ..Validity::days(now, 1)
     };
-    let authority = Authority::load(ACTOR, &stage.members.home(ACTOR, "ca")).unwrap();
-    let member = stage.liar.identity.certificate().member().clone();
-    let brief = issue(&authority, &stage.members.config().network, member, validity);
+    let brief = stage.peer_identity(ACTOR, validity);
     let endorsement = first_block(&mut stage, now_nano() + 55_000_000_000).await;
     // The first is the one that the peer stores.
     for signer in [&brief, &*stage.liar.identity] {

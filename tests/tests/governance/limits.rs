@@ -180,7 +180,7 @@ const STEPS: [&[&str]; 4] = [
     ],
     &[
         "block_max_transactions=2000",
-        "block_max_bytes=8388608",
+        "block_max_bytes=3145728",
         "block_timeout_ms=0",
         "batch_max_transactions=1000",
         "batch_max_bytes=4194304",

@@ -105,6 +105,20 @@ fn one_that_floods_the_pool_holds_nobody_up() {
     assert!(forwarded.contains(&("quiet".to_owned(), 2)), "{forwarded:?}");
 }
 
+#[test]
+fn a_sender_with_nothing_waiting_leaves_no_queue_behind() {
+    let pool = Pool::new(PoolOptions::default());
+    let mut collector = Collector::new("made-up");
+    let first = collector.batch(1);
+    let on_ledger = pool.take(first.clone(), |_| Ok::<_, Infallible>(collector.head.clone()));
+    assert!(matches!(on_ledger, Ok(Ok(Taken::OnLedger))));
+    assert!(pool.inner.lock().queues.is_empty());
+    take(&pool, first.clone()).unwrap();
+    pool.drop_envelope(&first.envelope);
+    let inner = pool.inner.lock();
+    assert!(inner.queues.is_empty() && inner.round.is_empty());
+}
+
 /// A request of this number, as large as a block.
 fn request(by: &Collector, number: u8) -> Pooled {
     let call = Call {
