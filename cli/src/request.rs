@@ -2,6 +2,7 @@
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
+use e2l_client::wire::refusal::Reason;
 use e2l_client::{ClientError, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, Canonical, Digest, Envelope, SignedRequest};
@@ -24,8 +25,20 @@ pub async fn request(session: &Session, call: Call) -> CliResult<VerifiedTransac
     let tx_id = request.header.transaction_id();
     let envelope = Envelope::Request(request).encode();
     session.note(&format!("transaction {tx_id}: sent, waiting until it is final"));
-    session.client().submit(envelope.into()).await?;
-    proven(session, &tx_id).await
+    match session.client().submit(envelope.into()).await {
+        Ok(_) => proven(session, &tx_id).await,
+        // The nonce is new, so the first copy is the client's own: it has waited in vain, and sent the request again.
+        Err(ClientError::Refused {
+            reason: Reason::Duplicate,
+            ..
+        }) => Err(CliError::not_proven(
+            format!("transaction {tx_id} is in a block, and no peer has said in time that it is final"),
+            format!(
+                "`e2l peer status --all` shows whom finality waits for; ask again with `e2l receipt {tx_id}`"
+            ),
+        )),
+        Err(error) => Err(error.into()),
+    }
 }
 
 /// What became of a transaction that a peer has called final. Another peer that is asked may be a moment behind.

@@ -4,6 +4,7 @@ use crate::distrust::callee_distrusted;
 use crate::error::ClientError;
 use crate::hearing::{Hearing, behind};
 use crate::remedy::tcp_reason;
+use crate::status_details::Channel;
 use crate::tls_reason::{tls_kind, tls_reason};
 use crate::transport::{Trouble, WatchedStream};
 use e2l_identity::Trust;
@@ -19,7 +20,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::ClientConfig;
 use tokio_rustls::rustls::pki_types::ServerName;
-use tonic::transport::{Channel, Endpoint, Uri};
+use tonic::transport::{Endpoint, Uri};
 
 /// Longest wait for TCP, and again for TLS.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -239,7 +240,7 @@ pub async fn connect(target: &Target) -> Result<Channel, ClientError> {
     let connecting = target.clone();
     let connector = tower::service_fn(move |_: Uri| connecting.clone().open());
     let connected = target.endpoint()?.connect_with_connector(connector).await;
-    connected.map_err(|error| ClientError::Unreachable {
+    connected.map(Channel).map_err(|error| ClientError::Unreachable {
         address: target.address.clone(),
         why: target.trouble.get().unwrap_or_else(|| error.to_string()),
     })
@@ -252,5 +253,5 @@ pub async fn connect(target: &Target) -> Result<Channel, ClientError> {
 pub fn connect_lazy(target: &Target) -> Result<Channel, ClientError> {
     let connecting = target.clone();
     let connector = tower::service_fn(move |_: Uri| connecting.clone().open());
-    Ok(target.endpoint()?.connect_with_connector_lazy(connector))
+    Ok(Channel(target.endpoint()?.connect_with_connector_lazy(connector)))
 }

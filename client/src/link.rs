@@ -5,6 +5,7 @@ use crate::channel::{Target, connect_lazy};
 use crate::error::ClientError;
 use crate::serve::MAX_MESSAGE_BYTES;
 use crate::status::status_error;
+use crate::status_details::Channel;
 use crate::transport::Trouble;
 use crate::wire::ledger_client::LedgerClient;
 use e2l_identity::Trust;
@@ -14,7 +15,6 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tokio_rustls::rustls::ClientConfig;
 use tonic::Status;
-use tonic::transport::Channel;
 
 /// The generated client over one channel.
 pub(crate) type LedgerStub = LedgerClient<Channel>;

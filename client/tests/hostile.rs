@@ -3,7 +3,7 @@
 
 use crate::support;
 
-use e2l_client::{IncomingLimits, LedgerClient, wire};
+use e2l_client::{IncomingLimits, LedgerClient, Target, connect, wire};
 use futures::future::join_all;
 use h2::client::{ResponseFuture, SendRequest};
 use prost::Message;
@@ -12,9 +12,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use support::{Behaviour, Network, TestPeer, bytes, client, options};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpSocket, TcpStream};
-use tokio_rustls::TlsConnector;
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio_rustls::rustls::pki_types::ServerName;
+use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 fn start(network: &Network, limits: IncomingLimits) -> TestPeer {
     TestPeer::start_with(network, "provider", "127.0.0.1:0", Behaviour::default(), limits)
@@ -256,4 +256,42 @@ async fn messages_that_never_end_are_refused_when_they_would_take_too_much() {
     // What is given up makes room.
     drop(begun);
     client(&network, &[&peer]).status().await.unwrap();
+}
+
+/// Answers every call of one connection with details that are no Base64, in the headers or in the trailers.
+async fn answer_with_bad_details(listener: TcpListener, tls: TlsAcceptor, in_trailers: bool) {
+    let stream = tls.accept(listener.accept().await.unwrap().0).await.unwrap();
+    let mut connection = h2::server::handshake(stream).await.unwrap();
+    let mut status = http::HeaderMap::new();
+    for (name, value) in [("grpc-status", "14"), ("grpc-status-details-bin", "!!!")] {
+        status.insert(name, value.parse().unwrap());
+    }
+    while let Some(Ok((_, mut respond))) = connection.accept().await {
+        let mut response = http::Response::new(());
+        if in_trailers {
+            let mut body = respond.send_response(response, false).unwrap();
+            body.send_trailers(status.clone()).unwrap();
+        } else {
+            *response.headers_mut() = status.clone();
+            respond.send_response(response, true).unwrap();
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_answer_with_malformed_status_details_is_an_error_and_no_panic() {
+    let network = Network::new(&["provider"]);
+    for in_trailers in [false, true] {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        tokio::spawn(answer_with_bad_details(
+            listener,
+            network.server("provider").into(),
+            in_trailers,
+        ));
+        let target = Target::new(&address, network.client("provider", "client", "reader")).unwrap();
+        let mut stub = wire::ledger_client::LedgerClient::new(connect(&target).await.unwrap());
+        let status = stub.status(wire::StatusRequest::default()).await.unwrap_err();
+        assert_eq!(status.code(), tonic::Code::Unavailable);
+    }
 }

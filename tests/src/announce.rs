@@ -1,10 +1,10 @@
 //! Votes told to a peer in one message.
 
+use e2l_client::Channel;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::wire::{AnnounceReply, AnnounceRequest};
 use futures::stream;
 use tonic::Status;
-use tonic::transport::Channel;
 
 /// Tells a peer votes, once, and returns its answer.
 ///

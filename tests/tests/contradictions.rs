@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use e2l_client::wire::peering_client::PeeringClient;
-use e2l_client::{Target, connect, wire};
+use e2l_client::{Channel, Target, connect, wire};
 use e2l_identity::Identity;
 use e2l_ledger::{Acknowledgement, Canonical, Digest, Endorsement, Envelope, Role, SignedVote, Signer, Vote};
 use e2l_store::Intruder;
@@ -11,7 +11,6 @@ use e2l_tests::{
 };
 use serde_json::Value;
 use std::sync::Arc;
-use tonic::transport::Channel;
 
 /// Waits until every one of these peers has found this, and nothing else: peers pass evidence on.
 fn all_find(network: &Network, actors: &[&str], guilty: &[(String, String)]) {

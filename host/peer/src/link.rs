@@ -10,14 +10,13 @@ use e2l_client::wire::{
     FetchProposalRequest, ForwardReply, ForwardRequest, GetBlockReply, RaftReply, RaftRequest, StandingReply,
     StandingRequest, SubmitRequest,
 };
-use e2l_client::{ClientError, MAX_MESSAGE_BYTES, Target, connect_lazy};
+use e2l_client::{Channel, ClientError, MAX_MESSAGE_BYTES, Target, connect_lazy};
 use e2l_ledger::{ActorConfig, PeerConfig, StateKey};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::transport::Channel;
 use tonic::{Status, Streaming};
 
 /// Longest wait for an answer that needs no disk.

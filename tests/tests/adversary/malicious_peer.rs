@@ -9,7 +9,7 @@ use e2l_client::wire::{
     ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal as WireRefusal, StandingReply,
     StandingRequest,
 };
-use e2l_client::{IncomingLimits, Target, TlsIncoming, connect_lazy, peering_server, serve};
+use e2l_client::{Channel, IncomingLimits, Target, TlsIncoming, connect_lazy, peering_server, serve};
 use e2l_consensus::{
     Application, ApplicationError, Applied, Committed, Electorate, Incoming, MESSAGE_FORMAT, MessageKind,
     OrderedAt, RaftNode, RaftOptions, Refusal, SnapshotPoint, Transport, TransportError, forge,
@@ -30,7 +30,6 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::sync::oneshot;
 use tonic::service::Routes;
-use tonic::transport::Channel;
 use tonic::{Request, Response, Status, Streaming};
 
 /// The actor whose peer it is: first by name, so that its peer founds the network and leads it first.
