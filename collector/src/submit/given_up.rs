@@ -6,7 +6,7 @@ use crate::submit::peers::is_final;
 use e2l_client::VerifyError;
 use e2l_ledger::SenderHead;
 use e2l_ledger::proof::FinalHeader;
-use e2l_reader::learn_changes;
+use e2l_reader::{SenderPlace, learn_changes};
 
 impl Submitter {
     /// A peer says that the actors have approved other code than a batch names. It may be behind, or this collector may.
@@ -17,7 +17,11 @@ impl Submitter {
         let _ = learn_changes(&client, &self.anchor).await;
         let verifier = self.proving.verifier(&client);
         match verifier.sender_head_at(self.proving.sender()).await {
-            Ok((head, Some(block))) if self.is_given_up(&block) => {
+            Ok((_, Some(block))) if self.is_given_up(&block) => {
+                // This peer may have proven an old head. The events above it would then be recorded twice.
+                let Ok(Some(SenderPlace { head, .. })) = self.ask_for_newest().await else {
+                    return self.peers.is_behind(peer);
+                };
                 tracing::warn!(
                     incarnation = head.incarnation,
                     last_batch = head.sequence,

@@ -150,7 +150,7 @@ pub fn contradiction(head: &SenderHead, unfinal: &[&Prepared]) -> Option<String>
             "the ledger's last is {place}, which this spool never signed"
         ));
     }
-    if head.incarnation < first.incarnation && first.sequence == 1 {
+    if is_before_opening(head, unfinal) {
         // Only now it is known which batch a new incarnation should have named.
         return (first.previous != head.digest)
             .then(|| format!("the ledger's last is {place}, this incarnation was opened after another one"));
@@ -160,6 +160,13 @@ pub fn contradiction(head: &SenderHead, unfinal: &[&Prepared]) -> Option<String>
         .find(|batch| (batch.incarnation, batch.sequence) == (head.incarnation, head.sequence));
     ours.filter(|batch| batch.digest != head.digest)
         .map(|_| format!("the ledger holds another {place}"))
+}
+
+/// Whether the first waiting batch opens an incarnation that the ledger does not have yet.
+pub fn is_before_opening(head: &SenderHead, unfinal: &[&Prepared]) -> bool {
+    unfinal
+        .first()
+        .is_some_and(|first| head.incarnation < first.incarnation && first.sequence == 1)
 }
 
 #[cfg(test)]

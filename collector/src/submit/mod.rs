@@ -27,7 +27,7 @@ use answers::Unfinal;
 use e2l_client::{ClientError, LedgerClient, Outcome, SubmitStream, VerifyError};
 use e2l_identity::{CurrentIdentity, Identity};
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{SenderHead, Signer};
+use e2l_ledger::{Digest, SenderHead, Signer};
 use e2l_reader::{SenderPlace, learn_changes};
 use peers::{Peers, is_final};
 use proving::{Owing, Proving};
@@ -126,6 +126,8 @@ pub struct Submitter {
     hidden: BTreeMap<u64, BTreeSet<usize>>,
     client: LedgerClient,
     asks: Asks,
+    /// Digest of the last head that has made this collector ask most peers again.
+    asked_again_at: Option<Digest>,
 }
 
 impl Submitter {
@@ -158,6 +160,7 @@ impl Submitter {
             hidden: BTreeMap::new(),
             client: client.clone(),
             asks,
+            asked_again_at: None,
         }
     }
 
@@ -166,8 +169,8 @@ impl Submitter {
     /// # Errors
     /// See [`SubmitError`].
     pub async fn run(mut self) -> Result<(), SubmitError> {
-        self.ask_most().await?;
         loop {
+            self.ask_most().await?;
             if self.is_idle() && !self.next_batch().await {
                 return Ok(());
             }
@@ -476,6 +479,13 @@ impl Submitter {
         };
         let batches: Vec<&Prepared> = self.unfinal.iter().map(|unfinal| &unfinal.batch).collect();
         match head::contradiction(&head, &batches) {
+            // A leader may have ordered a batch after this collector gave it up. Go on behind it, as after a restart.
+            Some(_)
+                if head::is_before_opening(&head, &batches) && self.asked_again_at != Some(head.digest) =>
+            {
+                (self.asks, self.asked_again_at) = (Asks::Most, Some(head.digest));
+                self.peers.is_behind(peer);
+            }
             Some(why) => self.refused_by(peer, Refusal::Conflict(why)),
             // It is behind, or its queue has lost what came before: another may know more, and it will itself.
             None => self.peers.is_behind(peer),

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 pub enum Asks {
     /// Nobody: it is known.
     Nobody,
-    /// Most peers: this process has just begun.
+    /// Most peers: this process has just begun, or the ledger has a batch that it had given up.
     Most,
     /// The peer that is used next: connections also break when a running machine is restored.
     One,
@@ -49,7 +49,7 @@ impl Submitter {
     }
 
     /// `None` when the collector stops.
-    async fn ask_for_newest(&mut self) -> Result<Option<SenderPlace>, SubmitError> {
+    pub(super) async fn ask_for_newest(&mut self) -> Result<Option<SenderPlace>, SubmitError> {
         tokio::select! {
             asked = newest_place(&self.client, &self.anchor, self.proving.sender()) => asked.map(Some),
             () = self.progress.closed() => Ok(None),

@@ -18,6 +18,9 @@ use e2l_runtime::{CallContext, Failure, Outcome, RejectionKind, Session};
 use std::collections::HashMap;
 use std::sync::Arc;
 
+/// Most bytes of the reason why the governance refuses a call. It may quote a stored proposal, and a block of such results would fit into no message.
+const MAX_REASON: usize = 1024;
+
 /// One block in execution.
 pub(crate) struct BlockRun<'a> {
     pub(crate) chaincodes: &'a mut Chaincodes,
@@ -381,7 +384,12 @@ impl<'a> BlockRun<'a> {
                 self.overlay().keep_call(caller);
                 (ValidationCode::Valid, self.note(called, caller, argument))
             }
-            Err(refused) => (refused.code, refused.reason),
+            Err(mut refused) => {
+                refused
+                    .reason
+                    .truncate(refused.reason.floor_char_boundary(MAX_REASON));
+                (refused.code, refused.reason)
+            }
         };
         self.overlay().reset_call();
         self.results.push(TransactionResult {

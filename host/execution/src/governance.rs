@@ -343,21 +343,27 @@ impl Governance<'_> {
                 return refused(code_of(&error), error.to_string());
             }
             let key = StateKey::component(&digest);
-            if self.overlay.get(&key)?.is_none() {
+            if !self.overlay.has(&key) {
                 self.put(key, bytes.clone());
             }
             deployed.push((digest, bytes));
         }
+        // Checked before any is read: a refused call is charged for its own few bytes only.
+        if let Some(digest) = wanted
+            .iter()
+            .find(|digest| !self.overlay.has(&StateKey::component(digest)))
+        {
+            return refused(
+                ValidationCode::BadPayload,
+                format!("it deploys component {digest}, which neither comes with it nor is on the ledger"),
+            );
+        }
         for digest in wanted {
-            let Some(bytes) = self.overlay.get(&StateKey::component(&digest))? else {
-                return refused(
-                    ValidationCode::BadPayload,
-                    format!(
-                        "it deploys component {digest}, which neither comes with it nor is on the ledger"
-                    ),
-                );
-            };
-            deployed.push((digest, bytes));
+            deployed.extend(
+                self.overlay
+                    .get(&StateKey::component(&digest))?
+                    .map(|bytes| (digest, bytes)),
+            );
         }
         Ok(Ok(deployed))
     }

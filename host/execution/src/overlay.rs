@@ -163,6 +163,14 @@ impl Overlay {
         }
     }
 
+    /// Whether a key has a value, as the current call sees it. Nothing is read from the store.
+    pub fn has(&self, key: &StateKey) -> bool {
+        match self.call.written.get(key).or_else(|| self.written.get(key)) {
+            Some(value) => value.is_some(),
+            None => self.map.get(&key.hash()).is_some(),
+        }
+    }
+
     /// Writes or removes a value in the current call.
     pub fn set(&mut self, key: StateKey, value: Option<Vec<u8>>) {
         self.call.written.insert(key, value);

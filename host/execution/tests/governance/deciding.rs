@@ -27,6 +27,17 @@ fn an_actor_moves_its_peer_alone_a_few_times_a_day() {
     });
 }
 
+#[test]
+fn the_reason_for_a_refusal_is_short_whatever_it_quotes() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        let (code, reason) = stage.call(&members.admin, governance(&"é".repeat(2000), Vec::new()));
+        assert_eq!(code, ValidationCode::ContractRejected);
+        assert!(reason.len() <= 1024, "{} bytes", reason.len());
+    });
+}
+
 fn port_of_provider(stage: &Stage<'_>) -> u16 {
     let provider = stage.peers[0].config().actor("provider").unwrap();
     let (_, port) = provider.peer.as_ref().unwrap().address.rsplit_once(':').unwrap();
