@@ -319,7 +319,7 @@ impl Governance<'_> {
         ))
     }
 
-    /// Checks the components that come with a proposal, and keeps them. Returns all that it deploys.
+    /// Checks the components that come with a proposal, keeps them, and returns them.
     fn keep_components(
         &mut self,
         proposal: &GovernanceProposal,
@@ -329,7 +329,7 @@ impl Governance<'_> {
             .definitions()
             .map(|definition| definition.digest)
             .collect();
-        let mut deployed = Vec::new();
+        let mut brought = Vec::new();
         for bytes in components {
             let digest = Domain::Chaincode.hash(&bytes);
             if !wanted.remove(&digest) {
@@ -346,9 +346,9 @@ impl Governance<'_> {
             if !self.overlay.has(&key) {
                 self.put(key, bytes.clone());
             }
-            deployed.push((digest, bytes));
+            brought.push((digest, bytes));
         }
-        // Checked before any is read: a refused call is charged for its own few bytes only.
+        // The others are not read: a call is charged for its own bytes only. They are compiled when they come into force.
         if let Some(digest) = wanted
             .iter()
             .find(|digest| !self.overlay.has(&StateKey::component(digest)))
@@ -358,14 +358,7 @@ impl Governance<'_> {
                 format!("it deploys component {digest}, which neither comes with it nor is on the ledger"),
             );
         }
-        for digest in wanted {
-            deployed.extend(
-                self.overlay
-                    .get(&StateKey::component(&digest))?
-                    .map(|bytes| (digest, bytes)),
-            );
-        }
-        Ok(Ok(deployed))
+        Ok(Ok(brought))
     }
 
     fn vote(&self, approves: bool) -> GovernanceVote {

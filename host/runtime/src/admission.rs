@@ -1,5 +1,6 @@
 //! What a component must be before it is compiled.
 
+use crate::declarations::Declarations;
 use crate::limits::StaticLimits;
 use crate::wiring::Wiring;
 use crate::work::Work;
@@ -107,6 +108,7 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
     let mut validator = Validator::new_with_features(features());
     let mut counts = Counts::default();
     let mut wiring = Wiring::default();
+    let mut declarations = Declarations::default();
     // 0 outside core modules: the component's own imports are those at depth 0.
     let mut depth = 0u32;
     for payload in Parser::new(0).parse_all(bytes) {
@@ -114,6 +116,7 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
         if depth == 0 {
             wiring.check(&payload, bytes)?;
         }
+        declarations.check(&payload)?;
         match &payload {
             Payload::Version { encoding, .. } if depth == 0 && *encoding != Encoding::Component => {
                 return Err(AdmissionError::NotAComponent("it is a core module".to_owned()));

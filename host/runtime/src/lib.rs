@@ -13,6 +13,7 @@ mod admitted;
 mod anatomy;
 mod bindings;
 mod cached;
+mod declarations;
 mod error;
 mod host;
 mod host_state;

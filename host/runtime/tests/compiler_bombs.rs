@@ -17,8 +17,9 @@ use e2l_runtime::{AdmissionError, Runtime, StaticLimits, check_component};
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
 use wasm_encoder::{
-    BlockType, CodeSection, ConstExpr, DataSection, Function, FunctionSection, HeapType, Instruction, MemArg,
-    MemorySection, Module, RefType, TableSection, TableType, TypeSection, ValType,
+    BlockType, CodeSection, ConstExpr, DataSection, ElementSection, Elements, Function, FunctionSection,
+    GlobalSection, GlobalType, HeapType, ImportSection, Instruction, MemArg, MemorySection, Module, RefType,
+    TableSection, TableType, TypeSection, ValType,
 };
 
 /// Most memory that compiling one component may take.
@@ -307,6 +308,71 @@ fn the_worst_that_passes_is_compiled_in_bounded_memory_and_time() {
         let mut sparse = Module::new();
         sparse.section(&memories).section(&data);
         compile("sparse data", &holding(&vec![sparse; 8]));
+    });
+}
+
+/// Makes a module that declares so many of one thing.
+type Declare = fn(u32) -> Module;
+
+fn many_types(count: u32) -> Module {
+    let kinds = [ValType::I32, ValType::I64, ValType::F32, ValType::F64];
+    let (mut module, mut types) = (Module::new(), TypeSection::new());
+    for number in 0..count as usize {
+        types
+            .ty()
+            .function((0..10).map(|place| kinds[(number >> (2 * place)) & 3]), []);
+    }
+    module.section(&types);
+    module
+}
+
+fn many_data_segments(count: u32) -> Module {
+    let (mut module, mut imports, mut data) = (Module::new(), ImportSection::new(), DataSection::new());
+    imports.import("host", "memory", memory(1));
+    for _ in 0..count {
+        data.active(0, &ConstExpr::i32_const(0), [1]);
+    }
+    module.section(&imports).section(&data);
+    module
+}
+
+fn many_elements(count: u32) -> Module {
+    let (mut module, mut elements) = (Module::new(), ElementSection::new());
+    let nulls = vec![ConstExpr::ref_null(HeapType::FUNC); count as usize];
+    elements.passive(Elements::Expressions(RefType::FUNCREF, nulls.into()));
+    module.section(&elements);
+    module
+}
+
+fn long_constant(count: u32) -> Module {
+    let ty = GlobalType {
+        val_type: ValType::I32,
+        mutable: false,
+        shared: false,
+    };
+    let (mut module, mut imports, mut globals) = (Module::new(), ImportSection::new(), GlobalSection::new());
+    imports.import("host", "global", ty);
+    let product = (0..count).fold(ConstExpr::global_get(0), |so_far, _| {
+        so_far.with_global_get(0).with_i32_mul()
+    });
+    globals.global(ty, &product);
+    module.section(&imports).section(&globals);
+    module
+}
+
+#[test]
+fn what_modules_declare_besides_functions_is_bounded_too() {
+    let kinds: [(&str, Declare); 4] = [
+        ("types", many_types),
+        ("data segments", many_data_segments),
+        ("elements", many_elements),
+        ("a constant expression", long_constant),
+    ];
+    deep(move || {
+        for (name, declare) in kinds {
+            assert!(check(&holding(&[declare(30_000)])).is_err(), "{name}");
+            compile(name, &holding(&[declare(largest(declare))]));
+        }
     });
 }
 

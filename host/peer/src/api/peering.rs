@@ -8,7 +8,7 @@ use crate::cross_check;
 use crate::evidence::{check_placed_batch, hear_all, told};
 use crate::inquiry;
 use crate::node::Node;
-use crate::pool::{Pooled, Taken};
+use crate::pool::{MAX_FORWARDED, Pooled, Taken};
 use crate::standing;
 use crate::standpoint::standpoint;
 use bytes::Bytes;
@@ -33,8 +33,6 @@ use tonic::{Request, Response, Status, Streaming};
 const MAX_BLOCKS: u32 = 512;
 /// Most references of a log in one message.
 const MAX_REFERENCES: u32 = 32 * 1024;
-/// Most envelopes in one message.
-const MAX_FORWARDED: usize = 4096;
 /// Bytes of calls in one message at which no more of it is taken: several times what a peer sends.
 const MAX_FORWARDED_BYTES: usize = 16 << 20;
 

@@ -65,6 +65,16 @@ impl Entry {
         }
     }
 
+    /// The actor of its sender.
+    pub fn actor(&self) -> &str {
+        &self.pooled.envelope.sender().actor
+    }
+
+    /// What its turn costs its actor. A call counts as some hundred bytes, because even an empty one takes time and room in a block.
+    pub fn cost(&self) -> u64 {
+        self.load.bytes + 256 * self.load.transactions
+    }
+
     /// Bytes that it holds of the pool.
     pub fn held(&self) -> usize {
         self.pooled.envelope.size()

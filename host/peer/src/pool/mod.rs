@@ -1,10 +1,11 @@
 //! Envelopes that this peer has taken and that are not on the ledger yet. Bounded; a full pool pushes back and
-//! drops nothing. Order within a sender is that of its sequence; senders take turns.
+//! drops nothing. Order within a sender is that of its sequence; actors take turns, and so do the senders of each.
 
 mod entry;
 mod queue;
 #[cfg(test)]
 mod tests;
+mod turns;
 
 pub use entry::{Load, Pooled};
 
@@ -19,16 +20,21 @@ use entry::{Entry, Room};
 use parking_lot::Mutex;
 use queue::{Gone, Queue};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use tokio::sync::watch;
+use turns::Turns;
+
+/// Most envelopes in one message to the leader.
+pub const MAX_FORWARDED: usize = 4096;
 
 /// Bounds of the pool.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct PoolOptions {
     /// Most bytes of envelopes. One sender may hold as many as are free, so that there is always room for
-    /// another: alone it fills half, of two each fills a third. Requests may take as much again when batches have filled the pool.
+    /// another: alone it fills half, of two each fills a third. All senders of one actor may hold three times as many as are free.
+    /// Requests may take as much again when batches have filled the pool.
     pub max_bytes: usize,
     /// Most batches of one collector.
     pub max_batches_per_sender: usize,
@@ -58,6 +64,8 @@ pub enum Taken {
 /// A request of an admin.
 struct Request {
     entry: Entry,
+    /// The pool's clock when it came.
+    arrived: u64,
     proposed: bool,
     forwarded: bool,
 }
@@ -66,14 +74,20 @@ struct Request {
 struct Inner {
     queues: HashMap<Member, Queue>,
     requests: BTreeMap<Digest, Request>,
+    /// Counts requests that come and that are cut.
+    clock: u64,
+    /// The clock when a request of each actor was last cut.
+    last_cut: HashMap<String, u64>,
     /// Bytes of all.
     held: usize,
     /// The term that what is proposed was proposed in, as the leader.
     proposing: u64,
     /// What is not proposed.
     unproposed: Load,
-    /// Senders with something to propose, each once, the next first.
-    round: VecDeque<Member>,
+    /// Bytes of each actor's batches.
+    held_by: HashMap<String, usize>,
+    /// Senders with something to propose, each once.
+    round: Turns<Member>,
     /// The lead under which what is forwarded was.
     forwarding: u64,
     /// Whether batches go before requests into the next block.
@@ -91,7 +105,7 @@ impl Inner {
 
     fn unpropose(&mut self) {
         self.unproposed = Load::default();
-        self.round.clear();
+        self.round = Turns::default();
         for request in self.requests.values_mut() {
             request.proposed = false;
             self.unproposed += request.entry.load;
@@ -101,7 +115,7 @@ impl Inner {
             self.unproposed += queue.unproposed();
             queue.in_round = queue.len() > 0;
             if queue.in_round {
-                self.round.push_back(member.clone());
+                self.round.push(&member.actor, member.clone());
             }
         }
     }
@@ -118,18 +132,30 @@ impl Inner {
     }
 
     /// Takes requests that are not proposed, as long as there is room, and marks them proposed. Says whether all fit.
+    ///
+    /// Actors take turns, each with its oldest request. The actor that has waited longest begins, because one request may fill a block.
     fn cut_requests(&mut self, room: &mut Room, wanted: impl Fn(&Envelope) -> bool) -> (Vec<Pooled>, bool) {
+        let waiting = self.requests.values_mut();
+        let mut waiting: Vec<&mut Request> = waiting
+            .filter(|request| !request.proposed && wanted(&request.entry.pooled.envelope))
+            .collect();
         let mut cut = Vec::new();
-        let waiting = self.requests.values_mut().filter(|request| !request.proposed);
-        for request in waiting.filter(|request| wanted(&request.entry.pooled.envelope)) {
+        loop {
+            let turn =
+                |request: &Request| (self.last_cut.get(request.entry.actor()).copied(), request.arrived);
+            let Some(next) = (0..waiting.len()).min_by_key(|place| turn(waiting[*place])) else {
+                return (cut, true);
+            };
+            let request = waiting.swap_remove(next);
             if !room.take(request.entry.load) {
                 return (cut, false);
             }
             request.proposed = true;
             self.unproposed -= request.entry.load;
+            self.clock += 1;
+            self.last_cut.insert(request.entry.actor().to_owned(), self.clock);
             cut.push(request.entry.pooled.clone());
         }
-        (cut, true)
     }
 
     /// Takes a batch of each sender in turn that is not proposed, as long as there is room, and marks them proposed.
@@ -141,10 +167,10 @@ impl Inner {
             unproposed,
             ..
         } = self;
-        while let Some(queue) = round.front().and_then(|member| queues.get_mut(member)) {
+        while let Some(queue) = round.current().and_then(|member| queues.get_mut(&*member)) {
             let Some(next) = queue.next_to_propose() else {
                 queue.in_round = false;
-                round.pop_front();
+                round.pop();
                 continue;
             };
             if !room.take(next.load) {
@@ -152,8 +178,8 @@ impl Inner {
             }
             *unproposed -= next.load;
             cut.push(next.pooled.clone());
+            round.serve(next.cost());
             queue.proposed_one();
-            round.rotate_left(1);
         }
         cut
     }
@@ -172,12 +198,19 @@ impl Inner {
         if self.queues.get(sender).is_some_and(|queue| queue.len() == 0)
             && self.queues.remove(sender).is_some_and(|queue| queue.in_round)
         {
-            self.round.retain(|member| member != sender);
+            self.round.remove(&sender.actor, sender);
         }
     }
 
     fn account(&mut self, gone: &Gone) {
         self.held -= gone.held();
+        if let Some(held) = gone
+            .entries
+            .first()
+            .and_then(|entry| self.held_by.get_mut(entry.actor()))
+        {
+            *held -= gone.held();
+        }
         self.unproposed -= gone.unproposed;
     }
 }
@@ -271,17 +304,24 @@ impl Pool {
                 ..refusal(Reason::SequenceGap, refused.reason)
             });
         }
-        if queue.held() + pooled.envelope.size() > free || queue.len() >= self.options.max_batches_per_sender
+        let (size, of_actor) = (
+            pooled.envelope.size(),
+            inner.held_by.entry(header.sender.actor.clone()).or_default(),
+        );
+        if queue.held() + size > free
+            || *of_actor + size > free.saturating_mul(3)
+            || queue.len() >= self.options.max_batches_per_sender
         {
             return Err(busy());
         }
         let entry = Entry::new(pooled);
+        *of_actor += entry.held();
         inner.held += entry.held();
         inner.unproposed += entry.load;
         queue.push(entry);
         if !queue.in_round {
             queue.in_round = true;
-            inner.round.push_back(header.sender.clone());
+            inner.round.push(&header.sender.actor, header.sender.clone());
         }
         Ok(Taken::Waiting)
     }
@@ -304,10 +344,12 @@ impl Pool {
         let entry = Entry::new(pooled);
         inner.held += entry.held();
         inner.unproposed += entry.load;
+        inner.clock += 1;
         inner.requests.insert(
             id,
             Request {
                 entry,
+                arrived: inner.clock,
                 proposed: false,
                 forwarded: false,
             },
@@ -362,35 +404,40 @@ impl Pool {
         self.changed.send_modify(|version| *version += 1);
     }
 
-    /// Envelopes that the leader of this lead was not sent yet, in order, a batch of each sender in turn, up to
-    /// `max_bytes`; one always fits.
+    /// Envelopes that the leader of this lead was not sent yet, in turns, up to `max_bytes` and [`MAX_FORWARDED`]; one always fits.
     pub fn to_forward(&self, lead: u64, max_bytes: usize) -> Vec<Pooled> {
         let mut inner = self.inner.lock();
         inner.forward_in(lead);
+        let mut turns: Turns<Box<dyn Iterator<Item = &Entry>>> = Turns::default();
+        for request in inner.requests.values().filter(|request| !request.forwarded) {
+            turns.push(request.entry.actor(), Box::new(std::iter::once(&request.entry)));
+        }
+        for (sender, queue) in inner
+            .queues
+            .iter()
+            .filter(|(_, queue)| queue.to_forward().next().is_some())
+        {
+            turns.push(&sender.actor, Box::new(queue.to_forward()));
+        }
         let mut room = Room::new(Load {
-            transactions: u64::MAX,
+            transactions: MAX_FORWARDED as u64,
             bytes: max_bytes as u64,
         });
-        let mut fits = |entry: &Entry| {
-            room.take(Load {
-                transactions: 0,
-                bytes: entry.held() as u64,
-            })
-        };
-        let requests = inner.requests.values().filter(|request| !request.forwarded);
-        let mut found: Vec<Pooled> = requests
-            .map(|request| &request.entry)
-            .take_while(|entry| fits(entry))
-            .map(|entry| entry.pooled.clone())
-            .collect();
-        let mut senders: VecDeque<_> = inner.queues.values().map(Queue::to_forward).collect();
-        while let Some(mut entries) = senders.pop_front() {
-            let Some(entry) = entries.next() else { continue };
-            if !fits(entry) {
+        let mut found = Vec::new();
+        while let Some(entries) = turns.current() {
+            let Some(entry) = entries.next() else {
+                turns.pop();
+                continue;
+            };
+            // Here the room counts envelopes, not their calls.
+            if !room.take(Load {
+                transactions: 1,
+                ..entry.load
+            }) {
                 break;
             }
             found.push(entry.pooled.clone());
-            senders.push_back(entries);
+            turns.serve(entry.cost());
         }
         found
     }

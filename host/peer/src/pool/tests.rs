@@ -1,7 +1,7 @@
 //! Order, turns and bounds.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-use super::{Load, Pool, PoolOptions, Pooled, Taken};
+use super::{Load, MAX_FORWARDED, Pool, PoolOptions, Pooled, Taken};
 use e2l_client::wire::{Refusal, refusal::Reason};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::{
@@ -19,11 +19,15 @@ struct Collector {
 
 impl Collector {
     fn new(name: &str) -> Self {
+        Self::of("provider", name)
+    }
+
+    fn of(actor: &str, name: &str) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let validity = Validity::days(time::OffsetDateTime::now_utc(), 1);
-        let authority = Authority::create("provider", validity).unwrap();
+        let authority = Authority::create(actor, validity).unwrap();
         let member = Member {
-            actor: "provider".into(),
+            actor: actor.into(),
             role: Role::Collector,
             name: name.into(),
         };
@@ -106,6 +110,60 @@ fn one_that_floods_the_pool_holds_nobody_up() {
 }
 
 #[test]
+fn an_actor_with_many_senders_takes_neither_all_turns_nor_all_room() {
+    let pool = Pool::new(PoolOptions {
+        max_bytes: 1 << 20,
+        ..PoolOptions::default()
+    });
+    for number in 0..100 {
+        let _ = take(
+            &pool,
+            Collector::of("developer", &format!("made-up-{number}")).batch(100),
+        );
+    }
+    let (_, held) = pool.load();
+    assert!((700_000..800_000).contains(&held), "three quarters: {held}");
+    let mut honest = Collector::of("user", "honest");
+    for _ in 0..10 {
+        take(&pool, honest.batch(5)).unwrap();
+    }
+    let of_honest = |found: Vec<Pooled>| {
+        found
+            .iter()
+            .filter(|pooled| name_of(pooled).0 == "honest")
+            .count()
+    };
+    assert_eq!(of_honest(pool.cut(1, events(200))), 10);
+    assert_eq!(of_honest(pool.to_forward(1, 40_000)), 10);
+}
+
+#[test]
+fn a_request_waits_for_one_of_another_actor_at_most() {
+    let pool = Pool::new(PoolOptions::default());
+    let (loud, quiet) = (Collector::of("developer", "loud"), Collector::of("user", "quiet"));
+    for number in 0..100 {
+        take(&pool, request(&loud, number)).unwrap();
+    }
+    let next = || pool.cut(1, events(1))[0].envelope.sender().actor.clone();
+    for number in 0..10 {
+        take(&pool, request(&quiet, number)).unwrap();
+        assert!([next(), next()].contains(&"user".to_owned()));
+    }
+}
+
+#[test]
+fn no_more_is_forwarded_at_once_than_a_leader_takes() {
+    let pool = Pool::new(PoolOptions::default());
+    for number in 0..20 {
+        let mut collector = Collector::new(&format!("small-{number}"));
+        for _ in 0..250 {
+            take(&pool, collector.batch(1)).unwrap();
+        }
+    }
+    assert_eq!(pool.to_forward(1, 4 << 20).len(), MAX_FORWARDED);
+}
+
+#[test]
 fn a_sender_with_nothing_waiting_leaves_no_queue_behind() {
     let pool = Pool::new(PoolOptions::default());
     let mut collector = Collector::new("made-up");
@@ -115,8 +173,8 @@ fn a_sender_with_nothing_waiting_leaves_no_queue_behind() {
     assert!(pool.inner.lock().queues.is_empty());
     take(&pool, first.clone()).unwrap();
     pool.drop_envelope(&first.envelope);
-    let inner = pool.inner.lock();
-    assert!(inner.queues.is_empty() && inner.round.is_empty());
+    let mut inner = pool.inner.lock();
+    assert!(inner.queues.is_empty() && inner.round.current().is_none());
 }
 
 /// A request of this number, as large as a block.
