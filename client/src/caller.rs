@@ -24,6 +24,13 @@ pub struct Caller {
 }
 
 impl Caller {
+    /// Its actor; empty without a certificate.
+    pub(crate) fn actor(&self) -> &str {
+        self.certificate
+            .as_ref()
+            .map_or("", |certificate| &certificate.member().actor)
+    }
+
     /// Whether it is a peer of the network.
     pub(crate) fn is_peer(&self) -> bool {
         let certificate = self.certificate.as_ref();

@@ -5,6 +5,7 @@ use crate::caller::Caller;
 use crate::hearing::Hearing;
 use futures::future::BoxFuture;
 use std::io;
+use std::os::fd::AsFd;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -51,6 +52,20 @@ impl TlsConnection {
     /// Who is at the other end.
     pub fn caller(&self) -> &Caller {
         &self.caller
+    }
+
+    /// Has the current runtime watch the socket, in place of the one that accepted it. That saves a change of threads for each message.
+    pub(crate) fn on_this_runtime(mut self) -> Self {
+        let socket = self.inner.get_mut().0;
+        // Without a descriptor to spare it stays where it is, which works too.
+        if let Ok(copy) = socket
+            .as_fd()
+            .try_clone_to_owned()
+            .and_then(|copy| TcpStream::from_std(copy.into()))
+        {
+            *socket = copy;
+        }
+        self
     }
 
     /// Notes whether the system takes what is written.

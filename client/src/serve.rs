@@ -9,11 +9,15 @@ use crate::wire::ledger_server::{Ledger, LedgerServer};
 use crate::wire::peering_server::{Peering, PeeringServer};
 use axum::middleware::from_fn;
 use futures::StreamExt;
+use futures::future::join_all;
+use std::collections::hash_map::{Entry, HashMap};
 use std::io;
 use std::time::Duration;
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{mpsc, watch};
-use tokio::time::sleep;
-use tokio_stream::wrappers::ReceiverStream;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::service::Routes;
 use tonic::transport::Server;
 
@@ -63,72 +67,111 @@ fn server((stream, connection): Windows) -> Server {
 }
 
 /// Serves until `stop` resolves, each call within what its caller may take. Then the port is closed and calls under way have `grace`
-/// to end; streams without an end, such as followed events, are cut off by the end of the process or runtime.
+/// to end; streams without an end, such as followed events, are cut off.
+///
+/// Each actor's connections are served by threads of their own. However many an actor opens, and whatever it sends, the others' calls
+/// do not wait in a queue with them. A peer that answered late would be taken for absent.
 ///
 /// # Errors
-/// What tonic reports; accepting itself does not fail.
+/// The system gives no threads; accepting itself does not fail.
 pub async fn serve(
     routes: Routes,
-    incoming: TlsIncoming,
+    mut incoming: TlsIncoming,
     stop: impl Future<Output = ()>,
     grace: Duration,
-) -> Result<(), tonic::transport::Error> {
+) -> io::Result<()> {
     let routes = Routes::from(routes.into_axum_router().layer(from_fn(bounded)));
-    let (stopping, stopped) = watch::channel(false);
-    let stopped = || {
-        let mut stopped = stopped.clone();
-        // An error would say that this function has ended.
-        async move { drop(stopped.wait_for(|stopped| *stopped).await) }
-    };
-    let (to_peers, peers) = mpsc::channel(ACCEPTED);
-    let (to_others, others) = mpsc::channel(ACCEPTED);
-    let serve_those = |windows, connections| {
-        let connections = ReceiverStream::new(connections).map(Ok::<_, io::Error>);
-        let mut server = server(windows);
-        let router = server.add_routes(routes.clone());
-        router.serve_with_incoming_shutdown(connections, stopped())
-    };
-    let serving = async {
-        let (peers, others, ()) = tokio::join!(
-            serve_those(OF_PEERS, peers),
-            serve_those(OF_OTHERS, others),
-            sort(incoming, (to_peers, to_others), stopped()),
-        );
-        peers.and(others)
-    };
-    let deadline = async {
-        stop.await;
-        stopping.send_replace(true);
-        sleep(grace).await;
+    let mut actors: HashMap<String, ActorServer> = HashMap::new();
+    let sorting = async {
+        while let Some(Ok(connection)) = incoming.next().await {
+            let server = match actors.entry(connection.caller().actor().to_owned()) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => new.insert(ActorServer::start(&routes)?),
+            };
+            server.take(connection);
+        }
+        std::future::pending::<io::Result<()>>().await
     };
     tokio::select! {
-        served = serving => served,
-        () = deadline => Ok(()),
+        failed = sorting => failed?,
+        () = stop => {}
+    }
+    drop(incoming);
+    // What has not ended by then is cut off.
+    let _ = timeout(grace, join_all(actors.values_mut().map(ActorServer::stop))).await;
+    Ok(())
+}
+
+/// Serves the connections of one actor, on a runtime of its own. Dropping it closes them.
+struct ActorServer {
+    /// `None` only while it is dropped.
+    runtime: Option<Runtime>,
+    peers: mpsc::UnboundedSender<TlsConnection>,
+    others: mpsc::UnboundedSender<TlsConnection>,
+    stopping: watch::Sender<bool>,
+    servers: JoinSet<()>,
+}
+
+impl ActorServer {
+    fn start(routes: &Routes) -> io::Result<Self> {
+        let runtime = Builder::new_multi_thread()
+            .thread_name("serve-actor")
+            .enable_all()
+            .build()?;
+        let (stopping, mut servers) = (watch::Sender::new(false), JoinSet::new());
+        let [peers, others] = [OF_PEERS, OF_OTHERS].map(|windows| {
+            // The number of connections is bounded where they are accepted.
+            let (sender, connections) = mpsc::unbounded_channel();
+            let served = serve_those(routes.clone(), windows, connections, stopping.subscribe());
+            servers.spawn_on(served, runtime.handle());
+            sender
+        });
+        Ok(Self {
+            runtime: Some(runtime),
+            peers,
+            others,
+            stopping,
+            servers,
+        })
+    }
+
+    fn take(&self, connection: TlsConnection) {
+        let to = match connection.caller().is_peer() {
+            true => &self.peers,
+            false => &self.others,
+        };
+        // If the server has ended, the connection is closed.
+        drop(to.send(connection));
+    }
+
+    /// Waits until the calls under way have ended.
+    async fn stop(&mut self) {
+        self.stopping.send_replace(true);
+        while self.servers.join_next().await.is_some() {}
     }
 }
 
-/// Connections that wait to be served.
-const ACCEPTED: usize = 16;
-
-/// Tells the connections of peers from others, until it is to stop. Then the port is closed.
-async fn sort(
-    mut incoming: TlsIncoming,
-    (peers, others): (mpsc::Sender<TlsConnection>, mpsc::Sender<TlsConnection>),
-    stopped: impl Future<Output = ()>,
-) {
-    let sorting = async {
-        while let Some(Ok(connection)) = incoming.next().await {
-            let to = if connection.caller().is_peer() {
-                &peers
-            } else {
-                &others
-            };
-            // Nobody is left to serve it when the server has ended.
-            drop(to.send(connection).await);
+impl Drop for ActorServer {
+    fn drop(&mut self) {
+        // A runtime that is simply dropped waits for its threads, and an asynchronous task must not wait.
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
         }
-    };
-    tokio::select! {
-        () = sorting => {}
-        () = stopped => {}
+    }
+}
+
+async fn serve_those(
+    routes: Routes,
+    windows: Windows,
+    connections: mpsc::UnboundedReceiver<TlsConnection>,
+    mut stopping: watch::Receiver<bool>,
+) {
+    let connections = UnboundedReceiverStream::new(connections)
+        .map(|connection| Ok::<_, io::Error>(connection.on_this_runtime()));
+    // An error would say that the server was dropped.
+    let stopped = async move { drop(stopping.wait_for(|stopping| *stopping).await) };
+    let router = server(windows).add_routes(routes);
+    if let Err(error) = router.serve_with_incoming_shutdown(connections, stopped).await {
+        tracing::error!(%error, "an actor's connections are not served any more");
     }
 }

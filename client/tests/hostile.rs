@@ -295,3 +295,23 @@ async fn an_answer_with_malformed_status_details_is_an_error_and_no_panic() {
         assert_eq!(status.code(), tonic::Code::Unavailable);
     }
 }
+
+#[tokio::test]
+async fn an_actor_that_occupies_its_threads_delays_no_other_actor() {
+    let network = Network::new(&["provider", "developer"]);
+    let peer = TestPeer::start(&network, "provider");
+    peer.behaviour.is_stuck.store(true, Ordering::SeqCst);
+    let tls = network.client("developer", "client", "mallory");
+    for _ in 0..16 {
+        let greedy = LedgerClient::new(vec![peer.address()], &tls, options()).unwrap();
+        tokio::spawn(async move { greedy.status().await });
+    }
+    while peer.behaviour.calls.load(Ordering::SeqCst) == 0 {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    // The other calls are on their way.
+    tokio::time::sleep(Duration::from_millis(500)).await;
+    let answer = client(&network, &[&peer]).status().await;
+    peer.behaviour.is_stuck.store(false, Ordering::SeqCst);
+    answer.unwrap();
+}

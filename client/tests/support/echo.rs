@@ -16,6 +16,8 @@ pub struct Behaviour {
     pub calls: AtomicU32,
     /// How often `submit` says that it is busy before it takes anything.
     pub busy: AtomicU32,
+    /// While this is set, a `status` call of the developer occupies its thread.
+    pub is_stuck: std::sync::atomic::AtomicBool,
     /// Events up to this height, three in each...
     pub full_heights: u64,
     /// ...and of the next height this many.
@@ -228,8 +230,14 @@ impl Ledger for EchoLedger {
 
     async fn status(
         &self,
-        _request: Request<wire::StatusRequest>,
+        request: Request<wire::StatusRequest>,
     ) -> Result<Response<wire::StatusReply>, Status> {
+        let is_developer =
+            e2l_client::caller(&request).is_ok_and(|caller| caller.member().actor == "developer");
+        while is_developer && self.behaviour.is_stuck.load(Ordering::SeqCst) {
+            self.behaviour.calls.fetch_add(1, Ordering::SeqCst);
+            std::thread::sleep(std::time::Duration::from_millis(10));
+        }
         Ok(Response::new(wire::StatusReply {
             actor: self.actor.to_owned(),
             ..Default::default()

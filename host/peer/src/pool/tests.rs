@@ -304,7 +304,7 @@ fn one_sender_leaves_room_for_the_next() {
         take(&pool, quiet.batch(9)).unwrap();
     }
     assert_eq!(take(&pool, quiet.batch(10)).unwrap_err().reason(), Reason::Busy);
-    let mut third = Collector::new("third");
+    let mut third = Collector::of("user", "third");
     take(&pool, third.batch(9)).unwrap();
 }
 
