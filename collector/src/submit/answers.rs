@@ -13,8 +13,8 @@ use e2l_ledger::ValidationCode;
 use e2l_ledger::proof::ProofError;
 use std::time::Duration;
 
-/// Longest pause that a peer can ask for.
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+/// Longest pause that a peer can ask for. An honest peer asks for no more.
+const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
 /// A batch that is not final yet, as far as is known here.
 pub(super) struct Unfinal {

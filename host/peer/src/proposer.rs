@@ -1,11 +1,11 @@
 //! The leader's work: cuts proposals from the pool, signs them and hands them to Raft, a few at a time.
 
 use crate::admission::is_request_on_ledger;
-use crate::expired::without_expired;
 use crate::forwarder::refuse;
 use crate::node::Node;
 use crate::pool::{Load, Pooled};
 use crate::proposal_cache::{Kept, has_request};
+use crate::stale::without_stale;
 use crate::votes_in::now_nano;
 use bytes::Bytes;
 use e2l_client::refusal;
@@ -283,7 +283,7 @@ fn cut(node: &Node, next: Next, in_flight: usize, head: &Head, oldest: &mut Opti
 
 /// Drops the envelopes that became invalid while they waited in the pool.
 fn still_valid(node: &Node, next: Next, cut: Vec<Pooled>) -> Cut {
-    let cut = without_outgrown(node, next.height, without_expired(node, cut, next.time_nano));
+    let cut = without_outgrown(node, next.height, without_stale(node, cut, next.time_nano));
     if cut.is_empty() { Cut::Soon } else { Cut::Now(cut) }
 }
 

@@ -51,15 +51,16 @@ impl Node {
     pub fn on_executed(&self, block: &Block, executed: Executed, endorsed: bool) -> Vec<Pooled> {
         let height = block.header.height;
         self.heights.on_executed(executed);
-        let rivals = self.pool.executed(block, heads_after(block));
+        let left = self.pool.executed(block, heads_after(block));
         let refused = block.outcomes().filter(|outcome| outcome.refused);
         // The first that is dropped is the refused one, and the block answers it.
         let chained: Vec<_> = refused
             .flat_map(|outcome| self.pool.drop_envelope(outcome.envelope).into_iter().skip(1))
             .collect();
         self.waiters.executed(block);
-        for batch in &chained {
-            let why = "the batch before it was refused: send both again";
+        // The block has answered those that it holds.
+        for batch in chained.iter().chain(&left.batches) {
+            let why = "it does not follow its sender's last batch on the ledger any more: send it again";
             self.waiters.refuse(batch, &refusal(Reason::Unavailable, why));
         }
         let mut finality = self.finality.lock();
@@ -71,7 +72,7 @@ impl Node {
         }
         drop(finality);
         self.advance();
-        rivals
+        left.rivals
     }
 
     /// This peer has endorsed a block that it had executed earlier.

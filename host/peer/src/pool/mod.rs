@@ -61,6 +61,14 @@ pub enum Taken {
     OnLedger,
 }
 
+/// The batches that have left the pool because of a block.
+pub struct Left {
+    /// All of them, whether the block holds them or not.
+    pub batches: Vec<EnvelopeSource>,
+    /// Those whose number the block gives to another batch: their sender has numbered two alike.
+    pub rivals: Vec<Pooled>,
+}
+
 /// A request of an admin.
 struct Request {
     entry: Entry,
@@ -495,13 +503,8 @@ impl Pool {
             .collect()
     }
 
-    /// A block was executed: what it holds leaves the pool, and senders' heads advance. Returns what waited under a
-    /// number that the block gives to another batch: its sender has numbered two alike.
-    pub fn executed(
-        &self,
-        block: &Block,
-        heads: impl IntoIterator<Item = (Member, SenderHead)>,
-    ) -> Vec<Pooled> {
+    /// A block was executed: senders' heads advance. What the block holds leaves the pool, and so does what can no longer follow it.
+    pub fn executed(&self, block: &Block, heads: impl IntoIterator<Item = (Member, SenderHead)>) -> Left {
         let mut gone_from_queues = Vec::new();
         let mut inner = self.inner.lock();
         for outcome in block.outcomes().filter(|outcome| !outcome.refused) {
@@ -510,12 +513,20 @@ impl Pool {
             }
         }
         for (member, head) in heads {
-            let gone = inner.queues.entry(member).or_default().advance(head);
-            inner.account(&gone);
-            gone_from_queues.extend(gone.entries);
+            let queue = inner.queues.entry(member).or_default();
+            for gone in [queue.advance(head), queue.drop_orphans()] {
+                inner.account(&gone);
+                gone_from_queues.extend(gone.entries);
+            }
         }
         drop(inner);
-        rivals_in(block, gone_from_queues)
+        Left {
+            batches: gone_from_queues
+                .iter()
+                .map(|entry| entry.pooled.envelope.source())
+                .collect(),
+            rivals: rivals_in(block, gone_from_queues),
+        }
     }
 
     /// An envelope that waits here and is packed in exactly the same bytes: it need not be unpacked and hashed again.

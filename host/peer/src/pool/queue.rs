@@ -146,6 +146,16 @@ impl Queue {
         self.waiting.iter()
     }
 
+    /// Removes all batches if the first does not follow the head. A block would refuse them, at the cost of its leader's quota.
+    pub fn drop_orphans(&mut self) -> Gone {
+        match self.waiting.front().map(|entry| &*entry.pooled.envelope) {
+            Some(Envelope::Batch(first)) if self.head.check_next(&first.header).is_err() => {
+                self.drop_from((0, 0))
+            }
+            _ => Gone::default(),
+        }
+    }
+
     /// The sender stands at `head` now: removes what that covers.
     pub fn advance(&mut self, head: SenderHead) -> Gone {
         let above = self.position((head.incarnation, head.sequence + 1));

@@ -152,6 +152,19 @@ fn a_request_waits_for_one_of_another_actor_at_most() {
 }
 
 #[test]
+fn batches_behind_one_that_a_block_has_replaced_are_not_proposed() {
+    let pool = Pool::new(PoolOptions::default());
+    let mut collector = Collector::new("two-faced");
+    take(&pool, collector.batch(1)).unwrap();
+    take(&pool, collector.batch(1)).unwrap();
+    collector.head = SenderHead::default();
+    let other = block(&[&collector.batch(2)]);
+    let left = pool.executed(&other, super::heads_after(&other));
+    assert_eq!((left.batches.len(), left.rivals.len()), (2, 1));
+    assert_eq!((pool.load(), pool.unproposed(1)), ((0, 0), Load::default()));
+}
+
+#[test]
 fn no_more_is_forwarded_at_once_than_a_leader_takes() {
     let pool = Pool::new(PoolOptions::default());
     for number in 0..20 {
@@ -372,10 +385,9 @@ fn what_waits_under_a_number_that_a_block_gives_to_another_batch_is_shown() {
         take(&pool, batch.clone()).unwrap();
     }
     let block = block(&[&told_there, &same]);
-    let rivals = pool.executed(&block, super::heads_after(&block));
+    let rivals = pool.executed(&block, super::heads_after(&block)).rivals;
     assert_eq!(rivals.len(), 1, "what the block holds itself is none");
     assert_eq!(rivals[0].envelope, told_here[0].envelope);
-    assert_eq!(pool.load().0, 1, "its next one waits on");
 }
 
 #[test]

@@ -1,0 +1,76 @@
+//! Drops envelopes that have become invalid while they waited in the pool.
+//!
+//! A block would refuse them, and charge their bytes to the leader's quota. An actor could use up that quota, for example with certificates
+//! that expire soon.
+
+use crate::forwarder::refuse;
+use crate::node::Node;
+use crate::pool::Pooled;
+use crate::votes_in::now_nano;
+use e2l_client::refusal;
+use e2l_client::wire::refusal::Reason;
+use e2l_ledger::{Envelope, check_code, over_quota};
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How often the pool is searched.
+const TICK: Duration = Duration::from_secs(1);
+
+/// Runs until the process ends. Followers need it: no block tells them what the leader has dropped.
+pub async fn drop_expired(node: Arc<Node>) {
+    loop {
+        tokio::time::sleep(TICK).await;
+        let time_nano = now_nano().max(node.newest().header.time_nano);
+        for pooled in node.pool.waiting(|pooled| has_expired(pooled, time_nano)) {
+            send_back(&node, &pooled, "its certificate has expired");
+        }
+    }
+}
+
+/// Drops the envelopes that a block of this time would refuse. The same collector's later batches are dropped too.
+pub fn without_stale(node: &Node, mut cut: Vec<Pooled>, time_nano: i64) -> Vec<Pooled> {
+    let mut interrupted = HashSet::new();
+    cut.retain(|pooled| {
+        let sender = pooled.envelope.sender();
+        let Err(why) = check_again(node, pooled, time_nano) else {
+            return !interrupted.contains(sender);
+        };
+        if matches!(*pooled.envelope, Envelope::Batch(_)) {
+            interrupted.insert(sender.clone());
+        }
+        send_back(node, pooled, &why);
+        false
+    });
+    cut
+}
+
+/// Checks what may have changed since the envelope came: trust in its certificate, the approved code, and its sender's quota.
+fn check_again(node: &Node, pooled: &Pooled, time_nano: i64) -> Result<(), String> {
+    let (config, sender) = (node.config(), pooled.envelope.sender());
+    pooled
+        .certificate
+        .check(&config, time_nano)
+        .map_err(|error| error.to_string())?;
+    if let Envelope::Batch(batch) = &*pooled.envelope {
+        check_code(&batch.header, &config, time_nano).map_err(|refused| refused.reason)?;
+    }
+    let quota = config.limits.actor_daily_bytes;
+    // If the quota cannot be read, the block decides.
+    match node.quota_use(sender) {
+        Ok(used) if !used.may_be_executed(&pooled.envelope, quota, time_nano) => {
+            Err(over_quota(sender, quota).reason)
+        }
+        _ => Ok(()),
+    }
+}
+
+fn has_expired(pooled: &Pooled, time_nano: i64) -> bool {
+    time_nano.div_euclid(1_000_000_000) > pooled.certificate.not_after()
+}
+
+/// The sender learns what to do when it sends the envelope again.
+fn send_back(node: &Node, pooled: &Pooled, why: &str) {
+    let why = format!("it has become invalid while it waited: {why}");
+    refuse(node, pooled, &refusal(Reason::Unavailable, why));
+}
