@@ -132,8 +132,10 @@ impl Record {
         valid.into_iter()
     }
 
-    /// Numbers of the valid statements that readers compute without being asked, ascending: those that the customer has accepted, and the
-    /// newest twelve. An issuer alone can issue a thousand, about anybody's containers. So there are none if it is its own customer.
+    /// Numbers of the valid statements that readers search for corrections, ascending: the accepted ones, and the newest twelve.
+    ///
+    /// An issuer can issue a thousand statements without anybody's consent, and each is costly to compute. An issuer that is its own
+    /// customer can also accept them, so such a tariff gives no numbers.
     pub fn worth_computing(&self) -> impl Iterator<Item = u32> {
         const NEWEST: usize = 12;
         let has_customer = self.exchange.customer != self.name.issuer;

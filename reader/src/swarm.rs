@@ -124,7 +124,7 @@ impl<H: Histories> SwarmCheck<H> {
     /// What managers of the claim's actor said of the service that it names. With `wants_fresh` an old reading is repeated.
     async fn tasks(&mut self, claim: &SwarmClaim, wants_fresh: bool) -> Result<&ServiceTasks, H::Error> {
         let (key, began) = ((claim.actor.clone(), claim.service.clone()), self.histories.now());
-        // Whoever starts a container can write anything into its labels.
+        // A label can hold any text, so it may not be a service id.
         if let Some(service @ Subject::Service(_)) = Subject::of(&claim.service)
             && self.services.is_due(&key, wants_fresh, began)
         {

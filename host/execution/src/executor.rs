@@ -207,7 +207,7 @@ impl Executor {
         );
         run.append_header(previous)?;
         run.register_certificates(&proposal.certificates)?;
-        // No digest covers the leader's signature. Only of a certificate that it brings does the proposal determine that it has signed.
+        // No digest covers the leader's signature. Peers agree on its certificate only if the proposal brings that certificate.
         if proposal.brought_signer().is_some() {
             run.note_leader(&proposal.signature.certificate)?;
         }

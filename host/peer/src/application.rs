@@ -342,7 +342,7 @@ impl Application for LedgerApplication {
         if let Some(finalized) = self.node.finalized() {
             return Some(point_of(&finalized.at)).filter(|point| point.height > 0);
         }
-        // After a start no final state is known until the newest block is final. That may need a follower that needs this pointer.
+        // After a start no final state is known until the newest block is final. A follower may have to endorse that block, and may need this pointer first.
         let height = self.node.with_finality(Finality::final_height);
         let proposal = self.node.newest().view.proposal_statement(height).ok()??;
         Some(SnapshotPoint {

@@ -114,7 +114,7 @@ async fn block_of(node: &Node, link: &Link, height: u64) -> Result<(Block, Final
     if block.header.height != height {
         return Err(format!("it sent block {}", block.header.height));
     }
-    // No proof covers the leader's signature. Of a block that is still to be executed, the chain checks it.
+    // No proof covers the leader's signature. If the block is still to be executed, the chain checks it.
     if height <= node.newest().header.height
         && let Some(why) = leader_fault(node, &block).map_err(|error| error.to_string())?
     {
@@ -252,15 +252,13 @@ fn proven_block(node: &Node, reply: &GetBlockReply) -> Result<(Block, FinalHeade
     let block = Block::decode(&reply.block).map_err(|error| error.to_string())?;
     let proof = FinalHeaderProof::decode(&reply.finality).map_err(|error| error.to_string())?;
     let proven = proof.verify(&node.anchor).map_err(|error| error.to_string())?;
-    // Execution also depends on the calls of refused envelopes.
-    let has_its_calls = || {
+    // `is_complete` skips the calls of refused envelopes, but execution depends on them too.
+    let has_refused_calls = || {
         block
-            .proposal
-            .envelopes
-            .iter()
-            .all(|envelope| envelope.is_consistent())
+            .outcomes()
+            .all(|outcome| !outcome.refused || outcome.envelope.is_consistent())
     };
-    if proven.header == block.header && block.is_complete() && has_its_calls() {
+    if proven.header == block.header && block.is_complete() && has_refused_calls() {
         return Ok((block, proof));
     }
     Err(format!(

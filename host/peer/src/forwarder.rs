@@ -30,7 +30,7 @@ const LEADERLESS: Duration = Duration::from_secs(2);
 /// How often it asks itself then who leads.
 const LOOK: Duration = Duration::from_millis(500);
 
-/// How long a leader's word holds that it has taken something. It may have dropped it since, and no block would say so.
+/// Envelopes that still wait after this time are forwarded again. The leader may have dropped them, and no block would show that.
 const TAKEN_FOR: Duration = Duration::from_secs(25);
 
 /// Leaders one after the other. What one has taken is sent again to the next, also when both say that they lead the same term:

@@ -83,7 +83,7 @@ impl ServiceTasks {
         tasks
     }
 
-    /// Keeps a task unless two different containers, nodes and task ids are known for it: of two, one contradicts every claim.
+    /// Indexes a task. Two different values of a field are enough to contradict any claim, so further values are not kept.
     fn add(&mut self, by: &str, task: SwarmTask) {
         let (named, place) = (&self.named, self.named.len());
         let is_news = |known: &[usize], field: fn(&SwarmTask) -> &String| {
@@ -160,7 +160,7 @@ fn denial(claim: &SwarmClaim, task: &SwarmTask) -> Option<String> {
     elsewhere.then(|| format!("task {} is on node {}", task.id, task.node))
 }
 
-/// The statements that name every task and of which all parts have come. One that comes late tells of another time than its block's.
+/// Finds the statements that name every task and have all their parts. Late parts are skipped: their block's time is not the time that they describe.
 fn whole_ones(statements: &[TaskStatement]) -> Vec<Whole> {
     let is_punctual =
         |said: &TaskStatement| said.block_time_nano.abs_diff(said.time_nano) < MARGIN.unsigned_abs();

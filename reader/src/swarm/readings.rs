@@ -62,7 +62,7 @@ impl<K: Ord, V> Readings<K, V> {
         }
     }
 
-    /// The last reading of a log; the default value if there is none.
+    /// Returns the last reading of a log, or the default value if the log was never read.
     pub fn get(&self, key: &K) -> &V {
         self.known.get(key).map_or(&self.unread, |known| &known.value)
     }

@@ -1,7 +1,7 @@
 //! What a leader that lies leaves behind, and how the others get rid of it.
 
 use super::malicious_peer::ACTOR;
-use super::stage::{HONEST, Stage};
+use super::stage::{FULL_PILE, HONEST, Stage};
 use crate::governance::propose_removal;
 use crate::hostile_input::issue;
 use e2l_client::wire::StatusReply;
@@ -167,54 +167,25 @@ async fn forged_votes_do_not_prolong_a_dispute() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_piles_up_unendorsed_blocks_is_removed_and_they_are_proven() {
-    /// `max_unfinal_blocks`, and what an honest leader may add to change the network.
-    const BLOCKS: u64 = 64 + 320;
     let mut stage = Stage::set("all").await;
-    stage.liar.sign_no_votes();
-    let mut story = stage.liar.beginning.clone();
-    for _ in 0..BLOCKS {
-        let batch = stage.batch(0);
-        stage
-            .liar
-            .raft
-            .propose(stage.liar.continue_story(&mut story, batch))
-            .await
-            .unwrap();
-    }
-    stage
-        .until("both have them", PATIENCE, |all| {
-            all.iter().all(|one| one.applied_height == BLOCKS)
-        })
-        .await;
-    let batch = stage.batch(0);
-    stage
-        .liar
-        .propose(stage.liar.continue_story(&mut story, batch), None);
-    for actor in HONEST {
-        wait_until("one more is refused", PATIENCE, || {
-            stage
-                .network
-                .peer_log(actor)
-                .contains("wait to be final already")
-                .then_some(())
-        });
-    }
+    let mut story = stage.pile_up().await;
+    stage.one_more_is_refused(&mut story, &HONEST);
     stage.liar.stop().await;
     stage.network.wait_for_leader();
     let (mut proposing, id) = propose_removal(&stage.network, HONEST[0], ACTOR);
     stage
         .until("the removal is proposed", PATIENCE, |all| {
-            all.iter().all(|one| one.applied_height > BLOCKS)
+            all.iter().all(|one| one.applied_height > FULL_PILE)
         })
         .await;
     stage.network.run(HONEST[1], &["proposal", "approve", &id]);
     proposing.wait().unwrap();
     stage
         .until("they are final", PATIENCE, |all| {
-            all.iter().all(|one| one.final_height > BLOCKS)
+            all.iter().all(|one| one.final_height > FULL_PILE)
         })
         .await;
-    assert_eq!(stage.network.events(HONEST[0]).len() as u64, BLOCKS);
+    assert_eq!(stage.network.events(HONEST[0]).len() as u64, FULL_PILE);
 }
 
 async fn is_refused(stage: &mut Stage, words: &str) {

@@ -3,7 +3,6 @@
 use super::malicious_peer::{ACTOR, now_nano};
 use super::stage::{HONEST, Stage};
 use bytes::Bytes;
-use e2l_client::wire::FetchBlocksRequest;
 use e2l_identity::Validity;
 use e2l_ledger::{Block, Canonical, Digest, Envelope, PackedProposal, SignedProposal, Signer};
 use e2l_tests::{PATIENCE, event, wait_until};
@@ -89,18 +88,7 @@ async fn a_fetched_block_with_other_refused_calls_is_not_executed() {
     stage
         .until_one(0, "it is final", |status| status.final_height == 1)
         .await;
-    let request = FetchBlocksRequest {
-        from_height: 1,
-        limit: 1,
-    };
-    let mut fetched = stage
-        .liar
-        .stub(HONEST[0])
-        .fetch_blocks(request)
-        .await
-        .unwrap()
-        .into_inner();
-    let mut reply = fetched.message().await.unwrap().unwrap();
+    let mut reply = stage.liar.fetch_block(HONEST[0], 1).await;
     let mut block = Block::decode(&reply.block).unwrap();
     if let Envelope::Batch(forgery) = Arc::make_mut(&mut block.proposal.envelopes[0]) {
         forgery.calls[0].argument.push(0);

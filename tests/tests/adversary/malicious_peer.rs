@@ -399,6 +399,16 @@ impl MaliciousPeer {
         Ok(reply.body)
     }
 
+    /// Fetches a final block with its proof from an actor's peer.
+    pub async fn fetch_block(&self, actor: &str, height: u64) -> GetBlockReply {
+        let request = FetchBlocksRequest {
+            from_height: height,
+            limit: 1,
+        };
+        let mut fetched = self.stub(actor).fetch_blocks(request).await.unwrap().into_inner();
+        fetched.message().await.unwrap().unwrap()
+    }
+
     pub fn stub(&self, actor: &str) -> PeeringClient<Channel> {
         PeeringClient::new(self.lines.channels[&self.raft_id_of(actor)].clone())
     }

@@ -1,22 +1,13 @@
 //! A leader leaves blocks that are not final, and the honest peers are then restarted in the usual way.
 
-use super::malicious_peer::{ACTOR, Story};
-use super::stage::{HONEST, Stage};
+use super::malicious_peer::ACTOR;
+use super::stage::{FULL_PILE, HONEST, Stage};
 use crate::governance::propose_removal;
 use e2l_identity::Validity;
 use e2l_ledger::{Canonical, PackedProposal};
-use e2l_tests::{PATIENCE, said, wait_until};
+use e2l_tests::{PATIENCE, said};
 use std::time::Duration;
 use time::OffsetDateTime;
-
-/// The leader orders so many more blocks, and each is committed.
-async fn order(stage: &mut Stage, story: &mut Story, blocks: u64) {
-    for _ in 0..blocks {
-        let batch = stage.batch(0);
-        let payload = stage.liar.continue_story(story, batch);
-        stage.liar.raft.propose(payload).await.unwrap();
-    }
-}
 
 fn restart(stage: &mut Stage, actor: &str) {
     stage.network.stop_peer(actor);
@@ -33,13 +24,13 @@ async fn a_restarted_leader_with_an_unfinal_block_brings_up_a_peer_behind_its_lo
     restart(&mut stage, HONEST[0]);
     let mut story = stage.liar.beginning.clone();
     for height in 1..=20 {
-        order(&mut stage, &mut story, 1).await;
+        stage.order(&mut story, 1).await;
         stage
             .until_one(0, "it is final", |status| status.final_height == height)
             .await;
     }
     stage.liar.sign_no_votes();
-    order(&mut stage, &mut story, 1).await;
+    stage.order(&mut story, 1).await;
     stage
         .until_one(0, "it is executed", |status| status.applied_height == 21)
         .await;
@@ -55,38 +46,19 @@ async fn a_restarted_leader_with_an_unfinal_block_brings_up_a_peer_behind_its_lo
 
 #[tokio::test(flavor = "multi_thread")]
 async fn restarted_peers_take_no_second_pile_and_show_the_removal_of_its_leader() {
-    /// `max_unfinal_blocks`, and what an honest leader may add to change the network.
-    const BLOCKS: u64 = 64 + 320;
     let mut stage = Stage::set("all").await;
-    stage.liar.sign_no_votes();
-    let mut story = stage.liar.beginning.clone();
-    order(&mut stage, &mut story, BLOCKS).await;
-    stage
-        .until("both have them", PATIENCE, |all| {
-            all.iter().all(|one| one.applied_height == BLOCKS)
-        })
-        .await;
+    let mut story = stage.pile_up().await;
     // One peer alone elects no other leader.
     stage.network.stop_peer(HONEST[1]);
     restart(&mut stage, HONEST[0]);
-    let batch = stage.batch(0);
-    stage
-        .liar
-        .propose(stage.liar.continue_story(&mut story, batch), None);
-    wait_until("one more is refused", PATIENCE, || {
-        stage
-            .network
-            .peer_log(HONEST[0])
-            .contains("wait to be final already")
-            .then_some(())
-    });
+    stage.one_more_is_refused(&mut story, &[HONEST[0]]);
     stage.liar.stop().await;
     stage.network.start_peer(HONEST[1]);
     stage.network.wait_for_leader();
     let (mut proposing, id) = propose_removal(&stage.network, HONEST[0], ACTOR);
     stage
         .until("the removal is proposed", PATIENCE, |all| {
-            all.iter().all(|one| one.applied_height > BLOCKS)
+            all.iter().all(|one| one.applied_height > FULL_PILE)
         })
         .await;
     let shown = stage.network.e2l(HONEST[1], &["proposal", "show", &id]);

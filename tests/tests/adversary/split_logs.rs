@@ -3,7 +3,7 @@
 use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::stage::{HONEST, Stage};
 use bytes::Bytes;
-use e2l_client::wire::{FetchBlocksRequest, StatusReply};
+use e2l_client::wire::StatusReply;
 use e2l_consensus::{MessageKind, forge};
 use e2l_ledger::{Block, Canonical, Envelope, PackedProposal};
 use e2l_tests::{PATIENCE, event};
@@ -175,18 +175,7 @@ async fn a_pointer_is_refused_while_nobody_proves_the_blocks_below_it() {
             all[0].final_height == 2
         })
         .await;
-    let request = FetchBlocksRequest {
-        from_height: 2,
-        limit: 1,
-    };
-    let mut fetched = stage
-        .liar
-        .stub(HONEST[0])
-        .fetch_blocks(request)
-        .await
-        .unwrap()
-        .into_inner();
-    let second = fetched.message().await.unwrap().unwrap();
+    let second = stage.liar.fetch_block(HONEST[0], 2).await;
     let header = Block::decode(&second.block).unwrap().header.digest();
 
     stage.network.stop_peer(HONEST[0]);

@@ -1,6 +1,6 @@
 //! Two honest peers as processes, the malicious one, and the network between the two.
 
-use super::malicious_peer::{ACTOR, MaliciousPeer};
+use super::malicious_peer::{ACTOR, MaliciousPeer, Story};
 use crate::hostile_input::issue;
 use e2l_client::{ClientOptions, LedgerClient, PeerAddress, wire};
 use e2l_identity::{Authority, Identity, Validity};
@@ -11,6 +11,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub const HONEST: [&str; 2] = ["provider", "user"];
+
+/// Most unfinal blocks that followers take of one leader: `max_unfinal_blocks`, and what an honest leader may add to change the network.
+pub const FULL_PILE: u64 = 64 + 320;
 
 /// No heights.
 pub const NONE: [u64; 0] = [];
@@ -44,7 +47,7 @@ impl Stage {
         Self::set_with(&["--finality", finality]).await
     }
 
-    /// The same, with these arguments for `e2l network init`.
+    /// Like [`set`](Self::set), but passes these arguments to `e2l network init`.
     pub async fn set_with(arguments: &[&str]) -> Self {
         let ports: [u16; 3] = free_ports();
         let [listen, one, other] = ports.map(|port| format!("127.0.0.1:{port}"));
@@ -89,6 +92,39 @@ impl Stage {
             Envelope::Batch(batch),
             collector.identity.certificate().der().to_vec(),
         )
+    }
+
+    /// The leader orders so many more blocks, and waits until each is committed.
+    pub async fn order(&mut self, story: &mut Story, blocks: u64) {
+        for _ in 0..blocks {
+            let batch = self.batch(0);
+            let payload = self.liar.continue_story(story, batch);
+            self.liar.raft.propose(payload).await.unwrap();
+        }
+    }
+
+    /// The leader orders [`FULL_PILE`] blocks and endorses none. Returns when both honest peers have executed them.
+    pub async fn pile_up(&mut self) -> Story {
+        self.liar.sign_no_votes();
+        let mut story = self.liar.beginning.clone();
+        self.order(&mut story, FULL_PILE).await;
+        let have_them = |all: &[wire::StatusReply; 2]| all.iter().all(|one| one.applied_height == FULL_PILE);
+        self.until("both have them", e2l_tests::PATIENCE, have_them).await;
+        story
+    }
+
+    /// The leader proposes one block more than the pile may have, and these actors' peers refuse it.
+    pub fn one_more_is_refused(&mut self, story: &mut Story, by: &[&str]) {
+        let batch = self.batch(0);
+        self.liar.propose(self.liar.continue_story(story, batch), None);
+        for actor in by {
+            wait_until("one more is refused", e2l_tests::PATIENCE, || {
+                self.network
+                    .peer_log(actor)
+                    .contains("wait to be final already")
+                    .then_some(())
+            });
+        }
     }
 
     pub async fn status(&self, honest: usize) -> wire::StatusReply {

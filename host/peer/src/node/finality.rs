@@ -58,10 +58,11 @@ impl Node {
             .flat_map(|outcome| self.pool.drop_envelope(outcome.envelope).into_iter().skip(1))
             .collect();
         self.waiters.executed(block);
-        // The block has answered those that it holds.
+        // Callers of batches that the block holds have their answer already.
+        let why = "it does not follow its sender's last batch on the ledger any more: send it again";
+        let dropped = refusal(Reason::Unavailable, why);
         for batch in chained.iter().chain(&left.batches) {
-            let why = "it does not follow its sender's last batch on the ledger any more: send it again";
-            self.waiters.refuse(batch, &refusal(Reason::Unavailable, why));
+            self.waiters.refuse(batch, &dropped);
         }
         let mut finality = self.finality.lock();
         let header = block.header.digest();
