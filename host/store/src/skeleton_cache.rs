@@ -8,38 +8,61 @@ use std::sync::Arc;
 /// About the memory of one envelope's header, or the proposal's, bytes.
 const HEADER_BYTES: usize = 512;
 
-/// Blocks never change, so all views share one cache.
+/// Blocks change only by a repair, so all views share one cache.
 pub(crate) struct SkeletonCache {
     capacity_bytes: usize,
-    /// The skeletons by height, and their bytes in all.
-    kept: Mutex<(LruCache<u64, Arc<Skeleton>>, usize)>,
+    kept: Mutex<Kept>,
+}
+
+struct Kept {
+    by_height: LruCache<u64, Arc<Skeleton>>,
+    bytes: usize,
+    /// How many blocks were repaired.
+    generation: u64,
 }
 
 impl SkeletonCache {
     pub(crate) fn new(capacity_bytes: usize) -> Self {
         Self {
             capacity_bytes,
-            kept: Mutex::new((LruCache::unbounded(), 0)),
+            kept: Mutex::new(Kept {
+                by_height: LruCache::unbounded(),
+                bytes: 0,
+                generation: 0,
+            }),
         }
+    }
+
+    /// A view reads this before it takes its snapshot, and passes it to [`put`](Self::put).
+    pub(crate) fn generation(&self) -> u64 {
+        self.kept.lock().generation
     }
 
     pub(crate) fn get(&self, height: u64) -> Option<Arc<Skeleton>> {
-        self.kept.lock().0.get(&height).cloned()
+        self.kept.lock().by_height.get(&height).cloned()
     }
 
-    /// The newest skeleton stays, whatever its size.
-    pub(crate) fn put(&self, height: u64, skeleton: Arc<Skeleton>) {
-        let (skeletons, bytes) = &mut *self.kept.lock();
-        *bytes += bytes_of(&skeleton);
-        *bytes -= skeletons.put(height, skeleton).map_or(0, |old| bytes_of(&old));
-        while *bytes > self.capacity_bytes && skeletons.len() > 1 {
-            *bytes -= skeletons.pop_lru().map_or(0, |(_, old)| bytes_of(&old));
+    /// Keeps a skeleton, whatever its size. A view from before a repair still sees the damage, so its skeletons are not kept.
+    pub(crate) fn put(&self, generation: u64, height: u64, skeleton: Arc<Skeleton>) {
+        let kept = &mut *self.kept.lock();
+        if generation != kept.generation {
+            return;
+        }
+        kept.bytes += bytes_of(&skeleton);
+        kept.bytes -= kept
+            .by_height
+            .put(height, skeleton)
+            .map_or(0, |old| bytes_of(&old));
+        while kept.bytes > self.capacity_bytes && kept.by_height.len() > 1 {
+            kept.bytes -= kept.by_height.pop_lru().map_or(0, |(_, old)| bytes_of(&old));
         }
     }
 
+    /// Call this after a block was written anew.
     pub(crate) fn forget(&self, height: u64) {
-        let (skeletons, bytes) = &mut *self.kept.lock();
-        *bytes -= skeletons.pop(&height).map_or(0, |old| bytes_of(&old));
+        let kept = &mut *self.kept.lock();
+        kept.generation += 1;
+        kept.bytes -= kept.by_height.pop(&height).map_or(0, |old| bytes_of(&old));
     }
 }
 

@@ -37,6 +37,8 @@ struct Inner {
     snapshot: OwnedSnapshot,
     tip: Option<Arc<Tip>>,
     skeletons: Arc<SkeletonCache>,
+    /// Generation of the cache when the snapshot was taken.
+    generation: u64,
 }
 
 impl View {
@@ -45,7 +47,9 @@ impl View {
         tip: Option<Arc<Tip>>,
         skeletons: Arc<SkeletonCache>,
     ) -> Self {
+        let generation = skeletons.generation();
         Self(Arc::new(Inner {
+            generation,
             snapshot: OwnedSnapshot::take(database),
             tip,
             skeletons,
@@ -234,7 +238,11 @@ impl View {
             HEADERS,
             &height.to_be_bytes(),
             || format!("height {height}"),
-            |content| Header::decode(content).map_err(|error| error.to_string()),
+            |content| match Header::decode(content) {
+                Ok(header) if header.height == height => Ok(header),
+                Ok(header) => Err(format!("it is the header of block {}", header.height)),
+                Err(error) => Err(error.to_string()),
+            },
         )?;
         header.map(Some).ok_or_else(|| self.missing(HEADERS, height))
     }
@@ -264,7 +272,9 @@ impl View {
             .header(height)?
             .ok_or_else(|| self.missing(HEADERS, height))?;
         let skeleton = Arc::new(self.read_skeleton(&header)?);
-        self.0.skeletons.put(height, Arc::clone(&skeleton));
+        self.0
+            .skeletons
+            .put(self.0.generation, height, Arc::clone(&skeleton));
         Ok(skeleton)
     }
 
@@ -311,6 +321,19 @@ impl View {
         Err(corrupt(
             "its results are not those that the header commits to".to_owned(),
         ))
+    }
+
+    /// Digest of the certificate that a batch is signed with. The calls of its block are not read.
+    ///
+    /// # Errors
+    /// A record is damaged or cannot be read.
+    pub fn batch_certificate(&self, place: &BatchPlace) -> Result<Option<Digest>, StoreError> {
+        let skeleton = self.skeleton(place.height)?;
+        let batch = skeleton
+            .envelopes
+            .iter()
+            .find(|batch| batch.first == place.first_index);
+        Ok(batch.map(|batch| batch.signature.certificate))
     }
 
     /// The proposal of a block with its signature and certificates, but without envelopes. `None` for the genesis and above the

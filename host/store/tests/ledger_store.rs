@@ -487,3 +487,46 @@ fn altered_records_are_found_and_named() {
         .to_string();
     assert!(error.contains("meta record `tip`"), "{error}");
 }
+
+/// Writes three blocks and closes the ledger. Its batches are numbered after so many others.
+fn three_blocks(dir: &Path, skipped: usize) -> Vec<e2l_ledger::Block> {
+    let (store, mut chain) = new(dir);
+    for _ in 0..skipped {
+        chain.events(&store.tip().unwrap(), 1, 200);
+    }
+    (0..3)
+        .map(|_| chain.events(&store.tip().unwrap(), 4, 200).write(&store))
+        .collect()
+}
+
+#[test]
+fn a_header_under_another_height_is_damage() {
+    let dir = tempfile::tempdir().unwrap();
+    three_blocks(dir.path(), 0);
+    let intruder = Intruder::open(dir.path()).unwrap();
+    let mut headers = intruder.records("headers").unwrap();
+    headers[1].value = headers[2].value.clone();
+    intruder.put_with_checksum(&headers[1]).unwrap();
+    drop(intruder);
+    let error = open(dir.path()).view().header(1).unwrap_err();
+    assert_eq!(error.damaged_height(), Some(1));
+}
+
+#[test]
+fn a_view_from_before_a_repair_does_not_spoil_later_ones() {
+    let [dir, other] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let blocks = three_blocks(dir.path(), 0);
+    three_blocks(other.path(), 1);
+    let [intruder, source] = [&dir, &other].map(|dir| Intruder::open(dir.path()).unwrap());
+    for column in ["headers", "blocks"] {
+        let records = source.records(column).unwrap();
+        let first = records.iter().find(|record| record.key == 1_u64.to_be_bytes());
+        intruder.put_with_checksum(first.unwrap()).unwrap();
+    }
+    drop(intruder);
+    let store = open(dir.path());
+    let before = store.view();
+    store.rewrite_block(&blocks[0]).unwrap();
+    assert!(before.check_log(&all_log()).is_err());
+    store.view().check_log(&all_log()).unwrap();
+}

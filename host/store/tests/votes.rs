@@ -76,15 +76,28 @@ fn nothing_is_signed_twice_or_downwards_even_after_a_restart() {
 
 /// A copy of the files as they are now, opened: what a crash at this moment would leave.
 fn open_again(_running: &LedgerStore, dir: &Path) -> (tempfile::TempDir, LedgerStore) {
-    let copy = tempfile::tempdir().unwrap();
-    for file in std::fs::read_dir(dir).unwrap() {
-        let file = file.unwrap();
-        if file.file_name() != "LOCK" {
-            std::fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
+    // RocksDB replaces files in the background. A copy counts only if none has changed meanwhile.
+    let files = || -> Vec<(PathBuf, Option<u64>)> {
+        let size = |path: PathBuf| (path.clone(), fs::metadata(path).ok().map(|file| file.len()));
+        let mut files: Vec<_> = fs::read_dir(dir)
+            .unwrap()
+            .map(|file| size(file.unwrap().path()))
+            .collect();
+        files.sort();
+        files
+    };
+    loop {
+        let (copy, before) = (tempfile::tempdir().unwrap(), files());
+        let mut paths = before
+            .iter()
+            .map(|(path, _)| path)
+            .filter(|path| !path.ends_with("LOCK"));
+        let copied = paths.all(|path| fs::copy(path, copy.path().join(path.file_name().unwrap())).is_ok());
+        if copied && files() == before {
+            let store = open(copy.path());
+            return (copy, store);
         }
     }
-    let store = open(copy.path());
-    (copy, store)
 }
 
 #[test]
