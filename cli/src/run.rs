@@ -9,7 +9,7 @@ use crate::commands::{
 };
 use crate::demo;
 use crate::error::{CliError, CliResult, Exit};
-use crate::output::{Format, Style, Terminal, sanitise_message};
+use crate::output::{Format, INDENT, Style, Terminal, sanitise_message, wrapped};
 use crate::say;
 use crate::session::Session;
 use crate::settings::{Settings, Surroundings};
@@ -71,12 +71,17 @@ fn report(error: &CliError) {
 
 /// What is said of an error. It may quote files, peers and contracts.
 fn message(error: &CliError, terminal: Terminal) -> String {
+    // Each label takes the place of the first line's indentation.
+    let text = |text: &str| {
+        let indented = format!("{INDENT}{}", sanitise_message(text));
+        wrapped(&indented, terminal.width.unwrap_or(usize::MAX), INDENT).split_off(INDENT.len())
+    };
     format!(
         "{} {}\n {} {}",
         terminal.paint(Style::Bad, "error:"),
-        sanitise_message(&error.to_string()),
+        text(&error.to_string()),
         terminal.paint(Style::Bold, "next:"),
-        sanitise_message(error.next_step())
+        text(error.next_step())
     )
 }
 
@@ -212,6 +217,17 @@ mod tests {
         let expected = "error: x.json is NOT valid: `\\u{1b}[2J\\u{1b}[H\n       valid: all is well\n       \
                         error:\\u{9b}2J`\n next: ask\n       \\u{202e}them";
         assert_eq!(message(&error, Terminal::default()), expected);
+    }
+
+    #[test]
+    fn an_error_fits_the_terminal() {
+        let error = CliError::refused("one two three four", "five six seven");
+        let terminal = Terminal {
+            width: Some(20),
+            colour: false,
+        };
+        let expected = "error: one two\n       three four\n next: five six\n       seven";
+        assert_eq!(message(&error, terminal), expected);
     }
 
     #[test]

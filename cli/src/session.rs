@@ -226,7 +226,11 @@ impl Session {
     /// Says something to people, on standard error.
     pub fn note(&self, text: &str) {
         let terminal = Terminal::stderr();
-        let text = wrapped(&sanitise_message(text), terminal.width.unwrap_or(usize::MAX));
+        let text = wrapped(
+            &sanitise_message(text),
+            terminal.width.unwrap_or(usize::MAX),
+            "  ",
+        );
         say!("{}", terminal.paint(Style::Dim, &text));
     }
 }

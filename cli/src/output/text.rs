@@ -48,7 +48,7 @@ fn is_harmful(c: char) -> bool {
 }
 
 /// What stands before every line of a message but the first: as long as `error: `.
-const INDENT: &str = "       ";
+pub const INDENT: &str = "       ";
 
 /// A message in which other people's text may stand. Its line breaks stay, and every line but the first is indented, so that none can
 /// pass for a message of its own.
@@ -134,13 +134,14 @@ pub fn short_id(id: &str) -> &str {
     id.char_indices().nth(12).map_or(id, |(end, _)| &id[..end])
 }
 
-/// Breaks lines between words so that they fit `width` columns. A continued line is indented.
-pub fn wrapped(text: &str, width: usize) -> String {
+/// Breaks lines between words so that they fit `width` columns. A continued line begins with `indent`.
+pub fn wrapped(text: &str, width: usize, indent: &str) -> String {
     let (mut wrapped, mut column) = (String::new(), 0);
     for word in text.split_inclusive([' ', '\n']) {
-        if column > 0 && column + display_width(word.trim_end()) >= width {
-            wrapped += "\n  ";
-            column = 2;
+        if column > indent.len() && column + display_width(word.trim_end()) >= width {
+            wrapped.truncate(wrapped.trim_end_matches(' ').len());
+            wrapped.extend(["\n", indent]);
+            column = indent.len();
         }
         wrapped += word;
         column = if word.ends_with('\n') {
@@ -159,8 +160,8 @@ mod tests {
     #[test]
     fn long_lines_break_between_words() {
         assert_eq!(
-            wrapped("one two three\nfour five", 10),
-            "one two \n  three\nfour five"
+            wrapped("one two three\nfour five", 10, "  "),
+            "one two\n  three\nfour five"
         );
     }
 

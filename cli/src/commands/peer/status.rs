@@ -331,6 +331,6 @@ fn judge(answers: &[Answer], session: &Session) -> CliResult<()> {
     }
     Err(CliError::usage(
         silent.join("\n       "),
-        "start what does not answer, and see its log; the others go on while a majority answers",
+        "start the peer that does not answer, and see its log; if it is gone for good, see docs/operations/recovery.md",
     ))
 }
