@@ -127,11 +127,23 @@ impl<'a, S: Source> Biller<'a, S> {
     /// # Errors
     /// As for [`record`](Self::record); there is no such statement.
     pub async fn again(&self, record: &Record, number: u32) -> Result<Statement, BillingError<S::Error>> {
+        self.again_by(record, number, None).await
+    }
+
+    /// The same by other rules than the issuer has named.
+    async fn again_by(
+        &self,
+        record: &Record,
+        number: u32,
+        rules: Option<u32>,
+    ) -> Result<Statement, BillingError<S::Error>> {
         let issued = self.issued(record, number)?;
         let billed = billed(record, issued, &self.versions(record, number)?);
         let billed =
             billed.ok_or_else(|| BillingError::Question(format!("statement {number} bills no time")))?;
-        self.statement(record, number, billed, &issued.extras).await
+        let rules = rules.unwrap_or(billed.rules);
+        self.statement(record, number, Billed { rules, ..billed }, &issued.extras)
+            .await
     }
 
     /// Computes what a statement that somebody shows must be: as it was issued, or else the next one up to its end.
@@ -190,7 +202,8 @@ impl<'a, S: Source> Biller<'a, S> {
             .worth_computing()
             .filter(|number| has_corrections(*number) == Some(true))
         {
-            match self.again(record, number).await {
+            // The amounts are the same by all rules, and the newest read least.
+            match self.again_by(record, number, Some(RULES)).await {
                 Ok(later) => corrected.extend(later.corrections.iter().map(|one| (one.statement, number))),
                 Err(BillingError::Source(error)) => return Err(error),
                 // A statement that cannot be computed corrects nothing.

@@ -133,13 +133,18 @@ impl Record {
     }
 
     /// Numbers of the valid statements that readers search for corrections, ascending: the accepted ones, and the newest twelve.
+    /// Of more than 100 statements only the newest counts besides the accepted ones.
     ///
     /// An issuer can issue a thousand statements without anybody's consent, and each is costly to compute. An issuer that is its own
     /// customer can also accept them, so such a tariff gives no numbers.
     pub fn worth_computing(&self) -> impl Iterator<Item = u32> {
-        const NEWEST: usize = 12;
+        let newest = if self.valid_before(u32::MAX).count() > 100 {
+            1
+        } else {
+            12
+        };
         let has_customer = self.exchange.customer != self.name.issuer;
-        let oldest_new = self.valid_before(u32::MAX).rev().take(NEWEST).last().unwrap_or(0);
+        let oldest_new = self.valid_before(u32::MAX).rev().take(newest).last().unwrap_or(0);
         self.valid_before(u32::MAX).filter(move |number| {
             has_customer
                 && (*number >= oldest_new || self.state(*number).is_some_and(|state| state.is_accepted))
@@ -209,6 +214,7 @@ mod tests {
                 time_nano: 0,
             });
             record.exchange.statements.push(StatementState {
+                height: 0,
                 until_nano: 0,
                 is_accepted: number == 3,
                 is_cancelled: false,

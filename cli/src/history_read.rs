@@ -143,6 +143,17 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// The events of those of these logs that are short, with few requests. The result has `None` for the others.
+    ///
+    /// # Errors
+    /// As for [`Reader::log`].
+    pub async fn short_histories(&self, logs: &[Vec<u8>]) -> CliResult<Vec<Option<Vec<EventRecord>>>> {
+        let read = self.verifier()?.short_logs(&self.chaincode, logs).await?;
+        // `history` says what is wrong with a log that holds something else.
+        let events = |read: Option<LogRead>| read?.events(self.session.anchor()).ok();
+        Ok(read.into_iter().map(events).collect())
+    }
+
     /// A log of events.
     ///
     /// # Errors

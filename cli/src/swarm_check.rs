@@ -30,17 +30,33 @@ pub fn swarm_check<'a>(
     })
 }
 
-impl Histories for OfPeers<'_> {
-    type Error = CliError;
-
-    async fn events(&mut self, log: &[u8]) -> Result<Vec<EventRecord>, CliError> {
+impl<'a> OfPeers<'a> {
+    async fn reader(&mut self) -> Result<Reader<'a>, CliError> {
         let chaincode = match &self.chaincode {
             Some(known) => known.clone(),
             None => events_contract(&self.session.current_config().await?.chaincodes)?,
         };
-        let chaincode = self.chaincode.insert(chaincode);
-        let reader = Reader::new(self.session, chaincode, self.verify);
-        Ok(reader.history(log).await?.events)
+        Ok(Reader::new(
+            self.session,
+            self.chaincode.insert(chaincode),
+            self.verify,
+        ))
+    }
+}
+
+impl Histories for OfPeers<'_> {
+    type Error = CliError;
+
+    async fn events(&mut self, log: &[u8]) -> Result<Vec<EventRecord>, CliError> {
+        Ok(self.reader().await?.history(log).await?.events)
+    }
+
+    async fn short_logs(&mut self, logs: &[Vec<u8>]) -> Result<Vec<Option<Vec<EventRecord>>>, CliError> {
+        // One log alone is read whole with one request.
+        if logs.len() < 2 {
+            return Ok(Vec::new());
+        }
+        self.reader().await?.short_histories(logs).await
     }
 
     fn now(&self) -> Duration {

@@ -21,6 +21,8 @@ const BURST: u32 = 5;
 const PAUSE: Duration = Duration::from_secs(600);
 /// Kinds of lines that are remembered.
 const KINDS: usize = 1024;
+/// Most bytes of a line. It may quote what a liar has sent.
+const MAX_LINE: usize = 8 << 10;
 /// Beginning of the targets of our own crates.
 const OURS: &str = "e2l_";
 
@@ -93,6 +95,7 @@ where
     ) -> fmt::Result {
         let mut line = String::new();
         self.format.format_event(context, Writer::new(&mut line), event)?;
+        line.truncate(line.floor_char_boundary(MAX_LINE));
         let mut left_out = 0;
         if *event.metadata().level() <= Level::INFO {
             let kind = kind(event.metadata().target(), &line);

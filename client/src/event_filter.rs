@@ -63,7 +63,9 @@ pub(crate) fn says_gap(filter: &EventFilter, event: &Event, sender: &Member) -> 
 /// Whether a text is a Swarm node's id, or its start. A whole id is not the start of a longer one that somebody has made up.
 fn is_node(id: &str, wanted: &str) -> bool {
     const WHOLE_ID: usize = 25;
-    id == wanted || (wanted.len() < WHOLE_ID && id.starts_with(wanted))
+    // Otherwise it is a collector's name, and a made-up label must not make that ambiguous.
+    let may_be_start = wanted.len() < WHOLE_ID && wanted.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    id == wanted || (may_be_start && id.starts_with(wanted))
 }
 
 /// `exec_create` matches `exec_create: ...`, `health_status` matches `health_status: healthy`.

@@ -83,7 +83,7 @@ pub use remedy::refusal_remedy;
 pub use serve::{MAX_MESSAGE_BYTES, ledger_server, peering_server, serve};
 pub use share::{Thread, blocking, spawn_for_call};
 pub use source::{Verifier, VerifyError};
-pub use status::{refusal, refusal_status, status_refusal};
+pub use status::{refusal, refusal_status, shortened, status_refusal};
 pub use status_details::Channel;
 pub use stopping::{CaughtSignal, asked_to_stop};
 pub use submit::{Outcome, SubmitReceiver, SubmitSender, SubmitStream};

@@ -54,6 +54,27 @@ impl Source for LedgerClient {
         Ok(LedgerClient::log_page(self, request).await?.proof)
     }
 
+    async fn first_pages(
+        &self,
+        chaincode: &str,
+        logs: &[Vec<u8>],
+        limit: u32,
+    ) -> Result<Vec<Bytes>, VerifyError> {
+        let mut logs = logs.iter().cloned().map(Bytes::from);
+        let Some(log) = logs.next() else {
+            return Ok(Vec::new());
+        };
+        let request = wire::GetLogPageRequest {
+            chaincode: chaincode.to_owned(),
+            log,
+            from: 0,
+            limit,
+            more_logs: logs.collect(),
+        };
+        let reply = LedgerClient::log_page(self, request).await?;
+        Ok(std::iter::once(reply.proof).chain(reply.more_proofs).collect())
+    }
+
     async fn state_value(&self, key: &StateKey) -> Result<Bytes, VerifyError> {
         Ok(LedgerClient::state_value(self, key).await?.proof)
     }

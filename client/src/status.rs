@@ -26,13 +26,16 @@ pub fn refusal(reason: Reason, message: impl Into<String>) -> wire::Refusal {
     }
 }
 
+/// Cuts a refusal's message to 1000 characters. Do that with every refusal that arrives: its message is copied and logged.
+pub fn shortened(mut refusal: wire::Refusal) -> wire::Refusal {
+    refusal.message = refusal.message.chars().take(MAX_MESSAGE_CHARS).collect();
+    refusal
+}
+
 /// The status with which a server refuses a whole call. The refusal travels with it whole, and
 /// [`status_refusal`] gives it back; messages over 1000 characters are cut.
 pub fn refusal_status(refusal: &wire::Refusal) -> Status {
-    let mut carried = refusal.clone();
-    if let Some((end, _)) = carried.message.char_indices().nth(MAX_MESSAGE_CHARS) {
-        carried.message.truncate(end);
-    }
+    let carried = shortened(refusal.clone());
     let mut status = Status::new(code(refusal.reason()), carried.message.clone());
     let value = MetadataValue::from_bytes(&carried.encode_to_vec());
     status.metadata_mut().insert_bin(REFUSAL_KEY, value);

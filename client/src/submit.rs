@@ -182,6 +182,10 @@ impl SubmitReceiver {
             });
         };
         self.shared.unanswered.fetch_sub(1, Ordering::AcqRel);
+        let outcome = match outcome {
+            Outcome::Refusal(refusal) => Outcome::Refusal(crate::shortened(refusal)),
+            outcome => outcome,
+        };
         Ok(Some((reply.tag, outcome)))
     }
 

@@ -459,12 +459,22 @@ impl NetworkConfig {
     }
 }
 
-/// An actor needs an authority, and what stands there must be one: what nobody can read would be read by each in his way.
+/// Most authorities of an actor. Checking a false certificate costs a signature check for each.
+const MAX_AUTHORITIES: usize = 8;
+
+/// An actor needs an authority. Each must have the one form that all verifiers read alike.
 fn check_authorities(actor: &ActorConfig) -> Result<(), ConfigError> {
     if actor.authorities.is_empty() {
         return Err(ConfigError::Missing(format!(
             "actor `{}` has no certificate authority",
             actor.name
+        )));
+    }
+    if actor.authorities.len() > MAX_AUTHORITIES {
+        return Err(ConfigError::Missing(format!(
+            "actor `{}` has {} certificate authorities, at most {MAX_AUTHORITIES} are allowed",
+            actor.name,
+            actor.authorities.len()
         )));
     }
     for (number, der) in (1..).zip(&actor.authorities) {

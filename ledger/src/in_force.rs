@@ -101,7 +101,12 @@ impl InForce {
 
     /// Whether a certificate's key is revoked.
     pub fn revokes(&self, certificate: &Certificate) -> bool {
-        self.revoked.contains(&certificate.key_digest())
+        self.revokes_key(&certificate.key_digest())
+    }
+
+    /// Whether the key with this digest is revoked.
+    pub fn revokes_key(&self, key: &Digest) -> bool {
+        self.revoked.contains(key)
     }
 
     /// Revokes keys, by digest and in ascending order; those that are revoked already stay so.

@@ -63,6 +63,7 @@ pub use member::{InvalidName, Member, Role, validate_name};
 pub use merkle::{InclusionProof, merkle_root};
 pub use packed::{
     GROUP_BYTES, PackError, PackedCalls, PackedEnvelope, PackedProposal, PackedProposalError, pack_calls,
+    request_fits,
 };
 pub use policy::Policy;
 pub use proposal::{Envelope, EnvelopeSource, ProposalError, ProposalHeader, SignedProposal};

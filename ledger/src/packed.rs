@@ -128,6 +128,11 @@ fn groups(calls: &[Call]) -> impl Iterator<Item = &[Call]> {
     })
 }
 
+/// Whether peers unpack a request with this call. Its names count as well as its argument.
+pub fn request_fits(call: &Call, limits: &Limits) -> bool {
+    call.size() as u64 <= limits.request_bytes().saturating_add(SLACK)
+}
+
 /// Packs the calls of an envelope.
 pub fn pack_calls(calls: &[Call]) -> Vec<PackedCalls> {
     groups(calls).map(PackedCalls::pack).collect()

@@ -197,6 +197,23 @@ fn a_group_that_lies_about_itself_is_refused() {
 }
 
 #[test]
+fn a_leader_knows_which_requests_its_followers_would_not_unpack() {
+    let limits = Limits::default();
+    let mut fitting = Vec::new();
+    for surplus in [4000, 4076, 4077, 4078, 5000] {
+        let Envelope::Request(mut long_name) = request(Vec::new()) else {
+            unreachable!("it is a request");
+        };
+        long_name.call.function = "f".repeat(limits.request_bytes() as usize + surplus);
+        let fits = request_fits(&long_name.call, &limits);
+        let packed = PackedEnvelope::pack(&Envelope::Request(long_name));
+        assert_eq!(packed.unpack(&limits).is_ok(), fits, "{surplus}");
+        fitting.push(fits);
+    }
+    assert_eq!(fitting, [true, true, true, false, false]);
+}
+
+#[test]
 fn how_well_it_is_compressed_does_not_matter() {
     let envelope = batch(events(3));
     let packed = changed(&envelope, |groups| {

@@ -395,3 +395,13 @@ fn a_proposal_deploys_a_few_contracts_at_most() {
     assert!(of(4).is_ok());
     assert!(of(5).unwrap_err().contains("at most 4 are allowed at a time"));
 }
+
+#[test]
+fn an_actor_has_a_few_authorities_at_most() {
+    let mut config = config(Policy::Majority);
+    let authority = config.actors[0].authorities[0].clone();
+    config.actors[0].authorities = vec![authority.clone(); 8];
+    config.check().unwrap();
+    config.actors[0].authorities.push(authority);
+    assert!(config.check().unwrap_err().to_string().contains("at most 8"));
+}

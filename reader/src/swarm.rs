@@ -9,7 +9,11 @@ use e2l_ledger::swarm::{
     Judgement, Life, ServiceTasks, SwarmClaim, SwarmVerdict, TASKS_ACTION, TaskStatement,
 };
 use readings::Readings;
+use std::collections::BTreeSet;
 use std::time::Duration;
+
+/// Events whose claims are looked up together.
+const TOGETHER: usize = 512;
 
 /// Reads histories for a [`SwarmCheck`].
 pub trait Histories: Send {
@@ -19,6 +23,14 @@ pub trait Histories: Send {
     /// The events of a log.
     fn events(&mut self, log: &[u8]) -> impl Future<Output = Result<Vec<EventRecord>, Self::Error>> + Send;
 
+    /// The events of those of these logs that are short, with few requests. A log without an answer is read by itself later.
+    fn short_logs(
+        &mut self,
+        _logs: &[Vec<u8>],
+    ) -> impl Future<Output = Result<Vec<Option<Vec<EventRecord>>>, Self::Error>> + Send {
+        std::future::ready(Ok(Vec::new()))
+    }
+
     /// The time since any moment that stays the same.
     fn now(&self) -> Duration;
 }
@@ -26,8 +38,8 @@ pub trait Histories: Send {
 /// Reads managers' statements as they are needed, and compares.
 pub struct SwarmCheck<H> {
     histories: H,
-    /// By their managers' actor and their id.
-    services: Readings<(String, String), ServiceTasks>,
+    /// What managers said of services, by the log that has it.
+    services: Readings<Vec<u8>, ServiceTasks>,
     /// When containers were there, by the log that says so.
     lives: Readings<Vec<u8>, Option<Life>>,
 }
@@ -49,21 +61,26 @@ impl<H: Histories> SwarmCheck<H> {
         }
     }
 
-    /// Adds to an event what is known of its claim, if it makes one.
+    /// Adds to each event that makes a claim what is known of it.
     ///
     /// # Errors
     /// What managers said cannot be read, or is not proven.
-    pub async fn mark(&mut self, event: &mut EventRecord) -> Result<(), H::Error> {
-        let Some(claim) = claim_of(event) else {
-            return Ok(());
-        };
-        let Some(container) = Subject::of(&event.actor_id) else {
-            return Ok(());
-        };
-        let life = LifeOf::Log(Recording::by(&event.actor, &event.sender, container).log());
-        let found = self.judge(&claim, &life).await?;
-        event.swarm = Some(found.verdict.as_str());
-        event.swarm_why = Some(found.why);
+    pub async fn mark(&mut self, events: &mut [EventRecord]) -> Result<(), H::Error> {
+        for events in events.chunks_mut(TOGETHER) {
+            let mut claims: Vec<_> = events
+                .iter_mut()
+                .filter_map(|event| Some((claim_of(event)?, own_log(event)?, event)))
+                .collect();
+            self.read_services(claims.iter().map(|(claim, ..)| claim)).await?;
+            let undecided = claims.iter().filter(|(claim, ..)| self.needs_life(claim));
+            let logs = undecided.map(|(_, log, _)| log.clone()).collect();
+            self.read_lives(logs).await?;
+            for (claim, log, event) in claims.drain(..) {
+                let found = self.judge(&claim, &LifeOf::Log(log)).await?;
+                event.swarm = Some(found.verdict.as_str());
+                event.swarm_why = Some(found.why);
+            }
+        }
         Ok(())
     }
 
@@ -75,20 +92,65 @@ impl<H: Histories> SwarmCheck<H> {
         let life = LifeOf::Known(life_of(events));
         // One container claims the same again and again.
         let mut last: Option<(SwarmClaim, Judgement)> = None;
-        for event in events {
-            let Some(claim) = claim_of(event) else {
-                continue;
-            };
-            let known = last.take().filter(|(same, _)| *same == claim);
-            let judgement = match known {
-                Some((_, judgement)) => judgement,
-                None => self.judge(&claim, &life).await?,
-            };
-            event.swarm = Some(judgement.verdict.as_str());
-            event.swarm_why = Some(judgement.why.clone());
-            last = Some((claim, judgement));
+        for events in events.chunks_mut(TOGETHER) {
+            let claims: Vec<_> = events
+                .iter_mut()
+                .filter_map(|event| Some((claim_of(event)?, event)))
+                .collect();
+            self.read_services(claims.iter().map(|(claim, _)| claim)).await?;
+            for (claim, event) in claims {
+                let judgement = match last.take().filter(|(same, _)| *same == claim) {
+                    Some((_, judgement)) => judgement,
+                    None => self.judge(&claim, &life).await?,
+                };
+                event.swarm = Some(judgement.verdict.as_str());
+                event.swarm_why = Some(judgement.why.clone());
+                last = Some((claim, judgement));
+            }
         }
         Ok(())
+    }
+
+    /// Reads the short logs of these claims' services together. Labels can name any number of services, and a request for each would take
+    /// far longer than reading the events.
+    async fn read_services(
+        &mut self,
+        claims: impl Iterator<Item = &SwarmClaim> + Send,
+    ) -> Result<(), H::Error> {
+        let logs = self.services.unread(claims.filter_map(service_log).collect());
+        let began = self.histories.now();
+        let read = self.histories.short_logs(&logs).await?;
+        for (log, events) in logs.into_iter().zip(read) {
+            if let Some(events) = events {
+                let (tasks, time) = (tasks_of(&log, &events), began..self.histories.now());
+                self.services.keep(log, tasks, events.len(), time);
+            }
+        }
+        Ok(())
+    }
+
+    /// The same for the containers' own logs.
+    async fn read_lives(&mut self, logs: BTreeSet<Vec<u8>>) -> Result<(), H::Error> {
+        let (logs, began) = (self.lives.unread(logs), self.histories.now());
+        let read = self.histories.short_logs(&logs).await?;
+        for (log, events) in logs.into_iter().zip(read) {
+            if let Some(events) = events {
+                let time = began..self.histories.now();
+                self.lives.keep(log, life_of(&events), events.len(), time);
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the verdict on a claim may depend on when its container was there.
+    fn needs_life(&self, claim: &SwarmClaim) -> bool {
+        service_log(claim).is_some_and(|log| match self.services.known(&log) {
+            Some(tasks) => {
+                tasks.has_statements() && tasks.judge(claim, None).verdict == SwarmVerdict::Unconfirmed
+            }
+            // It is long, so managers have spoken.
+            None => true,
+        })
     }
 
     async fn judge(&mut self, claim: &SwarmClaim, life: &LifeOf) -> Result<Judgement, H::Error> {
@@ -123,19 +185,31 @@ impl<H: Histories> SwarmCheck<H> {
 
     /// What managers of the claim's actor said of the service that it names. With `wants_fresh` an old reading is repeated.
     async fn tasks(&mut self, claim: &SwarmClaim, wants_fresh: bool) -> Result<&ServiceTasks, H::Error> {
-        let (key, began) = ((claim.actor.clone(), claim.service.clone()), self.histories.now());
-        // A label can hold any text, so it may not be a service id.
-        if let Some(service @ Subject::Service(_)) = Subject::of(&claim.service)
-            && self.services.is_due(&key, wants_fresh, began)
-        {
-            let log = Recording::by(&claim.actor, "", service).log();
+        let (log, began) = (service_log(claim).unwrap_or_default(), self.histories.now());
+        if !log.is_empty() && self.services.is_due(&log, wants_fresh, began) {
             let events = self.histories.events(&log).await?;
-            let tasks = ServiceTasks::of(&claim.actor, events.iter().filter_map(statement_of).collect());
-            self.services
-                .keep(key.clone(), tasks, events.len(), began..self.histories.now());
+            let (tasks, time) = (tasks_of(&log, &events), began..self.histories.now());
+            self.services.keep(log.clone(), tasks, events.len(), time);
         }
-        Ok(self.services.get(&key))
+        Ok(self.services.get(&log))
     }
+}
+
+/// The log in which the claim's actor records the service. A label can hold any text, so it may not be a service id.
+fn service_log(claim: &SwarmClaim) -> Option<Vec<u8>> {
+    let service = Subject::of(&claim.service).filter(|subject| matches!(subject, Subject::Service(_)))?;
+    Some(Recording::by(&claim.actor, "", service).log())
+}
+
+/// The log that an event is in.
+fn own_log(event: &EventRecord) -> Option<Vec<u8>> {
+    Some(Recording::by(&event.actor, &event.sender, Subject::of(&event.actor_id)?).log())
+}
+
+/// What the managers' statements in a service's log say.
+fn tasks_of(log: &[u8], events: &[EventRecord]) -> ServiceTasks {
+    let actor = Recording::of_log(log).map_or("", Recording::actor);
+    ServiceTasks::of(actor, events.iter().filter_map(statement_of).collect())
 }
 
 fn attribute<'e>(event: &'e EventRecord, name: &str) -> Option<&'e str> {
@@ -258,6 +332,47 @@ mod tests {
         let mut check = SwarmCheck::new(SlowLogs(0));
         assert_eq!(check.mark_history(&mut events).now_or_never(), Some(Ok(())));
         assert_eq!(check.histories.0, 1);
+    }
+
+    /// Every log is empty. Counts the requests.
+    struct EmptyLogs(usize);
+
+    impl Histories for EmptyLogs {
+        type Error = ();
+
+        async fn events(&mut self, _log: &[u8]) -> Result<Vec<EventRecord>, ()> {
+            self.0 += 1;
+            Ok(Vec::new())
+        }
+
+        async fn short_logs(&mut self, logs: &[Vec<u8>]) -> Result<Vec<Option<Vec<EventRecord>>>, ()> {
+            self.0 += logs.len().div_ceil(64);
+            Ok(vec![Some(Vec::new()); logs.len()])
+        }
+
+        fn now(&self) -> Duration {
+            Duration::ZERO
+        }
+    }
+
+    #[test]
+    fn made_up_services_do_not_cost_a_request_each() {
+        let claim = |number: u32| {
+            let id = format!("{number:025}");
+            let labels = [
+                ("com.docker.swarm.task.id", &*id),
+                ("com.docker.swarm.service.id", &id),
+            ];
+            EventRecord {
+                actor_id: format!("{number:064}"),
+                ..event("container", &labels)
+            }
+        };
+        let mut events: Vec<EventRecord> = (0..160 * 64).map(claim).collect();
+        let mut check = SwarmCheck::new(EmptyLogs(0));
+        assert_eq!(check.mark(&mut events).now_or_never(), Some(Ok(())));
+        assert!(events.iter().all(|event| event.swarm == Some("unconfirmed")));
+        assert_eq!(check.histories.0, 160);
     }
 
     #[test]

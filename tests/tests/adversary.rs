@@ -13,6 +13,7 @@ mod restarts;
 mod split_logs;
 mod stage;
 mod stalling;
+mod stuck;
 mod times;
 mod unprovable;
 mod withholding;

@@ -3,7 +3,7 @@
 use crate::event2ledger::ledger::types::RejectionKind;
 use crate::event2ledger::ledger::{logs, state};
 use crate::{CallContext, Rejection, index, reject, routine};
-use e2l_event::logs::{DAYS, Recording, heartbeat_key, of_day};
+use e2l_event::logs::{DAYS, MAX_HEARTBEAT, Recording, heartbeat_key, of_day};
 use e2l_event::{Day, Event, EventError, EventKind, Glance, Subject};
 
 /// Action of a collector's statement that it is there.
@@ -59,7 +59,9 @@ fn speaks_for_itself(context: &CallContext, event: &Glance) -> Result<(), Reject
 /// Keeps a collector's newest heartbeat where it is found without reading its history: block time, then the event.
 fn keep_heartbeat(context: &CallContext, argument: &[u8]) {
     let value = [context.block_time_nano.to_be_bytes().as_slice(), argument].concat();
-    state::put(&heartbeat_key(&context.actor, &context.sender), &value);
+    if value.len() <= MAX_HEARTBEAT {
+        state::put(&heartbeat_key(&context.actor, &context.sender), &value);
+    }
 }
 
 /// Keeps the transaction that reported a service's occurrence first; rejects another report of it by the same actor.

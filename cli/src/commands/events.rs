@@ -266,13 +266,17 @@ async fn pump<W: Write>(
         for gap in reply.gaps {
             gaps.note(&read(gap)?);
         }
-        for event in reply.events {
-            let mut record = read(event)?;
+        let mut records = reply
+            .events
+            .into_iter()
+            .map(read)
+            .collect::<CliResult<Vec<_>>>()?;
+        check.mark(&mut records).await?;
+        for record in &records {
             for sole in soles.iter_mut() {
-                sole.check(&record)?;
+                sole.check(record)?;
             }
-            check.mark(&mut record).await?;
-            sink.push(&record)?;
+            sink.push(record)?;
         }
         as_of = Some((reply.as_of_height, reply.as_of_time_nano));
         has_past |= reply.caught_up;

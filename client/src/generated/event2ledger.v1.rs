@@ -726,6 +726,9 @@ pub struct FetchBlocksRequest {
     pub from_height: u64,
     #[prost(uint32, tag = "2")]
     pub limit: u32,
+    /// Asks for executed blocks, final or not. They come without proofs and votes.
+    #[prost(bool, tag = "3")]
+    pub unproven: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FetchLogRequest {

@@ -61,8 +61,9 @@ impl Submitter {
         }
         if !std::mem::replace(&mut unfinal.recorded, true) {
             record(unfinal, done, &self.stats);
-            // The block was made after the batch, and before this answer.
-            if done.block_time_nano > 0 {
+            // The block was made after the batch, and before this answer. Its time is not proven, so only the own actor's peer is believed.
+            let actor = self.word_of.map(|peer| self.peers.actor(peer));
+            if done.block_time_nano > 0 && actor == Some(self.proving.sender().actor.as_str()) {
                 let ahead =
                     Ahead::shown_between(done.block_time_nano, unfinal.batch.created_nano, now_nano());
                 let _ = self.progress.send(Progress::Clock(ahead));

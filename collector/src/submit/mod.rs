@@ -360,8 +360,8 @@ impl Submitter {
             "submitting"
         );
         for unfinal in self.unfinal.iter().filter(|unfinal| !unfinal.settled) {
-            if let Err(error) = send(&stream, &unfinal.batch, &self.stats).await {
-                return Self::failed(error);
+            if let Err(ended) = send(&stream, &unfinal.batch, &self.stats).await {
+                return ended;
             }
         }
         let back = self.peers.return_at(peer);
@@ -398,8 +398,8 @@ impl Submitter {
                         }
                         let sent = send(&stream, &batch, &self.stats).await;
                         self.unfinal.push_back(Unfinal::new(batch));
-                        if let Err(error) = sent {
-                            return Self::failed(error);
+                        if let Err(ended) = sent {
+                            return ended;
                         }
                     }
                     None if self.is_idle() => return Ended::Done,
@@ -500,11 +500,13 @@ async fn until(moment: Option<Instant>) {
     }
 }
 
-async fn send(stream: &SubmitStream, batch: &Prepared, stats: &SharedStats) -> Result<(), ClientError> {
+async fn send(stream: &SubmitStream, batch: &Prepared, stats: &SharedStats) -> Result<(), Ended> {
     stats.change(|stats| {
         if stats.first_sent_nano == 0 {
             stats.first_sent_nano = now_nano();
         }
     });
-    stream.send_packed(batch.sequence, batch.packed.clone()).await
+    let sent = tokio::time::timeout(SILENCE, stream.send_packed(batch.sequence, batch.packed.clone())).await;
+    let stalled = |_| Ended::NextPeer(format!("it has taken nothing for {} s", SILENCE.as_secs()), None);
+    sent.map_err(stalled)?.map_err(Submitter::failed)
 }

@@ -1,5 +1,6 @@
 //! What Raft drives.
 
+use crate::rewind::MAX_ABOVE_BLOCK;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::collections::BTreeSet;
@@ -61,6 +62,8 @@ pub struct Refusal {
     pub for_now: bool,
     /// Whether it can be judged when the entries below it are applied.
     pub is_early: bool,
+    /// Whether it is expected to be acceptable in a moment, whatever is applied. The leader sends it again, and is not blamed.
+    pub is_brief: bool,
 }
 
 /// The entry of the log that held a block's proposal, as the block says. The default is the genesis's entry.
@@ -79,6 +82,13 @@ impl OrderedAt {
     pub fn follows(&self, earlier: &Self) -> bool {
         let has_same_leader = (self.term, self.leader) == (earlier.term, earlier.leader);
         self.index > earlier.index && (self.term > earlier.term || has_same_leader)
+    }
+
+    /// Whether the leader of a term could send this entry to a follower whose newest block has come of `newest`.
+    pub fn could_be_sent(&self, newest: &Self, term: u64, leader: u64) -> bool {
+        self.follows(newest)
+            && self.index - newest.index <= MAX_ABOVE_BLOCK
+            && (self.term < term || (self.term, self.leader) == (term, leader))
     }
 }
 

@@ -231,8 +231,7 @@ impl Guard {
         let mut checked = self.check_entries(&request);
         let mut is_cut = false;
         if let Err(HandleError::Proposal(refusal)) = &checked
-            && refusal.is_early
-            && refusal.index > self.applied().saturating_add(1)
+            && (refusal.is_brief || (refusal.is_early && refusal.index > self.applied().saturating_add(1)))
         {
             // Those below it are taken. It is sent again, until they are applied.
             let first_early = refusal.index;

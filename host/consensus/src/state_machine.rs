@@ -4,7 +4,7 @@ use crate::application::{Application, ApplicationError, Applied, Committed, Orde
 use crate::members::Members;
 use crate::recent_entries::RecentEntries;
 use crate::rewind::Divergence;
-use crate::types::{Marker, Pointer, TypeConfig, encode, log_id};
+use crate::types::{Marker, Pointer, TypeConfig, decode, encode, log_id};
 use e2l_store::RaftLog;
 use openraft::storage::RaftStateMachine;
 use openraft::{
@@ -40,6 +40,8 @@ pub(crate) struct Progress {
     pub applied: AtomicU64,
     /// Reported when the application does not go on with this log.
     pub divergence: Divergence,
+    /// How many messages about the log this node has answered or refused.
+    pub messages: AtomicU64,
 }
 
 fn failed(error: &dyn std::fmt::Display, verb: ErrorVerb) -> StorageError<u64> {
@@ -122,14 +124,25 @@ impl StateMachine {
         )))
     }
 
-    /// Ends a snapshot at the last applied entry, for openraft's own use. Fetched blocks may lie beyond that entry. With their snapshot
-    /// openraft would purge entries that it has still to apply, and ignore a leader's pointer to the same block.
-    fn up_to_applied(&self, mut snapshot: Snapshot<TypeConfig>) -> Snapshot<TypeConfig> {
+    /// Fits a snapshot for openraft's own use. It must end between the last purged and the last applied entry.
+    ///
+    /// Fetched blocks may lie beyond the applied entry. With their snapshot openraft would purge entries that it has still to apply, and
+    /// ignore a leader's pointer to the same block. A rewind may have purged the log beyond the final block, and openraft would then panic.
+    fn within_log(&self, mut snapshot: Snapshot<TypeConfig>) -> Result<Snapshot<TypeConfig>> {
         let (applied, last) = (self.applied(), &mut snapshot.meta.last_log_id);
+        let purged = self
+            .log
+            .purged()
+            .map_err(|error| failed(&error, ErrorVerb::Read))?;
+        if let Some((index, id)) = purged
+            && last.is_none_or(|last| last.index < index)
+        {
+            *last = Some(decode(&id).map_err(|error| failed(&error, ErrorVerb::Read))?);
+        }
         if last.is_some_and(|last| last > applied || last.index > applied.index) {
             *last = Some(applied);
         }
-        snapshot
+        Ok(snapshot)
     }
 
     fn reached(&mut self, last: Option<LogId<u64>>) {
@@ -264,7 +277,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let is_purged = self.log.purged_index().is_some();
         let current = self.current()?.or_else(|| is_purged.then(empty_snapshot));
         if std::mem::take(&mut self.is_starting) {
-            return Ok(current.map(|snapshot| self.up_to_applied(snapshot)));
+            return current.map(|snapshot| self.within_log(snapshot)).transpose();
         }
         Ok(current)
     }
@@ -272,6 +285,6 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
 impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>> {
-        Ok(self.up_to_applied(self.current()?.unwrap_or_else(empty_snapshot)))
+        self.within_log(self.current()?.unwrap_or_else(empty_snapshot))
     }
 }

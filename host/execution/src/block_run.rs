@@ -8,11 +8,11 @@ use crate::head_cache::HeadCache;
 use crate::host::CallHost;
 use crate::overlay::{MapChange, Overlay, SharedArgument, Writes};
 use crate::signatures::SignatureCache;
-use e2l_ledger::governance::GOVERNANCE;
+use e2l_ledger::governance::{CALLS_PER_BLOCK, GOVERNANCE};
 use e2l_ledger::{
     Call, Canonical, Certificate, Digest, Envelope, Header, InForce, Inspection, LogHead, Member,
-    ProposalHeader, Provenance, QuotaUse, Refused, SenderHead, StateKey, TransactionResult, ValidationCode,
-    check_code, check_envelope, failures, over_quota, refused_certificate, refused_envelope,
+    ProposalHeader, Provenance, QuotaUse, Refused, Role, SenderHead, StateKey, TransactionResult,
+    ValidationCode, check_code, check_envelope, failures, over_quota, refused_certificate, refused_envelope,
 };
 use e2l_runtime::{CallContext, Failure, Outcome, RejectionKind, Session};
 use std::collections::HashMap;
@@ -40,6 +40,8 @@ pub(crate) struct BlockRun<'a> {
     leader: Member,
     /// Bytes of the proposal that came to nothing.
     refused_bytes: u64,
+    /// How often each actor's admins have called.
+    admin_calls: HashMap<String, usize>,
     /// Proposals whose policy this block has met, in order.
     pub(crate) approved: Vec<Approved>,
     /// Actors whose peers have said in this block that they are ready to vote.
@@ -69,6 +71,7 @@ impl<'a> BlockRun<'a> {
             writes: 0,
             leader: proposal.leader.clone(),
             refused_bytes: 0,
+            admin_calls: HashMap::new(),
             approved: Vec::new(),
             ready: Vec::new(),
         }
@@ -328,6 +331,17 @@ impl<'a> BlockRun<'a> {
     ) -> Result<(), ExecutionError> {
         let index = u32::try_from(self.results.len()).unwrap_or(u32::MAX);
         let argument = calls.next(id, index, argument);
+        if !self.count_call(&calls.provenance.sender) {
+            let reason =
+                format!("this block has {CALLS_PER_BLOCK} calls of this actor's admins already: call again");
+            self.results.push(TransactionResult {
+                id,
+                code: ValidationCode::ContractRejected,
+                fuel: 0,
+                output: reason.into_bytes(),
+            });
+            return Ok(());
+        }
         if call.chaincode == GOVERNANCE {
             let certificate = calls.envelope.signature().certificate;
             return self.govern(&calls.provenance, certificate, call, argument.0);
@@ -359,6 +373,16 @@ impl<'a> BlockRun<'a> {
             output,
         });
         Ok(())
+    }
+
+    /// Counts a call of an admin. Says whether this block executes it.
+    fn count_call(&mut self, sender: &Member) -> bool {
+        if sender.role != Role::Admin {
+            return true;
+        }
+        let calls = self.admin_calls.entry(sender.actor.clone()).or_default();
+        *calls += 1;
+        *calls <= CALLS_PER_BLOCK
     }
 
     /// A call that proposes or decides changes of the network.

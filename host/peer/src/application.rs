@@ -12,7 +12,7 @@ use crate::links::Links;
 use crate::node::{Executed, Node};
 use crate::proposal_budget::{Account, ProposalBudgets};
 use crate::proposal_cache::Kept;
-use crate::unfinal::check_pile;
+use crate::unfinal::{FullPile, check_pile};
 use crate::votes_in::now_nano;
 use e2l_consensus::{
     Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal,
@@ -38,6 +38,8 @@ struct Objection {
     for_now: bool,
     /// Whether blocks that this peer has still to execute decide on it.
     is_early: bool,
+    /// Whether endorsements that are on their way may end it.
+    is_brief: bool,
 }
 
 impl From<String> for Objection {
@@ -46,6 +48,7 @@ impl From<String> for Objection {
             why,
             for_now: false,
             is_early: false,
+            is_brief: false,
         }
     }
 }
@@ -56,12 +59,13 @@ fn early(why: String) -> Objection {
         why,
         for_now: true,
         is_early: true,
+        is_brief: false,
     }
 }
 
 /// How far a block's time lies ahead of this peer's clock, in milliseconds. Up to a time that the ledger has come to, no
 /// leader bends it: if clocks were put back since, blocks keep that time until the clocks have reached it.
-fn ahead_ms(time_nano: i64, now_nano: i64, reached_nano: i64) -> i64 {
+pub(crate) fn ahead_ms(time_nano: i64, now_nano: i64, reached_nano: i64) -> i64 {
     if time_nano <= reached_nano {
         return 0;
     }
@@ -71,6 +75,28 @@ fn ahead_ms(time_nano: i64, now_nano: i64, reached_nano: i64) -> i64 {
 /// Whether a proposal is for the height after the newest block. Only then can all its rules be checked.
 fn comes_next(header: &ProposalHeader, newest: u64) -> bool {
     header.height == newest.saturating_add(1)
+}
+
+/// Executes committed entries, each proposal after the other peers were asked about it.
+///
+/// # Errors
+/// The store or the engine failed.
+pub(crate) async fn execute(
+    (node, links, chain): (&Node, &Links, &ChainThread),
+    mut entries: Vec<Committed>,
+    upcoming: Vec<Committed>,
+) -> Result<Applied, ChainError> {
+    loop {
+        let contested = cross_check(node, links, &entries, &upcoming).await;
+        let executed = chain.run(move |chain| chain.apply(entries));
+        match executed.await.map_err(|_| ChainError::Stopped)?? {
+            None => return Ok(Applied::All),
+            Some(rest) if contested == Some(rest.first) => return Ok(Applied::Contested),
+            Some(rest) => entries = rest.entries,
+        }
+        // What is still cleared is not what comes next.
+        node.intentions.withdraw(node.newest().header.height);
+    }
 }
 
 /// The ledger, as Raft sees it.
@@ -83,6 +109,7 @@ pub struct LedgerApplication {
     /// Those of the configurations that are known.
     electorates: Mutex<Arc<[Electorate]>>,
     budgets: ProposalBudgets,
+    full_pile: FullPile,
 }
 
 impl LedgerApplication {
@@ -95,6 +122,7 @@ impl LedgerApplication {
             latest_nano: AtomicI64::new(i64::MIN),
             electorates: Mutex::new(Arc::new([])),
             budgets: ProposalBudgets::default(),
+            full_pile: FullPile::default(),
         }
     }
 
@@ -102,25 +130,6 @@ impl LedgerApplication {
     fn unfinal_voters(&self) -> BTreeSet<u64> {
         let height = self.node.with_finality(Finality::final_height).saturating_add(1);
         voters(&self.node.anchor.config_at(height))
-    }
-
-    /// Executes committed entries, each proposal after the other peers were asked about it.
-    async fn execute(
-        &self,
-        mut entries: Vec<Committed>,
-        upcoming: Vec<Committed>,
-    ) -> Result<Applied, ChainError> {
-        loop {
-            let contested = cross_check(&self.node, &self.links, &entries, &upcoming).await;
-            let executed = self.chain.run(move |chain| chain.apply(entries));
-            match executed.await.map_err(|_| ChainError::Stopped)?? {
-                None => return Ok(Applied::All),
-                Some(rest) if contested == Some(rest.first) => return Ok(Applied::Contested),
-                Some(rest) => entries = rest.entries,
-            }
-            // What is still cleared is not what comes next.
-            self.node.intentions.withdraw(self.node.newest().header.height);
-        }
     }
 
     /// One proposal that a leader wants to append.
@@ -138,7 +147,10 @@ impl LedgerApplication {
                     Err(_) if entry.is_inherited => self.leave_to_chain(leader, entry, &config),
                     checked => checked,
                 }?;
-                return check_pile(&self.node, leader, header.height).map_err(early);
+                return check_pile(&self.node, leader, header.height).map_err(|why| Objection {
+                    is_brief: self.full_pile.is_recent(&self.node),
+                    ..early(why)
+                });
             }
         }
     }
@@ -239,6 +251,7 @@ impl LedgerApplication {
                 ),
                 for_now: true,
                 is_early: false,
+                is_brief: false,
             });
         }
         self.latest_nano.fetch_max(time_nano, Ordering::AcqRel);
@@ -331,7 +344,7 @@ impl Application for LedgerApplication {
         upcoming: Vec<Committed>,
     ) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
         async {
-            self.execute(entries, upcoming)
+            execute((&self.node, &self.links, &self.chain), entries, upcoming)
                 .await
                 .map_err(|error| ApplicationError::new(&error))
         }
@@ -379,6 +392,7 @@ impl Application for LedgerApplication {
                 why: objection.why,
                 for_now: objection.for_now,
                 is_early: objection.is_early,
+                is_brief: objection.is_brief,
             })?;
         }
         Ok(())

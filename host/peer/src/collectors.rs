@@ -2,17 +2,18 @@
 
 use crate::node::{Executed, Node};
 use e2l_ledger::event::Event;
-use e2l_ledger::event::logs::{Recording, heartbeat_key};
+use e2l_ledger::event::logs::{MAX_HEARTBEAT, Recording, heartbeat_key};
 use e2l_ledger::{Canonical, InvalidName, Member, Role, SenderHead, StateKey};
 use e2l_store::{StoreError, View};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Most senders of one actor that are looked at: one that issues itself more hides none of another's.
 const MOST: usize = 10_000;
 /// Keys read at a time.
 const STRIDE: usize = 1000;
-/// Longest heartbeat that is looked at, bytes: an honest one has some 600.
-const MAX_HEARTBEAT: usize = 4096;
+/// Most bytes of heartbeats that are read of one actor's collectors for an answer.
+const HEARTBEATS: usize = 8 << 20;
 /// Attribute with a heartbeat's interval in seconds.
 const INTERVAL: &str = "every_s";
 
@@ -27,8 +28,8 @@ pub struct Seen {
     pub last: (u64, i64),
     /// Statements of its own on the ledger.
     pub statements: u64,
-    /// Its newest heartbeat, and the time of that one's block.
-    pub heartbeat: Option<(Event, i64)>,
+    /// The canonical bytes of its newest heartbeat, and the time of that one's block.
+    pub heartbeat: Option<(Vec<u8>, i64)>,
 }
 
 /// All of them as of a height, in the order of their names.
@@ -38,7 +39,16 @@ pub struct Seen {
 pub fn collectors(node: &Node, at: &Executed) -> Result<Vec<Seen>, StoreError> {
     let (view, chaincodes) = (&at.view, chaincodes(node));
     let heads = heads(view)?;
+    let mut read: BTreeMap<String, usize> = BTreeMap::new();
     let seen = heads.into_iter().map(|(member, head)| {
+        let read = read.entry(member.actor.clone()).or_default();
+        let newest = match *read < HEARTBEATS {
+            true => heartbeat(view, &chaincodes, &member)?,
+            false => None,
+        };
+        // A decoded event can take ten times as much memory.
+        let newest = newest.map(|(event, time_nano)| (event.encode(), time_nano));
+        *read += newest.as_ref().map_or(0, |(bytes, _)| bytes.len());
         let height = view
             .batch(&member, head.incarnation, head.sequence)?
             .map_or(0, |place| place.height);
@@ -46,7 +56,7 @@ pub fn collectors(node: &Node, at: &Executed) -> Result<Vec<Seen>, StoreError> {
         Ok(Seen {
             last: (height, time_nano),
             statements: statements(view, &chaincodes, &member)?,
-            heartbeat: heartbeat(view, &chaincodes, &member)?,
+            heartbeat: newest,
             member,
             head,
         })

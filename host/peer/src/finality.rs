@@ -438,6 +438,22 @@ impl Finality {
         self.final_height
     }
 
+    /// The highest height that enough actors have endorsed. It is above the final height during a dispute, or while an acknowledgement is missing.
+    pub fn endorsed_height(&self) -> u64 {
+        self.endorsed_to_policy().min(self.applied).max(self.final_height)
+    }
+
+    /// Voting actors that have not endorsed the next height, if this peer has executed it and it lacks endorsements.
+    pub fn awaited(&self) -> BTreeSet<String> {
+        let next = self.final_height.saturating_add(1);
+        if self.applied < next || self.endorsed_height() >= next {
+            return BTreeSet::new();
+        }
+        let voters = self.current().voters().map(|(actor, _)| actor);
+        let missing = voters.filter(|actor| self.endorsed_of(actor, next) < next);
+        missing.map(str::to_owned).collect()
+    }
+
     /// The highest height that every actor has endorsed that votes about it. Some below may never be sealed: those that
     /// an actor missed which has left the network since.
     pub fn sealed_height(&self) -> u64 {

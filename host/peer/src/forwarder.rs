@@ -6,8 +6,8 @@ use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::outlook::named_by_others;
 use crate::pool::Pooled;
-use e2l_client::refusal;
 use e2l_client::wire::{ForwardRequest, ForwardedEnvelope, Refusal, refusal::Reason};
+use e2l_client::{refusal, shortened};
 use e2l_consensus::Leadership;
 use e2l_ledger::{Canonical, Member};
 use std::collections::{HashMap, HashSet};
@@ -145,7 +145,9 @@ async fn forward_some(
     };
     // What follows a batch that was not taken cannot be taken either; other senders are not held up.
     let mut held_up: HashSet<Member> = HashSet::new();
+    gaps.retain(|_, since| since.elapsed() < TAKEN_FOR);
     for (pooled, outcome) in waiting.iter().zip(reply.outcomes) {
+        let outcome = shortened(outcome);
         let sender = pooled.envelope.sender();
         if held_up.contains(sender) {
             continue;
@@ -216,6 +218,12 @@ pub fn refuse(node: &Node, pooled: &Pooled, refused: &Refusal) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_leaders_text_is_cut_before_it_is_copied() {
+        let outcome = shortened(refusal(Reason::Busy, "é".repeat(1 << 20)));
+        assert_eq!(outcome.message.chars().count(), 1000);
+    }
 
     #[test]
     fn what_still_waits_after_a_while_is_sent_again_to_the_same_leader() {

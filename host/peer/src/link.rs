@@ -194,7 +194,7 @@ impl Link {
         within(patience(bytes), self.bulk().forward(request)).await
     }
 
-    /// Asks for blocks.
+    /// Asks for final blocks with their proofs.
     ///
     /// # Errors
     /// No link, or the other side refuses.
@@ -203,12 +203,29 @@ impl Link {
         from_height: u64,
         limit: u32,
     ) -> Result<Streaming<GetBlockReply>, Status> {
-        within(
-            CALL_TIMEOUT,
-            self.bulk()
-                .fetch_blocks(FetchBlocksRequest { from_height, limit }),
-        )
-        .await
+        let request = FetchBlocksRequest {
+            from_height,
+            limit,
+            unproven: false,
+        };
+        within(CALL_TIMEOUT, self.bulk().fetch_blocks(request)).await
+    }
+
+    /// Asks for executed blocks, final or not. They come without proofs.
+    ///
+    /// # Errors
+    /// No link, or the other side refuses.
+    pub async fn fetch_unproven(
+        &self,
+        from_height: u64,
+        limit: u32,
+    ) -> Result<Streaming<GetBlockReply>, Status> {
+        let request = FetchBlocksRequest {
+            from_height,
+            limit,
+            unproven: true,
+        };
+        within(CALL_TIMEOUT, self.bulk().fetch_blocks(request)).await
     }
 
     /// The next block of an answer; `None` at its end. A large one has the time that it takes, as long as it comes: who does not want

@@ -55,6 +55,7 @@ fn sight(node: &Node, raft: &RaftNode, now: Instant) -> Sight {
         work_of_others,
         leaderless,
         away,
+        awaited: node.with_finality(|finality| finality.awaited()),
     }
 }
 

@@ -4,34 +4,75 @@
 use crate::application::is_valid_copy;
 use crate::catch_up::ordered_at;
 use crate::chain_thread::ChainThread;
-use crate::cross_check::ask_all;
+use crate::cross_check::{Rival, ask_all};
 use crate::join::fetch_new;
+use crate::leader_blocks::LeaderBlocks;
 use crate::links::Links;
 use crate::node::{Executed, Node};
 use e2l_consensus::{ConsensusError, Participation, RaftNode};
 use e2l_ledger::{Canonical, PackedProposal};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// How long no block may come before the log is compared with the ledgers.
 const STANDSTILL: Duration = Duration::from_secs(1);
 /// How long final blocks are fetched before the log is rewound.
 const FETCHING: Duration = Duration::from_secs(3);
+/// How long a leader has to bring a block, or its entry, through Raft.
+const STUCK: Duration = Duration::from_secs(15);
+/// How many of its messages must have come in vain meanwhile.
+const IN_VAIN: u64 = 4;
 /// Cause of the alarm.
 const REWOUND: &str = "log rewound";
 
+/// Why the log must be rewound, and the blocks to execute before that.
+type Mending = (String, Option<LeaderBlocks>);
+
+/// Where this peer waits for the leader, since when, and how many of the leaders' messages had come by then.
+#[derive(Default)]
+struct Waiting<T>(Option<(T, Instant, u64)>);
+
+impl<T: PartialEq> Waiting<T> {
+    /// Whether this peer has waited at `place` for [`STUCK`], although messages have come. If none has, the line is merely slow. After a
+    /// yes the time begins anew.
+    fn is_stuck(&mut self, place: T, raft: &RaftNode) -> bool {
+        let known = self.0.take().filter(|(known, ..)| *known == place);
+        let (place, since, messages) = known.unwrap_or((place, Instant::now(), raft.log_messages()));
+        let is_stuck = since.elapsed() >= STUCK && raft.log_messages() >= messages + IN_VAIN;
+        self.0 = (!is_stuck).then_some((place, since, messages));
+        is_stuck
+    }
+}
+
 /// Runs until the process ends.
 pub async fn mend_log(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, chain: ChainThread) {
+    // It outlives a rewind: a peer that cannot get a block may rewind again and again.
+    let mut awaited = Waiting::default();
     loop {
-        let why = tokio::select! {
-            why = raft.diverged() => why,
-            why = missed_block(&node, &raft, &links) => why,
+        let (why, mut blocks) = tokio::select! {
+            why = raft.diverged() => (why, None),
+            mending = missed_block(&node, &raft, &links, &mut awaited) => mending,
         };
+        if blocks.is_none() {
+            // Each leader's log may contradict the same block. Rewinding alone would then never bring it.
+            let next = next_blocks(&node, &links, &node.newest()).await;
+            blocks = overdue_blocks(&node, &raft, &links, &next, &mut awaited).await;
+        }
         // Other peers may have purged the entries of final blocks.
-        if let Ok(Err(error)) = tokio::time::timeout(FETCHING, fetch_new(&node, &links, &chain)).await {
+        if blocks.is_none()
+            && let Ok(Err(error)) = tokio::time::timeout(FETCHING, fetch_new(&node, &links, &chain)).await
+        {
             tracing::error!(%error, "what became final without this peer cannot be executed");
         }
-        raft.rewind().await;
+        let take_blocks = async {
+            if let Some(blocks) = blocks
+                && let Err(error) = blocks.execute(&node, &links, &chain).await
+            {
+                node.stopping
+                    .demand(format!("a block of the leader cannot be executed: {error}"));
+            }
+        };
+        raft.rewind_after(take_blocks).await;
         let alarm = format!(
             "this peer has given up its Raft entries above the newest block, because {why}: some peer has lied, or has a \
              wrong clock; see `e2l evidence`, and docs/operations/recovery.md if nothing becomes final"
@@ -40,28 +81,101 @@ pub async fn mend_log(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, c
     }
 }
 
-/// Waits until the ledger stands still because the log lacks a block, and says which.
-async fn missed_block(node: &Node, raft: &RaftNode, links: &Links) -> String {
+/// Waits until the ledger stands still because the log lacks a block, and says which. `awaited` is the height of a block that a leader has.
+async fn missed_block(node: &Node, raft: &RaftNode, links: &Links, awaited: &mut Waiting<u64>) -> Mending {
     // Comparing a large block takes time, and an idle ledger has the same newest block all the time.
-    let mut compared = None;
+    let (mut compared, mut short_log) = (None, Waiting::default());
     loop {
         let newest = node.newest();
+        let height = newest.header.height;
         tokio::time::sleep(STANDSTILL).await;
-        if raft.participation() == Participation::Waiting
-            || node.newest().header.height != newest.header.height
-        {
+        if raft.participation() == Participation::Waiting || node.newest().header.height != height {
             continue;
         }
-        let reach = Some(raft.reach());
-        let is_new = std::mem::replace(&mut compared, reach.clone()) != reach;
-        let found = match is_new.then(|| lacks_own(node, raft, &newest)) {
-            Some(Ok(None)) | None => lacks_next(node, raft, links, &newest).await,
-            Some(found) => found,
-        };
-        match found {
-            Ok(Some(why)) => return why,
-            Ok(None) => {}
-            Err(error) => tracing::error!(%error, "the Raft log cannot be compared with the ledger"),
+        let reach = raft.reach();
+        if compared.replace(reach.clone()).as_ref() != Some(&reach)
+            && let Some(why) = or_log(lacks_own(node, raft, &newest))
+        {
+            return (why, None);
+        }
+        // The leader's log may have entries below a fetched block that this peer never takes.
+        if reach.leader.is_some()
+            && raft.participation() == Participation::Voting
+            && raft.ends_before(&newest.ordered)
+            && short_log.is_stuck((height, reach.last), raft)
+        {
+            return (format!("no leader has sent the entry of block {height}"), None);
+        }
+        let next = next_blocks(node, links, &newest).await;
+        if let Some(why) = or_log(lacks_next(node, raft, &next, height)) {
+            return (why, None);
+        }
+        if let Some(blocks) = overdue_blocks(node, raft, links, &next, awaited).await {
+            return (
+                format!("the leader's block {} did not come through Raft", height + 1),
+                Some(blocks),
+            );
+        }
+    }
+}
+
+/// The blocks that other peers say they have after this peer's newest one.
+async fn next_blocks(node: &Node, links: &Links, newest: &Executed) -> Vec<Rival> {
+    let height = newest.header.height + 1;
+    let mut next = ask_all(node, &links.all(), height, &[]).await;
+    next.retain(|rival| {
+        rival.header().height == height && rival.could_follow(node, newest.header.proposal, &newest.ordered)
+    });
+    next
+}
+
+/// A log that cannot be read is left as it is.
+fn or_log(found: Result<Option<String>, ConsensusError>) -> Option<String> {
+    found.unwrap_or_else(|error| {
+        tracing::error!(%error, "the Raft log cannot be compared with the ledger");
+        None
+    })
+}
+
+/// The leader's blocks, if it has executed one of these next blocks and this peer has waited long for it.
+async fn overdue_blocks(
+    node: &Node,
+    raft: &RaftNode,
+    links: &Links,
+    next: &[Rival],
+    awaited: &mut Waiting<u64>,
+) -> Option<LeaderBlocks> {
+    let leadership = raft.leadership().borrow().clone();
+    let link = links.get(leadership.leader?)?;
+    let header = next
+        .iter()
+        .find(|rival| rival.is_executed_by(&link.actor))?
+        .header();
+    // A proposal that is cleared is being executed, however long that takes.
+    let is_coming =
+        || node.intentions.is_cleared(&header.digest()) || node.newest().header.height >= header.height;
+    if is_coming() || !awaited.is_stuck(header.height, raft) {
+        return None;
+    }
+    let is_needed = || !is_coming() && *raft.leadership().borrow() == leadership;
+    let needless = async {
+        while is_needed() {
+            tokio::time::sleep(STANDSTILL).await;
+        }
+    };
+    let fetched = tokio::select! {
+        fetched = LeaderBlocks::fetch(node, link, leadership.term) => fetched,
+        () = needless => return None,
+    };
+    match fetched {
+        Ok(blocks) => is_needed().then_some(blocks),
+        Err(why) => {
+            tracing::warn!(
+                height = header.height,
+                why,
+                "the leader has a block that does not come here"
+            );
+            None
         }
     }
 }
@@ -80,27 +194,21 @@ fn lacks_own(node: &Node, raft: &RaftNode, newest: &Executed) -> Result<Option<S
     }))
 }
 
-/// Whether another peer has executed a next block that will never come of this peer's log.
-async fn lacks_next(
+/// Whether one of the blocks that other peers have after this height will never come of this peer's log.
+fn lacks_next(
     node: &Node,
     raft: &RaftNode,
-    links: &Links,
-    newest: &Executed,
+    next: &[Rival],
+    height: u64,
 ) -> Result<Option<String>, ConsensusError> {
-    let height = newest.header.height + 1;
-    for rival in ask_all(node, &links.all(), height, &[]).await {
-        if rival.header().height != height
-            || !rival.could_follow(node, newest.header.proposal, &newest.ordered)
-        {
-            continue;
-        }
+    for rival in next {
         let (entry, digest) = (ordered_at(&node.anchor, rival.header()), rival.header().digest());
         // The content is not compared. If a leader has changed it, this peer passes over the entry as void.
         let is_meant =
             |payload: &[u8]| PackedProposal::decode(payload).is_ok_and(|held| held.header.digest() == digest);
         let is_missed = raft.applied_index() >= entry.index || raft.lacks(&entry, is_meant)?;
         // Looked at last: the block may have come meanwhile.
-        if is_missed && node.newest().header.height == newest.header.height {
+        if is_missed && node.newest().header.height == height {
             return Ok(Some(format!("{rival}, and this peer's log did not have it")));
         }
     }

@@ -1,8 +1,8 @@
 //! Proofs of heights that this peer came to without hearing who endorsed them.
 //!
-//! A peer that was away hears the others' newest votes, which make final all that is below: but a proof reaches only some
-//! hundred heights down, and of an actor that replaced its authority meanwhile the votes are signed again, with a certificate
-//! that was not trusted at those heights. Whoever was there has the votes of that time.
+//! A peer that was away hears the others' newest votes, which make all lower heights final. Those votes may not prove the lower heights:
+//! the voters may have changed in between, or an actor may have signed again with a certificate that was not trusted then. The peers that
+//! were there have the votes of that time.
 
 use crate::catch_up::{keep_endorsements, learn_and_prove};
 use crate::first_good::first_good;

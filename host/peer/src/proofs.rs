@@ -21,8 +21,6 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Headers above one that are looked at for endorsements that cover it, besides as many as may wait to be final.
-pub(crate) const DESCENDANTS: u64 = 320;
 /// How long a page waits until the height as of which it is proven is final.
 const FINALITY_WAIT: Duration = Duration::from_secs(10);
 /// Most changes of the configuration that are proven at once.
@@ -248,13 +246,8 @@ pub(crate) fn final_header_with(
     let header_at = |height| view.header(height)?.ok_or_else(|| missing(height));
     let header = header_at(height)?;
     let mut descendants: Vec<Header> = Vec::new();
-    // Where all must endorse, only the block that removes a leader proves the blocks that it has not endorsed.
-    let reach = match quorum.required() == quorum.voters().count() {
-        true => u64::MAX,
-        false => DESCENDANTS + config.limits.max_unfinal_blocks,
-    };
-    let last = view.height().min(height.saturating_add(reach));
-    for endorsed in height..=last {
+    // An endorsement makes all heights below it final, so the search has no limit. `unfinal.rs` keeps it short.
+    for endorsed in height..=view.height() {
         let next = anchor.config_at(endorsed.saturating_add(1));
         let changed = (!Arc::ptr_eq(&next, &config)).then(|| Quorum::of(&next));
         let after = changed.as_ref().unwrap_or(&quorum);

@@ -1,5 +1,7 @@
 //! The leader's work: cuts proposals from the pool, signs them and hands them to Raft, a few at a time.
 
+mod brought;
+
 use crate::admission::is_request_on_ledger;
 use crate::forwarder::refuse;
 use crate::node::Node;
@@ -7,17 +9,17 @@ use crate::pool::{Load, Pooled};
 use crate::proposal_cache::{Kept, has_request};
 use crate::stale::without_stale;
 use crate::votes_in::now_nano;
+use brought::Brought;
 use bytes::Bytes;
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
 use e2l_consensus::{Leadership, RaftNode};
 use e2l_execution::is_preparing;
 use e2l_ledger::{
-    Canonical, Certificate, Digest, Envelope, InspectedProposal, PackedProposal, ProposalHeader,
-    SignedProposal, Signer, StateKey,
+    Canonical, Digest, Envelope, InspectedProposal, PackedProposal, ProposalHeader, SignedProposal, Signer,
+    request_fits,
 };
 use futures::stream::{FuturesUnordered, StreamExt};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -131,7 +133,7 @@ async fn lead(
     let mut in_flight = FuturesUnordered::new();
     let mut changes = node.pool.changes();
     let mut finalized = node.watch_finalized();
-    let mut oldest: Option<Instant> = None;
+    let (mut oldest, mut brought) = (None, Brought::default());
     node.pool.unpropose();
     loop {
         changes.mark_unchanged();
@@ -159,7 +161,7 @@ async fn lead(
                 raft.give_up_lead().await;
                 return;
             }
-            let inspected = build(node, next, &head, envelopes);
+            let inspected = build(node, next, &head, envelopes, &mut brought);
             head = Head::of(&inspected.proposal.header, may_decide(node, &inspected));
             *signed = Signed {
                 term,
@@ -318,7 +320,12 @@ fn without_outgrown(node: &Node, height: u64, mut cut: Vec<Pooled>) -> Vec<Poole
             refuse(node, pooled, &refusal(Reason::Malformed, why));
             return false;
         }
-        let fits = matches!(*pooled.envelope, Envelope::Batch(_)) || pooled.envelope.is_within(limits);
+        let fits = match &*pooled.envelope {
+            Envelope::Batch(_) => true,
+            Envelope::Request(request) => {
+                pooled.envelope.is_within(limits) && request_fits(&request.call, limits)
+            }
+        };
         if !fits {
             let why =
                 "it is larger than the network's limits allow by now: make it smaller, or raise them first";
@@ -357,7 +364,13 @@ fn cut_empty(node: &Node, in_flight: usize, head: &Head) -> Cut {
     }
 }
 
-fn build(node: &Node, next: Next, head: &Head, pooled: Vec<Pooled>) -> InspectedProposal {
+fn build(
+    node: &Node,
+    next: Next,
+    head: &Head,
+    pooled: Vec<Pooled>,
+    brought: &mut Brought,
+) -> InspectedProposal {
     let header = ProposalHeader {
         network: node.network,
         leader: node.me.member().clone(),
@@ -371,7 +384,7 @@ fn build(node: &Node, next: Next, head: &Head, pooled: Vec<Pooled>) -> Inspected
         envelopes: 0,
     };
     let signer = node.me.signer();
-    let certificates = certificates_to_bring(node, signer.certificate(), &pooled);
+    let certificates = brought.certificates(node, next.height, signer.certificate(), &pooled);
     let (envelopes, inspections): (Vec<_>, _) = pooled
         .into_iter()
         .map(|pooled| (pooled.envelope, pooled.inspection))
@@ -382,32 +395,10 @@ fn build(node: &Node, next: Next, head: &Head, pooled: Vec<Pooled>) -> Inspected
     }
 }
 
-/// DER bytes of the certificates that the ledger lacks. If one of them is this peer's, `mine` comes first: the others demand that.
-fn certificates_to_bring(node: &Node, mine: &Certificate, pooled: &[Pooled]) -> Vec<Vec<u8>> {
-    // A certificate too many costs its bytes; a missing one would cost its sender's envelope.
-    let is_missing =
-        |certificate: &&Certificate| !matches!(node.certificate(&certificate.digest()), Ok(Some(_)));
-    let needed = pooled.iter().map(|pooled| &pooled.certificate).chain([mine]);
-    let mut missing: BTreeMap<Digest, &Certificate> = needed
-        .filter(is_missing)
-        .map(|certificate| (certificate.digest(), certificate))
-        .collect();
-    // The ledger notes whose key it is only when this peer brings the certificate, and another leader may have brought it first.
-    let holder = StateKey::holder(&mine.key_digest(), &mine.member().actor);
-    let is_noted = matches!(node.newest().view.get(&holder), Ok(Some(_)));
-    let has_own = !is_noted
-        || missing
-            .values()
-            .any(|certificate| certificate.member() == mine.member());
-    missing.remove(&mine.digest());
-    let ordered = has_own.then_some(mine).into_iter().chain(missing.into_values());
-    ordered.map(|certificate| certificate.der().to_vec()).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proofs::DESCENDANTS;
+    use crate::unfinal::SURPLUS;
 
     #[test]
     fn requests_that_somebody_brings_without_end_make_few_blocks_that_wait() {
@@ -422,7 +413,7 @@ mod tests {
             passed += pace;
             blocks += 1;
         }
-        assert!(blocks < DESCENDANTS, "a proof reaches so far: {blocks}");
+        assert!(blocks < SURPLUS, "followers take no more: {blocks}");
         assert_eq!(governance_pace(u64::MAX), GOVERNANCE_PACE * u32::MAX);
     }
 }

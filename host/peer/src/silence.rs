@@ -2,8 +2,8 @@
 
 use crate::collectors::{chaincodes, heads, heartbeat, interval};
 use crate::node::{Executed, Node};
-use e2l_ledger::{Certificate, Member, SenderHead, StateKey};
-use e2l_store::StoreError;
+use e2l_ledger::{Certificate, Digest, Member, SenderHead, StateKey};
+use e2l_store::{StoreError, View};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,8 +31,8 @@ struct Heard {
     head: SenderHead,
     at: Instant,
     every: Option<Duration>,
-    /// Certificate of its last batch, once it was looked for.
-    certificate: Option<Certificate>,
+    /// Digest of the key that has signed its last batch, once it was found.
+    key: Option<Digest>,
 }
 
 impl Heard {
@@ -52,7 +52,9 @@ impl Watch {
     /// leader's clock, or having been away, makes nobody silent.
     fn look(&mut self, node: &Node, at: &Executed, now: Instant) -> Result<(), StoreError> {
         let names = chaincodes(node);
-        for (member, head) in heads(&at.view)? {
+        let heads: BTreeMap<Member, SenderHead> = heads(&at.view)?.into_iter().collect();
+        self.0.retain(|member, _| heads.contains_key(member));
+        for (member, head) in heads {
             if self.0.get(&member).is_some_and(|heard| heard.head == head) {
                 continue;
             }
@@ -61,7 +63,7 @@ impl Watch {
                 head,
                 at: now,
                 every: newest.and_then(|(event, _)| interval(&event)),
-                certificate: None,
+                key: None,
             };
             self.0.insert(member, heard);
         }
@@ -78,38 +80,31 @@ impl Watch {
     /// Who is silent, unless its key is revoked or its actor removed.
     fn silent(&mut self, node: &Node, at: &Executed, now: Instant) -> Result<BTreeSet<Member>, StoreError> {
         let config = node.config();
-        let mut silent = BTreeSet::new();
-        for (member, heard) in self.0.iter_mut().filter(|(_, heard)| heard.is_silent(now)) {
-            if heard.certificate.is_none() {
-                heard.certificate = certificate(at, member, &heard.head)?;
-            }
-            let revoked = heard
-                .certificate
-                .as_ref()
-                .is_some_and(|certificate| config.revokes(certificate));
-            if !revoked && config.actor(&member.actor).is_some() {
-                silent.insert(member.clone());
-            }
-        }
-        Ok(silent)
+        let all = self.0.iter_mut();
+        let mut silent: Vec<_> = all
+            .filter(|(member, heard)| heard.is_silent(now) && config.actor(&member.actor).is_some())
+            .collect();
+        find_keys(&at.view, &mut silent)?;
+        silent.retain(|(_, heard)| heard.key.is_none_or(|key| !config.revokes_key(&key)));
+        Ok(silent.into_iter().map(|(member, _)| member.clone()).collect())
     }
 }
 
-/// With which certificate a collector signed its last batch.
-fn certificate(at: &Executed, member: &Member, head: &SenderHead) -> Result<Option<Certificate>, StoreError> {
-    let Some(place) = at.view.batch(member, head.incarnation, head.sequence)? else {
-        return Ok(None);
-    };
-    let Some(block) = at.view.block(place.height)? else {
-        return Ok(None);
-    };
-    let mut outcomes = block.outcomes();
-    let Some(outcome) = outcomes.find(|outcome| outcome.first == place.first_index as usize) else {
-        return Ok(None);
-    };
-    let digest = outcome.envelope.signature().certificate;
-    let der = at.view.get(&StateKey::certificate(&digest))?;
-    Ok(der.and_then(|der| Certificate::parse(&der).ok()))
+/// Finds out which keys have signed these collectors' last batches. A block may have a thousand of them, so they are looked up by height.
+fn find_keys(view: &View, collectors: &mut [(&Member, &mut Heard)]) -> Result<(), StoreError> {
+    let mut places = Vec::new();
+    for (member, heard) in collectors.iter_mut().filter(|(_, heard)| heard.key.is_none()) {
+        let place = view.batch(member, heard.head.incarnation, heard.head.sequence)?;
+        places.extend(place.map(|place| (place, &mut heard.key)));
+    }
+    places.sort_by_key(|(place, _)| place.height);
+    for (place, key) in places {
+        if let Some(digest) = view.batch_certificate(&place)? {
+            let der = view.get(&StateKey::certificate(&digest))?;
+            *key = der.and_then(|der| Some(Certificate::parse(&der).ok()?.key_digest()));
+        }
+    }
+    Ok(())
 }
 
 /// Raises an alarm for each actor whose collectors fall silent, and ends it when they are heard again. Until the peer
@@ -195,7 +190,7 @@ mod tests {
             head: SenderHead::default(),
             at: start,
             every,
-            certificate: None,
+            key: None,
         };
         let ten = heard(Some(Duration::from_secs(10)));
         assert!(!ten.is_silent(start), "it was heard just now");
@@ -216,7 +211,7 @@ mod tests {
             head: SenderHead::default(),
             at,
             every: Some(Duration::from_secs(10)),
-            certificate: None,
+            key: None,
         };
         let member = |name: &str| name.parse::<Member>().expect("a member");
         let (silent, other) = (member("a/collector/silent"), member("a/collector/other"));

@@ -94,6 +94,8 @@ pub struct Sight {
     pub leaderless: Option<Leaderless>,
     /// Actors whose voting peers do not answer.
     pub away: BTreeSet<String>,
+    /// Actors that have not endorsed the next block, if it lacks endorsements.
+    pub awaited: BTreeSet<String>,
 }
 
 /// What a peer has seen so far, and since when.
@@ -156,13 +158,25 @@ impl Situation {
             Some(why) if !matches!(why, Leaderless::Unheard(..)) && lasts(self.leaderless, now) => {
                 Some(why.to_string())
             }
-            _ if self.overdue(self.work, now) >= PATIENCE => Some(
-                "the ledger stands still: this peer has work that waits, and no block becomes final; see the alarms and \
-                 logs of all peers, the leader's first"
-                    .to_owned(),
-            ),
+            _ if self.overdue(self.work, now) >= PATIENCE => Some(format!(
+                "the ledger stands still: this peer has work that waits, and no block becomes final; {}",
+                self.advice()
+            )),
             _ => None,
         }
+    }
+
+    /// Where to look when the ledger stands still.
+    fn advice(&self) -> String {
+        if self.now.awaited.is_empty() {
+            return "see the alarms and logs of all peers, the leader's first".to_owned();
+        }
+        let actors: Vec<&str> = self.now.awaited.iter().map(String::as_str).collect();
+        format!(
+            "block {} is not endorsed by {}; if an actor is gone for good, see docs/operations/recovery.md",
+            self.now.final_height + 1,
+            actors.join(", ")
+        )
     }
 
     /// Who leads by what others say, if this peer has not followed a leader for `least`.
@@ -241,6 +255,18 @@ mod tests {
             work: true,
             ..Sight::default()
         }
+    }
+
+    #[test]
+    fn a_standstill_names_the_actor_whose_endorsement_is_missing() {
+        let (mut situation, at) = begin();
+        let sight = Sight {
+            awaited: actors(["user"]),
+            ..working(6)
+        };
+        situation.see(sight, at(0));
+        let trouble = situation.trouble(at(10)).unwrap();
+        assert!(trouble.contains("block 7 is not endorsed by user"), "{trouble}");
     }
 
     #[test]

@@ -9,22 +9,36 @@ use crate::pool::Pooled;
 use crate::votes_in::now_nano;
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
+use e2l_consensus::Leadership;
 use e2l_ledger::{Envelope, check_code, over_quota};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 
 /// How often the pool is searched.
 const TICK: Duration = Duration::from_secs(1);
 
 /// Runs until the process ends. Followers need it: no block tells them what the leader has dropped.
-pub async fn drop_expired(node: Arc<Node>) {
+///
+/// A leader checks envelopes when it cuts them. It must not drop what it has proposed: the sender could then bring other batches
+/// with the same numbers, and the leader would pay for their refusal.
+pub async fn drop_expired(node: Arc<Node>, leadership: watch::Receiver<Leadership>) {
     loop {
         tokio::time::sleep(TICK).await;
-        let time_nano = now_nano().max(node.newest().header.time_nano);
-        for pooled in node.pool.waiting(|pooled| has_expired(pooled, time_nano)) {
-            send_back(&node, &pooled, "its certificate has expired");
+        if leadership.borrow().is_leader() {
+            continue;
         }
+        let (node, leadership) = (node.clone(), leadership.clone());
+        let swept = tokio::task::spawn_blocking(move || {
+            let time_nano = now_nano().max(node.newest().header.time_nano);
+            let expired = node.pool.waiting(|pooled| has_expired(pooled, time_nano));
+            for pooled in expired.iter().take_while(|_| !leadership.borrow().is_leader()) {
+                send_back(&node, pooled, "its certificate has expired");
+            }
+        });
+        // It is cut off only when the process ends.
+        let _ = swept.await;
     }
 }
 

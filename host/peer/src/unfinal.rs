@@ -1,22 +1,42 @@
-//! Bounds the blocks that wait to be final where all actors must endorse.
+//! Bounds the blocks that wait for endorsements.
 //!
-//! A leader could order any number of blocks there and endorse none. Only its removal would make them final, and the proof of
-//! each would hold all headers up to that removal.
+//! A leader could order any number of blocks and endorse none, or only the last. The proof of each would then hold all headers up to
+//! the first block that has enough endorsements.
 
 use crate::catch_up::{fetch_block, keep_endorsements};
 use crate::finality::Finality;
 use crate::links::Links;
 use crate::node::Node;
-use crate::proofs::DESCENDANTS;
 use crate::standing::ask_all;
+use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+/// How many blocks an honest leader may order beyond `max_unfinal_blocks`, so that the actors can change the network.
+pub(crate) const SURPLUS: u64 = 320;
 /// How many heights above its newest block a follower takes proposals for: those of two full messages.
 const AHEAD: u64 = 128;
 /// Pause before the others are asked again what is final.
 const PAUSE: Duration = Duration::from_secs(2);
+
+/// How long a leader is not blamed for a full pile. A follower that catches up executes blocks before it has heard their endorsements.
+const GRACE: Duration = Duration::from_secs(5);
+
+/// Since when proposals have had to wait, and the highest height that had enough endorsements then.
+#[derive(Default)]
+pub struct FullPile(Mutex<Option<(u64, Instant)>>);
+
+impl FullPile {
+    /// Notes that a proposal has to wait. Says whether that has lasted only a moment since the last endorsed block.
+    pub fn is_recent(&self, node: &Node) -> bool {
+        let endorsed = node.with_finality(Finality::endorsed_height);
+        let mut full = self.0.lock();
+        let known = full.filter(|(height, _)| *height == endorsed);
+        let (_, since) = full.insert(known.unwrap_or((endorsed, Instant::now())));
+        since.elapsed() < GRACE
+    }
+}
 
 /// Checks that a follower may take a proposal for this height from the leader with this Raft id. Only executed blocks count
 /// against a leader: anybody can put its name on proposals of which no block comes.
@@ -30,32 +50,26 @@ pub fn check_pile(node: &Node, leader: u64, height: u64) -> Result<(), String> {
             "its height {height} is more than {AHEAD} above this peer's newest block"
         ));
     }
-    let voters = config.voters().count();
-    let most = config.limits.max_unfinal_blocks.saturating_add(DESCENDANTS);
-    let final_height = node.with_finality(Finality::final_height);
-    if config.finality.required(voters) == voters
-        && newest.header.height.saturating_sub(final_height) >= most
-        && pile_of(node, leader, final_height) >= most
-    {
+    let most = config.limits.max_unfinal_blocks.saturating_add(SURPLUS);
+    let endorsed = node.with_finality(Finality::endorsed_height);
+    if newest.header.height.saturating_sub(endorsed) >= most && pile_of(node, leader, endorsed) >= most {
         return Err(format!("{most} blocks of its leader wait to be final already"));
     }
     Ok(())
 }
 
-/// How many blocks above the final height count against the leader with this Raft id. It is not known who has ordered the blocks from before
-/// this process began: they count against a leader that has not endorsed them.
-fn pile_of(node: &Node, leader: u64, final_height: u64) -> u64 {
-    let known = node
-        .heights
-        .ordered_by(&peers_of_actor(node, leader), final_height);
-    let endorsers = node.with_finality(|finality| finality.endorsed_by(final_height.saturating_add(1)));
+/// How many blocks above the height `endorsed` count against the leader with this Raft id. It is not known who has ordered the blocks from
+/// before this process began: they count against a leader that has not endorsed them.
+fn pile_of(node: &Node, leader: u64, endorsed: u64) -> u64 {
+    let known = node.heights.ordered_by(&peers_of_actor(node, leader), endorsed);
+    let endorsers = node.with_finality(|finality| finality.endorsed_by(endorsed.saturating_add(1)));
     let has_endorsed = node
         .config()
         .voters()
         .any(|(actor, peer)| peer.raft_id == leader && endorsers.contains(&actor.name));
     match has_endorsed {
         true => known,
-        false => known.saturating_add(node.heights.started_at().saturating_sub(final_height)),
+        false => known.saturating_add(node.heights.started_at().saturating_sub(endorsed)),
     }
 }
 

@@ -138,6 +138,9 @@ impl<'a> Recording<'a> {
     }
 }
 
+/// Most bytes under a [`heartbeat_key`]. An honest heartbeat has some 600, and peers read those of all collectors for one answer.
+pub const MAX_HEARTBEAT: usize = 4096;
+
 /// Key of the contract's state with a collector's newest heartbeat: the time of its block (i64, big-endian), then the event.
 pub fn heartbeat_key(actor: &str, collector: &str) -> Vec<u8> {
     join(&["heartbeat", actor, collector])

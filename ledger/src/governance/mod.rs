@@ -25,6 +25,9 @@ pub use record::{
 /// Name of the chaincode that changes the network; no contract can be deployed under it.
 pub const GOVERNANCE: &str = "governance";
 
+/// Most calls of one actor's admins that a block executes. A short call can take the work of a large proposal or tariff.
+pub const CALLS_PER_BLOCK: usize = 8;
+
 /// Bytes that a proposal may have besides its components.
 pub const PROPOSAL_MAX_BYTES: u64 = 65_536;
 

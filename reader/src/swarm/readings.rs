@@ -1,7 +1,7 @@
 //! Remembers what was read of logs, and decides when one is read again. A malicious collector chooses the logs, their lengths, and the order
 //! in which they are needed. Pure: times are arguments.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -11,27 +11,25 @@ const FRESH: Duration = Duration::from_secs(2);
 const PAUSE: u32 = 10;
 /// How much of these pauses may be owed.
 const CREDIT: Duration = Duration::from_secs(20);
-/// After so many new readings, those of short logs are forgotten.
+/// After so many new readings, those of empty logs are forgotten. Any other log may be costly to read again.
 const ROOM: usize = 4096;
-/// Most events of a short log.
-const SHORT: usize = 1000;
 
 struct Reading<V> {
     value: V,
     ended: Duration,
-    is_short: bool,
+    is_empty: bool,
 }
 
 /// See the module.
 #[derive(Default)]
 pub(super) struct Readings<K, V> {
     known: BTreeMap<K, Reading<V>>,
-    /// Readings since short ones were last forgotten.
+    /// Readings since empty ones were last forgotten.
     added: usize,
     /// When the pauses for all repeated readings end.
     paid_at: Duration,
     /// The value of a log that was never read.
-    unread: V,
+    default: V,
 }
 
 impl<K: Ord, V> Readings<K, V> {
@@ -43,16 +41,23 @@ impl<K: Ord, V> Readings<K, V> {
             .is_none_or(|known| may_repeat && now > known.ended + FRESH)
     }
 
-    /// Keeps what was read, during this time, of a log with so many events.
-    pub fn keep(&mut self, key: K, value: V, events: usize, time: Range<Duration>) {
+    /// Those of these logs that must be read for the first time. Empty logs may be forgotten here, and nowhere else.
+    pub fn unread(&mut self, keys: BTreeSet<K>) -> Vec<K> {
         if self.added >= ROOM {
-            self.known.retain(|_, known| !known.is_short);
+            self.known.retain(|_, known| !known.is_empty);
             self.added = 0;
         }
+        keys.into_iter()
+            .filter(|key| !self.known.contains_key(key))
+            .collect()
+    }
+
+    /// Keeps what was read, during this time, of a log with so many events.
+    pub fn keep(&mut self, key: K, value: V, events: usize, time: Range<Duration>) {
         let reading = Reading {
             value,
             ended: time.end,
-            is_short: events <= SHORT,
+            is_empty: events == 0,
         };
         match self.known.insert(key, reading) {
             Some(_) => {
@@ -64,7 +69,12 @@ impl<K: Ord, V> Readings<K, V> {
 
     /// Returns the last reading of a log, or the default value if the log was never read.
     pub fn get(&self, key: &K) -> &V {
-        self.known.get(key).map_or(&self.unread, |known| &known.value)
+        self.known(key).unwrap_or(&self.default)
+    }
+
+    /// Returns the last reading of a log, if there is one.
+    pub fn known(&self, key: &K) -> Option<&V> {
+        self.known.get(key).map(|known| &known.value)
     }
 }
 
@@ -79,7 +89,7 @@ mod tests {
         let (mut readings, mut now, mut count) = (Readings::<u32, ()>::default(), Duration::ZERO, 0);
         for log in (0..12).cycle().take(1000) {
             if readings.is_due(&log, true, now) {
-                readings.keep(log, (), SHORT + 1, now..now + SLOW);
+                readings.keep(log, (), 1, now..now + SLOW);
                 (now, count) = (now + SLOW, count + 1);
             }
         }
@@ -88,10 +98,10 @@ mod tests {
     }
 
     #[test]
-    fn short_logs_do_not_push_out_a_long_one() {
+    fn empty_logs_push_out_no_other() {
         let (mut readings, now) = (Readings::<usize, ()>::default(), Duration::ZERO);
-        readings.keep(0, (), SHORT + 1, now..now);
-        (1..3 * ROOM).for_each(|log| readings.keep(log, (), 1, now..now));
-        assert!(!readings.is_due(&0, false, now) && readings.is_due(&1, false, now));
+        readings.keep(0, (), 1, now..now);
+        (1..3 * ROOM).for_each(|log| readings.keep(log, (), 0, now..now));
+        assert_eq!(readings.unread([0, 1].into()), [1]);
     }
 }

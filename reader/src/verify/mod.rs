@@ -6,6 +6,7 @@ mod checkpoint;
 mod configurations;
 mod log_pages;
 mod log_parts;
+mod short_logs;
 mod source;
 mod summary;
 mod unproven;

@@ -32,6 +32,16 @@ pub trait Source: Sync {
         limit: u32,
     ) -> impl Future<Output = Result<Bytes, Self::Error>> + Send;
 
+    /// The first `limit` entries of each of these logs, in their order. A source may answer for the first few logs only, or for none.
+    fn first_pages(
+        &self,
+        _chaincode: &str,
+        _logs: &[Vec<u8>],
+        _limit: u32,
+    ) -> impl Future<Output = Result<Vec<Bytes>, Self::Error>> + Send {
+        std::future::ready(Ok(Vec::new()))
+    }
+
     /// What the state holds under a key.
     fn state_value(&self, _key: &StateKey) -> impl Future<Output = Result<Bytes, Self::Error>> + Send {
         missing("a value of the state")

@@ -299,7 +299,19 @@ impl<S: Source> Verifier<S> {
     ) -> Result<(LogPageProof, LogPage), S::Error> {
         let left = u64::from(PAGE) - from % u64::from(PAGE);
         let limit = u32::try_from(left.min(wanted)).unwrap_or(PAGE);
-        let proof = read_page(&self.source.log_page(chaincode, log, from, limit).await?)?;
+        let sent = self.source.log_page(chaincode, log, from, limit).await?;
+        self.check_page(&sent, chaincode, log, from).await
+    }
+
+    /// Checks that a source has sent entries of this log from this position on.
+    pub(super) async fn check_page(
+        &self,
+        sent: &[u8],
+        chaincode: &str,
+        log: &[u8],
+        from: u64,
+    ) -> Result<(LogPageProof, LogPage), S::Error> {
+        let proof = read_page(sent)?;
         let page = if self.believes {
             let block = FinalHeader {
                 header: proof.finality.header.clone(),

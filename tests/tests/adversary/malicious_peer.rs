@@ -17,7 +17,7 @@ use e2l_consensus::{
 use e2l_identity::{Identity, StaticTrust, server_config};
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{
-    Canonical, Digest, Envelope, GenesisFile, Limits, PackedEnvelope, PackedProposal, ProposalHeader,
+    Block, Canonical, Digest, Envelope, GenesisFile, Limits, PackedEnvelope, PackedProposal, ProposalHeader,
     RaftStanding, Role, SignedProposal, SignedStanding, SignedVote, Signer,
 };
 use e2l_tests::{Members, PATIENCE, announce, eventually};
@@ -338,8 +338,14 @@ impl MaliciousPeer {
 
     /// Appends entries after the term's first at one actor's peer, behind the back of its own Raft. `None` is an empty entry.
     pub async fn append(&self, actor: &str, payloads: Vec<Option<Bytes>>, commits: bool) {
+        self.append_after(self.beginning.entry, actor, payloads, commits)
+            .await;
+    }
+
+    /// The same after the entry with this index.
+    pub async fn append_after(&self, entry: u64, actor: &str, payloads: Vec<Option<Bytes>>, commits: bool) {
         let (term, me) = (self.term(), self.raft_id);
-        let body = forge::append((term, me), (term, me, self.beginning.entry), payloads, commits).unwrap();
+        let body = forge::append((term, me), (term, me, entry), payloads, commits).unwrap();
         self.send(actor, me, MessageKind::AppendEntries, body)
             .await
             .unwrap();
@@ -404,6 +410,7 @@ impl MaliciousPeer {
         let request = FetchBlocksRequest {
             from_height: height,
             limit: 1,
+            unproven: false,
         };
         let mut fetched = self.stub(actor).fetch_blocks(request).await.unwrap().into_inner();
         fetched.message().await.unwrap().unwrap()
@@ -608,12 +615,15 @@ impl Peering for Service {
 
     async fn fetch_blocks(
         &self,
-        _request: Request<FetchBlocksRequest>,
+        request: Request<FetchBlocksRequest>,
     ) -> Result<Response<Self::FetchBlocksStream>, Status> {
         if self.lies.stalls.load(Ordering::SeqCst) {
             return Ok(Response::new(stream::pending().boxed()));
         }
-        let blocks = self.lies.blocks.lock().unwrap().clone();
+        let (mut blocks, asked) = (self.lies.blocks.lock().unwrap().clone(), request.into_inner());
+        if asked.unproven {
+            blocks.retain(|reply| Block::decode(&reply.block).unwrap().header.height >= asked.from_height);
+        }
         Ok(Response::new(stream::iter(blocks.into_iter().map(Ok)).boxed()))
     }
 

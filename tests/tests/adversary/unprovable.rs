@@ -1,7 +1,7 @@
-//! A peer endorses blocks with votes that no proof can contain. Such votes make nothing final.
+//! A peer tries to make blocks final that nobody can prove.
 
-use super::malicious_peer::{ACTOR, now_nano};
-use super::stage::{HONEST, Stage};
+use super::malicious_peer::{ACTOR, Story, now_nano};
+use super::stage::{FULL_PILE, HONEST, Stage};
 use e2l_identity::{Identity, Validity};
 use e2l_ledger::{Canonical, Digest, Endorsement, PackedProposal, SignedVote, Vote};
 use e2l_tests::{PATIENCE, wait_until};
@@ -73,4 +73,61 @@ async fn an_endorsement_whose_certificate_expires_before_its_block_does_not_coun
         tell(&stage, HONEST[0], signer, &endorsement).await;
     }
     is_final_at_second_peer_only(&stage, &endorsement).await;
+}
+
+/// The second honest peer is down, so the first needs the leader's endorsements. The leader gives none.
+async fn pile_up_at_first_peer() -> (Stage, Story) {
+    let mut stage = Stage::set("majority").await;
+    stage.network.stop_peer(HONEST[1]);
+    stage.network.configure_peer(HONEST[0], |settings| {
+        format!("{settings}\n[raft]\npurge_after = 5\nkeep = 2\n")
+    });
+    stage.network.stop_peer(HONEST[0]);
+    stage.network.start_peer(HONEST[0]);
+    stage.liar.sign_no_votes();
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, FULL_PILE - 1).await;
+    stage
+        .until_one(0, "they are executed", |status| {
+            status.applied_height == FULL_PILE - 1
+        })
+        .await;
+    (stage, story)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_cannot_pile_up_blocks_at_one_peer_where_a_majority_endorses() {
+    let (mut stage, mut story) = pile_up_at_first_peer().await;
+    stage.order(&mut story, 1).await;
+    stage
+        .until_one(0, "it is executed", |status| status.applied_height == FULL_PILE)
+        .await;
+    stage.one_more_is_refused(&mut story, &[HONEST[0]]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn blocks_far_below_the_only_endorsed_one_are_proven_to_a_peer_that_was_away() {
+    let (mut stage, mut story) = pile_up_at_first_peer().await;
+    // A follower judges a message before it executes any of it, so the pile grows beyond its limit.
+    let before = story.entry;
+    let more = (0..20).map(|_| {
+        let batch = stage.batch(0);
+        Some(stage.liar.continue_story(&mut story, batch))
+    });
+    let more = more.collect();
+    stage.liar.append_after(before, HONEST[0], more, true).await;
+    let top = story.height;
+    let endorsement = wait_until("it has endorsed the last one", PATIENCE, || {
+        let heard = stage.liar.heard_from(HONEST[0])?.votes;
+        let mut votes = heard.iter().map(|vote| SignedVote::decode(vote).unwrap().vote);
+        votes.find(|vote| matches!(vote, Vote::Endorsement(vote) if vote.height == top))
+    });
+    tell(&stage, HONEST[0], &stage.liar.identity, &endorsement).await;
+    stage
+        .until_one(0, "all are final", |status| status.final_height == top)
+        .await;
+    stage.liar.fetch_block(HONEST[0], 1).await;
+    stage.liar.stop().await;
+    stage.network.start_peer(HONEST[1]);
+    stage.the_honest_order_a_request().await;
 }

@@ -216,10 +216,16 @@ async fn numbers_at_their_ends_harm_nobody() {
         assert_eq!(events, found, "from {from_height}, newest {newest}");
     }
     for (from_height, limit, found) in [(u64::MAX, u32::MAX, 0), (0, u32::MAX, 1), (1, 0, 0), (2, 1, 0)] {
-        let blocks = wire::FetchBlocksRequest { from_height, limit };
-        let reply = ask(&caller, "Peering/FetchBlocks", &blocks).await;
-        reply.is("blocks", Code::Ok, "");
-        assert_eq!(reply.messages.len(), found, "from {from_height}, at most {limit}");
+        for unproven in [false, true] {
+            let blocks = wire::FetchBlocksRequest {
+                from_height,
+                limit,
+                unproven,
+            };
+            let reply = ask(&caller, "Peering/FetchBlocks", &blocks).await;
+            reply.is("blocks", Code::Ok, "");
+            assert_eq!(reply.messages.len(), found, "from {from_height}, at most {limit}");
+        }
     }
     let many = wire::ForwardRequest {
         envelopes: vec![wire::ForwardedEnvelope::default(); 4097],

@@ -118,6 +118,9 @@ pub struct VersionState {
 pub struct StatementState {
     /// The first moment after what it bills, nanoseconds since the Unix epoch.
     pub until_nano: i64,
+    /// The height up to which it is computed.
+    #[serde(default)]
+    pub height: u64,
     /// Whether the customer has accepted it.
     pub is_accepted: bool,
     /// Whether its issuer has taken it back.
@@ -312,6 +315,11 @@ impl Exchange {
         if issued.height >= place.height || issued.until_nano > place.time_nano {
             return Err("a statement is about what is on the ledger already".to_owned());
         }
+        // Otherwise the next statement would "correct" what was billed already, and bill it again.
+        let before = self.statements.iter().rfind(|statement| !statement.is_cancelled);
+        if before.is_some_and(|before| issued.height < before.height) {
+            return Err("a statement's height must not be below that of the one before".to_owned());
+        }
         let is_digest = issued.digest.len() == 64
             && issued
                 .digest
@@ -323,6 +331,7 @@ impl Exchange {
         issued.extras.iter().try_for_each(Extra::check)?;
         self.statements.push(StatementState {
             until_nano: issued.until_nano,
+            height: issued.height,
             is_accepted: false,
             is_cancelled: false,
             disputed: BTreeSet::new(),

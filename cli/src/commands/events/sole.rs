@@ -60,7 +60,7 @@ impl<'a> Sole<'a> {
                         sanitise(known),
                         sanitise(found)
                     ),
-                    "give the whole id of the one you mean",
+                    "give the whole id of the one you mean, or add --collector ACTOR/NAME",
                 ));
             }
         }

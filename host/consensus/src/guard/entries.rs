@@ -70,6 +70,7 @@ impl Guard {
                 why: format!("it is more than {MAX_ABOVE_BLOCK} entries above that of the newest block"),
                 for_now: true,
                 is_early: true,
+                is_brief: false,
             })
         })
     }

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use openraft::Vote;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteResponse};
 use std::fmt;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// Bytes of entries up to which judging them takes less than handing them to another thread. Raft's own task waits for the
@@ -39,7 +40,12 @@ impl RaftNode {
             return Err(HandleError::TooLarge(body.len()));
         }
         let answer = match kind {
-            MessageKind::AppendEntries => encode(&self.append(authenticated, body).await?),
+            MessageKind::AppendEntries => {
+                let is_bare = body.len() <= JUDGED_AT_ONCE && is_bare_heartbeat(&body);
+                let answer = self.append(authenticated, body, is_bare).await;
+                self.count_message(!is_bare);
+                encode(&answer?)
+            }
             MessageKind::Vote => {
                 let request = self.guard.vote(authenticated, &body)?;
                 // Who stands has asked before, and a majority has answered that it hears no leader. Who stands all the same would only end a
@@ -64,15 +70,34 @@ impl RaftNode {
                 let poll = self.guard.poll(authenticated, &body)?;
                 encode(&(!self.is_led() && poll.last >= self.raft().data_metrics().borrow().last_log))
             }
-            MessageKind::Snapshot => encode(&self.install(authenticated, &body).await?),
+            MessageKind::Snapshot => {
+                let answer = self.install(authenticated, &body).await;
+                self.count_message(true);
+                encode(&answer?)
+            }
         };
         answer.map(Bytes::from).map_err(stopped)
     }
 
+    /// How many messages with entries or pointers this node has answered or refused. The number stands still while a long one is on its way.
+    pub fn log_messages(&self) -> u64 {
+        self.lasting.progress.messages.load(Ordering::Relaxed)
+    }
+
+    fn count_message(&self, is_about_log: bool) {
+        let messages = &self.lasting.progress.messages;
+        messages.fetch_add(u64::from(is_about_log), Ordering::Relaxed);
+    }
+
     /// Judges entries and gives them to Raft, one message at a time: the log must not change between the two steps.
-    async fn append(&self, sender: u64, body: Bytes) -> Result<AppendEntriesResponse<u64>, HandleError> {
+    async fn append(
+        &self,
+        sender: u64,
+        body: Bytes,
+        is_bare: bool,
+    ) -> Result<AppendEntriesResponse<u64>, HandleError> {
         let is_small = body.len() <= JUDGED_AT_ONCE;
-        let turn = match is_small && is_bare_heartbeat(&body) {
+        let turn = match is_bare {
             true => None,
             false => Some(self.appending.clone().lock_owned().await),
         };
@@ -112,6 +137,10 @@ impl RaftNode {
         let message = self.guard.snapshot(sender, body)?;
         let last = self.guard.point(&message).await?;
         self.heard(&message.vote);
+        if last.index <= self.applied_index() {
+            // The leader has no newer pointer, and sends this one again at once.
+            tokio::time::sleep(NOT_YET).await;
+        }
         let turn = self.appending.clone().lock_owned().await;
         self.guard.check_snapshot(last, &message.vote)?;
         let instance = self.instance();

@@ -27,7 +27,7 @@ impl RaftNode {
     /// Gives Raft the voters that the ledger names. A leader that is among them keeps the lead. A failure ends ordering: see
     /// [`fatal`](Self::fatal).
     pub async fn adopt_voters(&self) {
-        self.restart(Log::Kept).await;
+        self.restart(Log::Kept, async {}).await;
     }
 
     /// Waits until this node finds that its log must be [rewound](Self::rewind), and returns why.
@@ -46,6 +46,11 @@ impl RaftNode {
         Ok(last >= Some(log_id(entry)) && !is_purged && !holds(&self.lasting.log, entry, is_meant)?)
     }
 
+    /// Whether the log ends before a block's entry.
+    pub fn ends_before(&self, entry: &OrderedAt) -> bool {
+        self.raft().data_metrics().borrow().last_log < Some(log_id(entry))
+    }
+
     /// Index of the last entry that the application has executed or passed over.
     pub fn applied_index(&self) -> u64 {
         self.lasting.progress.applied.load(Ordering::Acquire)
@@ -54,16 +59,22 @@ impl RaftNode {
     /// Gives up all entries after that of the newest block, committed or not, and leaves the present term. A failure ends
     /// ordering: see [`fatal`](Self::fatal).
     pub async fn rewind(&self) {
-        self.restart(Log::Rewound).await;
+        self.rewind_after(async {}).await;
     }
 
-    async fn restart(&self, log: Log) {
+    /// Stops Raft, runs `work`, and then [rewinds](Self::rewind). No entry is applied meanwhile, so `work` may execute blocks.
+    pub async fn rewind_after(&self, work: impl Future<Output = ()>) {
+        self.restart(Log::Rewound, work).await;
+    }
+
+    async fn restart(&self, log: Log, work: impl Future<Output = ()>) {
         let _turn = self.appending.lock().await;
         let is_shut_down = self.is_shut_down.lock().await;
         if *is_shut_down || self.lasting.fatal.borrow().is_some() {
             return;
         }
         self.instance().retire().await;
+        work.await;
         match self.start_again(log).await {
             Ok(instance) => {
                 self.guard.restarted(&instance.members.voters);

@@ -144,6 +144,7 @@ impl Application for MemoryLedger {
                     index: entry.index,
                     why: "it is bad".to_owned(),
                     for_now: false,
+                    is_brief: false,
                     is_early: entry.payload.starts_with(b"bad early"),
                 });
             }

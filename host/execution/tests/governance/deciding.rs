@@ -4,8 +4,8 @@ use super::decide;
 use crate::common::deep;
 use crate::common::members::Members;
 use crate::common::stage::{Stage, approve, governance, limits, reject};
-use e2l_ledger::governance::{Change, NewActor, ProposalStatus, Proposing, function};
-use e2l_ledger::{Canonical, Limits, Policy, Signer, ValidationCode};
+use e2l_ledger::governance::{CALLS_PER_BLOCK, Change, NewActor, ProposalStatus, Proposing, function};
+use e2l_ledger::{Canonical, Digest, Limits, Policy, Signer, ValidationCode};
 
 #[test]
 fn an_actor_moves_its_peer_alone_a_few_times_a_day() {
@@ -35,6 +35,24 @@ fn the_reason_for_a_refusal_is_short_whatever_it_quotes() {
         let (code, reason) = stage.call(&members.admin, governance(&"é".repeat(2000), Vec::new()));
         assert_eq!(code, ValidationCode::ContractRejected);
         assert!(reason.len() <= 1024, "{} bytes", reason.len());
+    });
+}
+
+#[test]
+fn a_block_executes_a_few_governance_calls_of_an_actor() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        let calls = (0..=CALLS_PER_BLOCK).map(|_| stage.signed(&members.admin, approve(Digest::ZERO)));
+        let calls = calls.collect();
+        let mut outcomes = stage.block(calls);
+        let (_, reason) = outcomes.pop().unwrap();
+        assert!(reason.contains("call again"), "{reason}");
+        assert!(
+            outcomes
+                .iter()
+                .all(|(code, _)| *code == ValidationCode::UnknownProposal)
+        );
     });
 }
 

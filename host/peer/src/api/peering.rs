@@ -9,6 +9,7 @@ use crate::evidence::{check_placed_batch, hear_all, told};
 use crate::inquiry;
 use crate::node::Node;
 use crate::pool::{MAX_FORWARDED, Pooled, Taken};
+use crate::soundness::Unsound;
 use crate::standing;
 use crate::standpoint::standpoint;
 use bytes::Bytes;
@@ -235,9 +236,17 @@ impl Peering for PeeringApi {
         request: Request<FetchBlocksRequest>,
     ) -> Result<Response<Self::FetchBlocksStream>, Status> {
         self.caller(&request)?;
-        let FetchBlocksRequest { from_height, limit } = request.into_inner();
+        let FetchBlocksRequest {
+            from_height,
+            limit,
+            unproven,
+        } = request.into_inner();
         let first = from_height.max(1);
-        let newest = self.node.with_finality(|finality| finality.final_height());
+        let newest = match unproven {
+            true => self.node.newest().header.height,
+            false => self.node.with_finality(|finality| finality.final_height()),
+        };
+        let read = if unproven { unproven_reply } else { block_reply };
         let last = newest.min(
             first
                 .saturating_add(u64::from(limit.min(MAX_BLOCKS)))
@@ -249,8 +258,7 @@ impl Peering for PeeringApi {
                 return Ok(None);
             }
             let reader = node.clone();
-            let reply =
-                blocking(move || block_reply(&reader, height).map_err(|error| unsound(&reader, error)));
+            let reply = blocking(move || read(&reader, height).map_err(|error| unsound(&reader, error)));
             let reply = reply.await.map_err(|_| stopping())??;
             Ok(reply.map(|reply| (reply, (node, height + 1))))
         });
@@ -321,4 +329,12 @@ impl Peering for PeeringApi {
             standpoint,
         }))
     }
+}
+
+/// A block that is checked against this peer's own headers only.
+fn unproven_reply(node: &Node, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
+    Ok(node.store.view().block(height)?.map(|block| GetBlockReply {
+        block: block.encode().into(),
+        ..GetBlockReply::default()
+    }))
 }

@@ -62,6 +62,22 @@ pub fn status(node: &Node, raft: &RaftNode) -> StatusReply {
         trouble: trouble.unwrap_or_default(),
         certificate_expires: expiry.ends,
         certificate_is_due: expiry.is_due(unix_now()),
-        transactions: node.finalized().map_or(0, |finalized| finalized.at.transactions),
+        transactions: final_transactions(node),
     }
+}
+
+/// Transactions of all final blocks. After a start with unfinal blocks there is no final state yet, so those blocks are subtracted.
+fn final_transactions(node: &Node) -> u64 {
+    if let Some(finalized) = node.finalized() {
+        return finalized.at.transactions;
+    }
+    let (newest, final_height) = (
+        node.newest(),
+        node.with_finality(|finality| finality.final_height()),
+    );
+    // A header that cannot be read was not counted either.
+    let unfinal =
+        (final_height + 1..=newest.header.height).filter_map(|height| newest.view.header(height).ok()?);
+    let unfinal: u64 = unfinal.map(|header| u64::from(header.transactions)).sum();
+    newest.transactions.saturating_sub(unfinal)
 }

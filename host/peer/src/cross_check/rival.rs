@@ -27,6 +27,11 @@ impl Rival {
         })
     }
 
+    /// Whether the peer of this actor says that it has executed it.
+    pub fn is_executed_by(&self, actor: &str) -> bool {
+        self.is_executed && self.actor == actor
+    }
+
     /// What its leader is said to have signed.
     pub fn header(&self) -> &ProposalHeader {
         &self.proposal.statement

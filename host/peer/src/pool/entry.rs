@@ -4,6 +4,9 @@ use e2l_ledger::{Certificate, Digest, Envelope, Inspection, PackedEnvelope};
 use std::ops::{AddAssign, SubAssign};
 use std::sync::Arc;
 
+/// Memory that a call takes besides its names and its argument, bytes.
+const CALL_BYTES: usize = 128;
+
 /// An envelope whose sender, form and signature were checked.
 #[derive(Clone)]
 pub struct Pooled {
@@ -16,6 +19,11 @@ pub struct Pooled {
 }
 
 impl Pooled {
+    /// About the memory that it takes, bytes. Each envelope can have a certificate of its own, and even an empty call takes memory.
+    pub fn held(&self) -> usize {
+        self.envelope.size() + self.certificate.der().len() + CALL_BYTES * self.envelope.transactions()
+    }
+
     /// As it travels.
     pub fn packed(&self) -> PackedEnvelope {
         PackedEnvelope::with_groups(&self.envelope, self.inspection.groups.clone())
@@ -50,6 +58,7 @@ pub struct Entry {
     pub pooled: Pooled,
     pub digest: Digest,
     pub load: Load,
+    held: usize,
 }
 
 impl Entry {
@@ -61,6 +70,7 @@ impl Entry {
         Self {
             digest: pooled.envelope.signed_digest(),
             load,
+            held: pooled.held(),
             pooled,
         }
     }
@@ -72,12 +82,12 @@ impl Entry {
 
     /// What its turn costs its actor. A call counts as some hundred bytes, because even an empty one takes time and room in a block.
     pub fn cost(&self) -> u64 {
-        self.load.bytes + 256 * self.load.transactions
+        self.held as u64 + 128 * self.load.transactions
     }
 
     /// Bytes that it holds of the pool.
     pub fn held(&self) -> usize {
-        self.pooled.envelope.size()
+        self.held
     }
 }
 

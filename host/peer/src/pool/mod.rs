@@ -11,7 +11,7 @@ pub use entry::{Load, Pooled};
 
 use e2l_client::refusal;
 use e2l_client::wire::{Refusal, refusal::Reason};
-use e2l_ledger::governance::GOVERNANCE;
+use e2l_ledger::governance::{CALLS_PER_BLOCK, GOVERNANCE};
 use e2l_ledger::{
     Block, Canonical, Digest, Envelope, EnvelopeSource, Inspection, Member, PackedEnvelope, SenderHead,
     SignedBatch,
@@ -82,7 +82,7 @@ struct Request {
 struct Inner {
     queues: HashMap<Member, Queue>,
     requests: BTreeMap<Digest, Request>,
-    /// Counts requests that come and that are cut.
+    /// Counts requests that come and that are cut, and senders that enter the round.
     clock: u64,
     /// The clock when a request of each actor was last cut.
     last_cut: HashMap<String, u64>,
@@ -94,8 +94,8 @@ struct Inner {
     unproposed: Load,
     /// Bytes of each actor's batches.
     held_by: HashMap<String, usize>,
-    /// Senders with something to propose, each once.
-    round: Turns<Member>,
+    /// Senders with something to propose, each with a ticket. A place whose ticket the sender's queue does not have is left over, and is skipped.
+    round: Turns<(Member, u64)>,
     /// The lead under which what is forwarded was.
     forwarding: u64,
     /// Whether batches go before requests into the next block.
@@ -121,10 +121,9 @@ impl Inner {
         for (member, queue) in &mut self.queues {
             queue.unpropose();
             self.unproposed += queue.unproposed();
-            queue.in_round = queue.len() > 0;
-            if queue.in_round {
-                self.round.push(&member.actor, member.clone());
-            }
+            self.clock += 1;
+            queue.ticket = Some(self.clock);
+            self.round.push(&member.actor, (member.clone(), self.clock));
         }
     }
 
@@ -142,12 +141,14 @@ impl Inner {
     /// Takes requests that are not proposed, as long as there is room, and marks them proposed. Says whether all fit.
     ///
     /// Actors take turns, each with its oldest request. The actor that has waited longest begins, because one request may fill a block.
+    /// An actor's requests beyond [`CALLS_PER_BLOCK`] wait for the next block.
     fn cut_requests(&mut self, room: &mut Room, wanted: impl Fn(&Envelope) -> bool) -> (Vec<Pooled>, bool) {
         let waiting = self.requests.values_mut();
         let mut waiting: Vec<&mut Request> = waiting
             .filter(|request| !request.proposed && wanted(&request.entry.pooled.envelope))
             .collect();
-        let mut cut = Vec::new();
+        let mut cut: Vec<Pooled> = Vec::new();
+        let mut of_actor: HashMap<String, usize> = HashMap::new();
         loop {
             let turn =
                 |request: &Request| (self.last_cut.get(request.entry.actor()).copied(), request.arrived);
@@ -155,6 +156,11 @@ impl Inner {
                 return (cut, true);
             };
             let request = waiting.swap_remove(next);
+            let calls = of_actor.entry(request.entry.actor().to_owned()).or_default();
+            *calls += 1;
+            if *calls > CALLS_PER_BLOCK {
+                continue;
+            }
             if !room.take(request.entry.load) {
                 return (cut, false);
             }
@@ -175,9 +181,16 @@ impl Inner {
             unproposed,
             ..
         } = self;
-        while let Some(queue) = round.current().and_then(|member| queues.get_mut(&*member)) {
+        while let Some((member, ticket)) = round.current() {
+            let Some(queue) = queues
+                .get_mut(&*member)
+                .filter(|queue| queue.ticket == Some(*ticket))
+            else {
+                round.pop();
+                continue;
+            };
             let Some(next) = queue.next_to_propose() else {
-                queue.in_round = false;
+                queue.ticket = None;
                 round.pop();
                 continue;
             };
@@ -203,10 +216,19 @@ impl Inner {
 
     /// Drops a sender's queue if nothing waits in it. An actor can make up any number of senders.
     fn forget_if_empty(&mut self, sender: &Member) {
-        if self.queues.get(sender).is_some_and(|queue| queue.len() == 0)
-            && self.queues.remove(sender).is_some_and(|queue| queue.in_round)
-        {
-            self.round.remove(&sender.actor, sender);
+        if self.queues.get(sender).is_none_or(|queue| queue.len() > 0) {
+            return;
+        }
+        self.queues.remove(sender);
+        // Searching the round for each sender would take quadratic time.
+        if self.round.len() > 2 * self.queues.len() {
+            let Self { queues, round, .. } = self;
+            round.retain(|(member, ticket)| {
+                queues
+                    .get(member)
+                    .is_some_and(|queue| queue.ticket == Some(*ticket))
+            });
+            queues.shrink_to(2 * queues.len());
         }
     }
 
@@ -313,7 +335,7 @@ impl Pool {
             });
         }
         let (size, of_actor) = (
-            pooled.envelope.size(),
+            pooled.held(),
             inner.held_by.entry(header.sender.actor.clone()).or_default(),
         );
         if queue.held() + size > free
@@ -327,9 +349,12 @@ impl Pool {
         inner.held += entry.held();
         inner.unproposed += entry.load;
         queue.push(entry);
-        if !queue.in_round {
-            queue.in_round = true;
-            inner.round.push(&header.sender.actor, header.sender.clone());
+        if queue.ticket.is_none() {
+            inner.clock += 1;
+            queue.ticket = Some(inner.clock);
+            inner
+                .round
+                .push(&header.sender.actor, (header.sender.clone(), inner.clock));
         }
         Ok(Taken::Waiting)
     }
@@ -345,7 +370,7 @@ impl Pool {
         let own =
             entries.filter(|entry| entry.pooled.envelope.sender().actor == pooled.envelope.sender().actor);
         let (count, bytes) = own.fold((0, 0), |(count, bytes), entry| (count + 1, bytes + entry.held()));
-        let full = held + bytes + pooled.envelope.size() > self.options.max_bytes;
+        let full = held + bytes + pooled.held() > self.options.max_bytes;
         if full || inner.requests.len() + count >= self.options.max_requests {
             return Err(busy());
         }
@@ -437,10 +462,10 @@ impl Pool {
                 turns.pop();
                 continue;
             };
-            // Here the room counts envelopes, not their calls.
+            // Here the room counts envelopes, not their calls. Each travels with its certificate.
             if !room.take(Load {
                 transactions: 1,
-                ..entry.load
+                bytes: entry.load.bytes + entry.pooled.certificate.der().len() as u64,
             }) {
                 break;
             }
@@ -513,11 +538,14 @@ impl Pool {
             }
         }
         for (member, head) in heads {
-            let queue = inner.queues.entry(member).or_default();
+            let Some(queue) = inner.queues.get_mut(&member) else {
+                continue;
+            };
             for gone in [queue.advance(head), queue.drop_orphans()] {
                 inner.account(&gone);
                 gone_from_queues.extend(gone.entries);
             }
+            inner.forget_if_empty(&member);
         }
         drop(inner);
         Left {

@@ -16,8 +16,8 @@ pub struct Queue {
     held: usize,
     proposed: usize,
     forwarded: usize,
-    /// Whether the sender is in the round of those with something to propose.
-    pub in_round: bool,
+    /// The sender's ticket, if it is in the round of those with something to propose.
+    pub ticket: Option<u64>,
 }
 
 /// What left a queue.

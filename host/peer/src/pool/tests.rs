@@ -1,7 +1,7 @@
 //! Order, turns and bounds.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-use super::{Load, MAX_FORWARDED, Pool, PoolOptions, Pooled, Taken};
+use super::{CALLS_PER_BLOCK, Load, MAX_FORWARDED, Pool, PoolOptions, Pooled, Taken};
 use e2l_client::wire::{Refusal, refusal::Reason};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::{
@@ -105,7 +105,7 @@ fn one_that_floods_the_pool_holds_nobody_up() {
     names.sort();
     let expected = [("loud", 1), ("loud", 2), ("quiet", 1), ("quiet", 2)];
     assert_eq!(names, expected.map(|(name, number)| (name.to_owned(), number)));
-    let forwarded: Vec<_> = pool.to_forward(1, 10_000).iter().map(name_of).collect();
+    let forwarded: Vec<_> = pool.to_forward(1, 12_000).iter().map(name_of).collect();
     assert!(forwarded.contains(&("quiet".to_owned(), 2)), "{forwarded:?}");
 }
 
@@ -122,7 +122,7 @@ fn an_actor_with_many_senders_takes_neither_all_turns_nor_all_room() {
         );
     }
     let (_, held) = pool.load();
-    assert!((700_000..800_000).contains(&held), "three quarters: {held}");
+    assert!((750_000..820_000).contains(&held), "three quarters: {held}");
     let mut honest = Collector::of("user", "honest");
     for _ in 0..10 {
         take(&pool, honest.batch(5)).unwrap();
@@ -134,7 +134,7 @@ fn an_actor_with_many_senders_takes_neither_all_turns_nor_all_room() {
             .count()
     };
     assert_eq!(of_honest(pool.cut(1, events(200))), 10);
-    assert_eq!(of_honest(pool.to_forward(1, 40_000)), 10);
+    assert_eq!(of_honest(pool.to_forward(1, 60_000)), 10);
 }
 
 #[test]
@@ -173,7 +173,7 @@ fn no_more_is_forwarded_at_once_than_a_leader_takes() {
             take(&pool, collector.batch(1)).unwrap();
         }
     }
-    assert_eq!(pool.to_forward(1, 4 << 20).len(), MAX_FORWARDED);
+    assert_eq!(pool.to_forward(1, 8 << 20).len(), MAX_FORWARDED);
 }
 
 #[test]
@@ -188,6 +188,44 @@ fn a_sender_with_nothing_waiting_leaves_no_queue_behind() {
     pool.drop_envelope(&first.envelope);
     let mut inner = pool.inner.lock();
     assert!(inner.queues.is_empty() && inner.round.current().is_none());
+}
+
+#[test]
+fn senders_whose_batches_are_executed_leave_nothing_behind() {
+    let pool = Pool::new(PoolOptions::default());
+    take(&pool, Collector::new("waits").batch(1)).unwrap();
+    for number in 0..20 {
+        let batch = Collector::new(&format!("made-up-{number}")).batch(1);
+        if number % 2 == 0 {
+            take(&pool, batch.clone()).unwrap();
+        }
+        let block = block(&[&batch]);
+        pool.executed(&block, super::heads_after(&block));
+    }
+    let inner = pool.inner.lock();
+    assert!(inner.queues.len() == 1 && inner.round.len() <= 2);
+}
+
+#[test]
+fn certificates_count_in_the_pool_and_in_a_message_to_the_leader() {
+    let pool = Pool::new(PoolOptions::default());
+    let mut collector = Collector::new("c");
+    let batches: Vec<Pooled> = (0..10).map(|_| collector.batch(1)).collect();
+    let travels = batches[0].envelope.size() + batches[0].certificate.der().len();
+    batches.into_iter().for_each(|batch| drop(take(&pool, batch)));
+    assert!(pool.load().1 > 10 * travels as u64);
+    assert_eq!(pool.to_forward(1, 4 * travels).len(), 4);
+}
+
+#[test]
+fn a_block_gets_no_more_requests_of_an_actor_than_are_executed() {
+    let pool = Pool::new(PoolOptions::default());
+    let admin = Collector::new("admin");
+    for number in 0..10 {
+        take(&pool, request(&admin, number)).unwrap();
+    }
+    let cuts = [(); 2].map(|()| pool.cut(1, events(1000)).len());
+    assert_eq!(cuts, [CALLS_PER_BLOCK, 10 - CALLS_PER_BLOCK]);
 }
 
 /// A request of this number, as large as a block.
@@ -302,8 +340,8 @@ fn what_was_refused_goes_with_what_follows_it_and_may_come_again() {
 #[test]
 fn one_sender_leaves_room_for_the_next() {
     let mut loud = Collector::new("loud");
-    let size = loud.batch(10).envelope.size();
-    let mut loud = Collector::new("loud");
+    let size = loud.batch(10).held();
+    loud.head = SenderHead::default();
     let pool = Pool::new(PoolOptions {
         max_bytes: 12 * size,
         ..PoolOptions::default()

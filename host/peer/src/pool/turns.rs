@@ -51,15 +51,17 @@ impl<T> Turns<T> {
         self.0.retain(|_, share| !share.senders.is_empty());
     }
 
-    /// Removes a sender of this actor.
-    pub fn remove(&mut self, actor: &str, sender: &T)
-    where
-        T: PartialEq,
-    {
-        if let Some(share) = self.0.get_mut(actor) {
-            share.senders.retain(|other| other != sender);
-        }
+    /// Keeps only the senders that are `wanted`.
+    pub fn retain(&mut self, wanted: impl Fn(&T) -> bool) {
+        self.0
+            .values_mut()
+            .for_each(|share| share.senders.retain(&wanted));
         self.0.retain(|_, share| !share.senders.is_empty());
+    }
+
+    /// Number of senders.
+    pub fn len(&self) -> usize {
+        self.0.values().map(|share| share.senders.len()).sum()
     }
 
     fn least_served(&mut self) -> Option<&mut Share<T>> {

@@ -1,0 +1,51 @@
+//! Reads many short logs with few requests.
+
+use super::source::Source;
+use super::verifier::{LogRead, Verifier};
+
+/// Most entries of a short log.
+const SHORT_LOG: u32 = 16;
+/// Logs in one request. A peer answers for no more.
+const AT_ONCE: usize = 64;
+
+impl<S: Source> Verifier<S> {
+    /// Reads those of these logs that have at most 16 entries. The result has `None` for a longer log, and for one that the source has left
+    /// out: read it with [`log`](Self::log).
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn short_logs(
+        &self,
+        chaincode: &str,
+        logs: &[Vec<u8>],
+    ) -> Result<Vec<Option<LogRead>>, S::Error> {
+        let mut found = Vec::with_capacity(logs.len());
+        while let Some(rest) = logs.get(found.len()..).filter(|rest| !rest.is_empty()) {
+            let asked = &rest[..rest.len().min(AT_ONCE)];
+            let sent = self.source().first_pages(chaincode, asked, SHORT_LOG).await?;
+            if sent.is_empty() {
+                break;
+            }
+            for (log, page) in asked.iter().zip(sent) {
+                found.push(self.whole_log(&page, chaincode, log).await?);
+            }
+        }
+        found.resize(logs.len(), None);
+        Ok(found)
+    }
+
+    /// The log, if this first page has all its entries.
+    async fn whole_log(&self, sent: &[u8], chaincode: &str, log: &[u8]) -> Result<Option<LogRead>, S::Error> {
+        let (proof, page) = self.check_page(sent, chaincode, log, 0).await?;
+        if page.digests.len() as u64 != page.length {
+            return Ok(None);
+        }
+        self.may_be_newest(page.block.header.height)?;
+        self.is_of_chain(&page.block).await?;
+        Ok(Some(LogRead {
+            entries: proof.log_entries().collect(),
+            block: page.block,
+            proofs: vec![proof],
+        }))
+    }
+}
