@@ -7,5 +7,6 @@
 )]
 
 mod changed_statements;
+mod exchange;
 mod foreign_bills;
 mod kept;

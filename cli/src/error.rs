@@ -70,6 +70,12 @@ impl CliError {
         Self::usage(format!("cannot {doing} {}: {error}", path.display()), next)
     }
 
+    /// Adds a sentence to the next step.
+    pub fn and_next(mut self, more: &str) -> Self {
+        self.next = format!("{}. {more}", self.next);
+        self
+    }
+
     /// Adds where it happened.
     pub fn within(mut self, place: &str) -> Self {
         self.what = format!("{place}: {}", self.what);
@@ -152,7 +158,7 @@ impl From<ClientError> for CliError {
             ClientError::Address { .. } => (Exit::Usage, "correct the address in the genesis or profile"),
             ClientError::Unreachable { .. } | ClientError::NoPeer { .. } => (
                 Exit::Usage,
-                "start the peers (the demo's: `e2l demo`), or see who answers with `e2l peer status --all`",
+                "`e2l peer status --all` shows which peers answer, and whether the ledger moves; start those that do not run (the demo's: `e2l demo`)",
             ),
             ClientError::Timeout { .. } | ClientError::Disconnected { .. } => (
                 Exit::Usage,

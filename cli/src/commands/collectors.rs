@@ -48,7 +48,7 @@ pub async fn run(session: &Session) -> CliResult<()> {
         Column::new("STATE"),
         Column::new("HEARD LAST (UTC)"),
         Column::new("BATCH").right().optional(4),
-        Column::new("WAITING").right(),
+        Column::new("WAITING").right().optional(8),
         Column::new("LAG").right().optional(6),
         Column::new("ENGINE, PEERS CLOCK").right().optional(3),
         Column::new("GAPS").right(),

@@ -21,8 +21,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a page waits until the height as of which it is proven is final.
-const FINALITY_WAIT: Duration = Duration::from_secs(10);
+/// How long a page waits until the height as of which it is proven is final. Callers wait 10 s, and must still hear the reason.
+const FINALITY_WAIT: Duration = Duration::from_secs(8);
 /// Most changes of the configuration that are proven at once.
 const MAX_CHANGES: usize = 64;
 /// A page ends when its entries have this many bytes.

@@ -2,7 +2,7 @@
 
 use super::view::{FIELDS, StatusView};
 use crate::error::{CliError, CliResult};
-use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, sanitise, span, stamp};
+use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, sanitise, span, stamp, wrapped};
 use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_client::{ClientError, LedgerClient, PeerAddress};
@@ -80,21 +80,14 @@ fn print_people(view: &StatusView) -> CliResult<()> {
         ("checked", scrubbed(view)),
         ("certificate", certificate(view)),
     ];
-    for (name, value) in lines {
-        writeln!(
-            out,
-            "{} {}",
-            terminal.paint(Style::Bold, &format!("{name:<13}")),
-            sanitise(&value)
-        )?;
-    }
-    for alarm in &view.alarms {
-        writeln!(
-            out,
-            "{} {}",
-            terminal.paint(Style::Bad, &format!("{:<13}", "ALARM")),
-            sanitise(alarm)
-        )?;
+    let facts = lines.iter().map(|(name, value)| (Style::Bold, *name, value));
+    let alarms = view.alarms.iter().map(|alarm| (Style::Bad, "ALARM", alarm));
+    for (style, name, value) in facts.chain(alarms) {
+        let indent = " ".repeat(14);
+        let text = format!("{indent}{}", sanitise(value));
+        let text = wrapped(&text, terminal.width.unwrap_or(usize::MAX), &indent);
+        let name = terminal.paint(style, &format!("{name:<13}"));
+        writeln!(out, "{name} {}", text.trim_start())?;
     }
     writeln!(out)?;
     out.write_all(others(view, unix_now_nano()).render(terminal).as_bytes())?;
@@ -241,12 +234,12 @@ fn overview(answers: &[Answer]) -> Table {
         Column::new("ADDRESS").optional(1),
         Column::new("RAFT"),
         Column::new("LEDGER"),
-        Column::new("TERM").right(),
+        Column::new("TERM").right().optional(4),
         Column::new("FINAL").right(),
         Column::new("SEALED").right(),
         Column::new("APPLIED").right().optional(2),
         Column::new("TRANSACTIONS").right(),
-        Column::new("STATE ROOT").shrink(8),
+        Column::new("STATE ROOT").shrink(10).optional(3),
         Column::new("ALARMS").right(),
     ]);
     for answer in answers {

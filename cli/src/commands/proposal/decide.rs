@@ -3,7 +3,7 @@
 use super::executable;
 use super::read::{Seen, index, seen};
 use super::show::awaited;
-use crate::error::{CliError, CliResult};
+use crate::error::{CliError, CliResult, Exit};
 use crate::request::request;
 use crate::session::Session;
 use e2l_ledger::governance::{Decision, GOVERNANCE, ProposalRecord, ProposalStatus, function};
@@ -57,7 +57,12 @@ pub(super) async fn conclude(
     call: Call,
     (word, approves): (&str, bool),
 ) -> CliResult<()> {
-    let done = request(session, call).await?;
+    let done = request(session, call).await.map_err(|error| match error.exit() {
+        Exit::NotProven => error.and_next(&format!(
+            "The others need not wait for that: they can decide now, with `e2l proposal approve {id}`"
+        )),
+        _ => error,
+    })?;
     let code = done.result.code;
     let why = String::from_utf8_lossy(&done.result.output);
     let refused = || {

@@ -13,7 +13,12 @@ use std::sync::Arc;
 /// Actors that have still to decide, `None` if nothing waits for them.
 pub(crate) fn awaited(session: &Session, record: &ProposalRecord, height: u64) -> Option<String> {
     let config = session.config();
-    let actors: Vec<&str> = record.undecided(&config).collect();
+    let leaving = record.proposal.removed_alone();
+    let mut actors: Vec<&str> = record.undecided(&config).collect();
+    // An actor's own approval of its removal is needed only if the others are no majority.
+    if actors.iter().any(|actor| !leaving.contains(actor)) {
+        actors.retain(|actor| !leaving.contains(actor));
+    }
     (record.is_open(height) && !actors.is_empty()).then(|| actors.join(", "))
 }
 
@@ -87,7 +92,13 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     }
     if let Some(actors) = awaited(session, &record, height) {
         writeln!(out, "waits for     {actors}")?;
-        writeln!(out, "to approve    e2l proposal approve {:.12}", id.to_string())?;
+        // The start of an id is looked up in a final state.
+        let digits = if is_proven { 12 } else { 64 };
+        writeln!(
+            out,
+            "to approve    e2l proposal approve {:.digits$}",
+            id.to_string()
+        )?;
     }
     session.note(&match is_proven {
         true => format!("as of height {height}, proven against the genesis"),
