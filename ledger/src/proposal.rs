@@ -312,6 +312,14 @@ impl SignedProposal {
             self.certificates.len(),
             self.envelopes.len() as u64 + 1,
         )?;
+        // Reading one event of a block may cost reading all its certificates. The leader's own one comes on top.
+        over(
+            "bytes of certificates",
+            self.certificates.iter().map(Vec::len).sum(),
+            limits
+                .block_max_bytes
+                .saturating_add(crate::x509::MAX_BYTES as u64),
+        )?;
         // Neither counts towards a block's size, and a block that is too large for a message could never be read.
         for der in &self.certificates {
             over(

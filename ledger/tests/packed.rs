@@ -361,7 +361,12 @@ fn what_cannot_be_compressed_is_packed_all_the_same() {
 
 #[test]
 fn neither_a_name_nor_a_certificate_makes_a_block_too_large_to_send() {
-    for (name, certificate, words) in [(64, 8192, "sender's name"), (63, 8193, "one certificate")] {
+    let cases = [
+        (64, 8192, 1, "sender's name"),
+        (63, 8193, 1, "one certificate"),
+        (63, 8192, 300, "bytes of certificates"),
+    ];
+    for (name, certificate, count, words) in cases {
         let mut envelope = request(Vec::new());
         if let Envelope::Request(request) = &mut envelope {
             request.header.sender.name = "x".repeat(name);
@@ -379,8 +384,8 @@ fn neither_a_name_nor_a_certificate_makes_a_block_too_large_to_send() {
                 envelopes_root: Digest::ZERO,
                 envelopes: 1,
             },
-            certificates: vec![vec![0; certificate]],
-            envelopes: vec![Arc::new(envelope)],
+            certificates: vec![vec![0; certificate]; count],
+            envelopes: vec![Arc::new(envelope); count],
             signature: signature(),
         };
         let error = proposal.check(&Digest::ZERO, &Limits::default()).unwrap_err();

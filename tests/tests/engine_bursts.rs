@@ -29,12 +29,15 @@ async fn all_are_on_the_ledger(network: &Network) {
         let stats: Value = serde_json::from_slice(&std::fs::read(&stats).ok()?).ok()?;
         (stats["events"].as_u64()? >= EVENTS as u64).then_some(())
     });
-    let events = network.events("user");
-    // On a machine that is busy elsewhere the reading may be late enough for a doubt, which is said; nothing else is.
-    let numbers = events
-        .iter()
-        .filter_map(|event| event["attributes"]["number"].as_str());
-    let numbers: Vec<usize> = numbers.map(|number| number.parse().unwrap()).collect();
+    // On a busy machine the collector may also record a doubt. That counts as an event above, so the last one may be still to come.
+    let numbers = wait_until("the last one is final", PATIENCE, || {
+        let events = network.events("user");
+        let numbers = events
+            .iter()
+            .filter_map(|event| event["attributes"]["number"].as_str());
+        let numbers: Vec<usize> = numbers.map(|number| number.parse().unwrap()).collect();
+        numbers.contains(&(EVENTS - 1)).then_some(numbers)
+    });
     assert_eq!(numbers, (0..EVENTS).collect::<Vec<_>>());
 }
 

@@ -84,6 +84,12 @@ impl Ahead {
         compiled.recv().ok()
     }
 
+    /// Drops what came of a component, or is still to come.
+    pub(crate) fn forget(&mut self, digest: &Digest) {
+        self.begun.retain(|(begun, _)| begun != digest);
+        self.queue.withdraw(digest);
+    }
+
     fn thread(&mut self) -> bool {
         if !self.has_thread {
             let (runtime, queue) = (Arc::clone(&self.runtime), Arc::clone(&self.queue));

@@ -118,6 +118,11 @@ impl Chaincodes {
         }
     }
 
+    /// Frees a component that was compiled ahead. It is compiled again if it is needed after all.
+    pub(crate) fn forget_ahead(&mut self, digest: &Digest) {
+        self.ahead.forget(digest);
+    }
+
     /// Forgets what is neither active nor was asked for lately.
     pub(crate) fn retain(&mut self, config: &NetworkConfig) {
         const KEPT: usize = 16;

@@ -246,6 +246,9 @@ impl Governance<'_> {
         if verdict == Verdict::Rejected {
             let height = self.caller.height;
             record.outcome = ProposalStatus::Rejected { height };
+            for definition in record.proposal.definitions() {
+                self.chaincodes.forget_ahead(&definition.digest);
+            }
         }
         if verdict == Verdict::Approved
             && let Some(owner) = record.proposal.owner()
@@ -340,7 +343,7 @@ impl Governance<'_> {
             }
             // Also what is on the ledger already: the limits may be others now.
             if let Err(error) = check_contract(&bytes, &static_limits(&self.config.limits)) {
-                return refused(code_of(&error), error.to_string());
+                return refused(code_of(&error), error.for_the_ledger());
             }
             let key = StateKey::component(&digest);
             if !self.overlay.has(&key) {

@@ -27,7 +27,10 @@ impl BlockRun<'_> {
             Ok(prepared) => prepared,
             // The first time that it is compiled. Nothing else was left to be found out when it was proposed.
             Err(ExecutionError::Admission { name, source }) if source.is_verdict() => {
-                let reason = format!("chaincode `{name}`: {source}");
+                // The compiler's text may differ between peers, so it goes into the log only.
+                tracing::warn!(name, %source, "an approved component is refused");
+                let reason =
+                    format!("chaincode `{name}` cannot be compiled as a contract: the peers' logs say why");
                 return Ok(Err(refuse(ValidationCode::NotAContract, reason)));
             }
             Err(error) => return Err(error),

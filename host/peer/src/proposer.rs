@@ -1,6 +1,7 @@
 //! The leader's work: cuts proposals from the pool, signs them and hands them to Raft, a few at a time.
 
 mod brought;
+mod pace;
 
 use crate::admission::is_request_on_ledger;
 use crate::forwarder::refuse;
@@ -20,6 +21,7 @@ use e2l_ledger::{
     request_fits,
 };
 use futures::stream::{FuturesUnordered, StreamExt};
+use pace::Pace;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -29,23 +31,18 @@ const IN_FLIGHT: usize = 3;
 /// How long events may wait for the last block to be final, so that they share the next one: each block costs three
 /// peers some milliseconds, whatever is in it.
 const PACE: Duration = Duration::from_millis(20);
-/// Pause between blocks while too many wait to be final. It doubles after every [`GOVERNANCE_BLOCKS`]: a member that brings requests without
-/// end adds fewer than 320 blocks in a month, and an honest request waits at most a tenth of the time that has passed.
-const GOVERNANCE_PACE: Duration = Duration::from_secs(1);
-/// Blocks after which the pause doubles.
-const GOVERNANCE_BLOCKS: u64 = 16;
 /// How often a leader that waits for finality, or for a block to fill, looks again.
 const RECHECK: Duration = Duration::from_millis(5);
 
 /// Runs until the process ends.
 pub async fn propose(node: Arc<Node>, raft: Arc<RaftNode>, mut leadership: watch::Receiver<Leadership>) {
-    let mut signed = Signed::default();
+    let (mut signed, mut pace) = (Signed::default(), Pace::default());
     loop {
         let now = leadership.borrow_and_update().clone();
         if now.is_leader() && node.me.votes_under(&node.config()) {
             // Everything of earlier terms must be executed here before the chain can be continued.
             match raft.linearizable().await {
-                Ok(()) => lead(&node, &raft, now.term, &mut leadership, &mut signed).await,
+                Ok(()) => lead(&node, &raft, now.term, &mut leadership, &mut signed, &mut pace).await,
                 Err(error) => {
                     tracing::debug!(%error, "leadership is not confirmed yet");
                     tokio::time::sleep(RECHECK).await;
@@ -109,6 +106,7 @@ async fn lead(
     term: u64,
     leadership: &mut watch::Receiver<Leadership>,
     signed: &mut Signed,
+    pace: &mut Pace,
 ) {
     tracing::info!(term, "this peer leads");
     let tip = node.newest().header;
@@ -150,7 +148,7 @@ async fn lead(
             // The old voters must not commit a block that the new ones vote about.
             Cut::Soon
         } else {
-            cut(node, next, in_flight.len(), &head, &mut oldest)
+            cut(node, next, in_flight.len(), &head, &mut oldest, pace)
         };
         if let Cut::Now(envelopes) = cut {
             if !has_quota(node, next) {
@@ -240,7 +238,14 @@ enum Cut {
 
 /// Cuts at once when everything before is final; otherwise only full blocks, so that a flood fills them, and what has
 /// waited.
-fn cut(node: &Node, next: Next, in_flight: usize, head: &Head, oldest: &mut Option<Instant>) -> Cut {
+fn cut(
+    node: &Node,
+    next: Next,
+    in_flight: usize,
+    head: &Head,
+    oldest: &mut Option<Instant>,
+    pace: &mut Pace,
+) -> Cut {
     let config = node.config();
     let limits = &config.limits;
     let waiting = node.pool.unproposed(next.term);
@@ -257,16 +262,10 @@ fn cut(node: &Node, next: Next, in_flight: usize, head: &Head, oldest: &mut Opti
         transactions: limits.block_max_transactions,
         bytes: limits.block_max_bytes,
     };
-    let unfinal = head.height.saturating_sub(final_height);
-    if let Some(surplus) = unfinal.checked_sub(limits.max_unfinal_blocks) {
-        // Only this peer's blocks beyond the limit count, also those of earlier terms. Another leader may have piled up blocks to delay its removal.
-        let limit_at = final_height.saturating_add(limits.max_unfinal_blocks);
-        let own_blocks = node
-            .heights
-            .ordered_by(&node.me.raft_id().into_iter().collect(), limit_at);
-        let pace = governance_pace(surplus.min(own_blocks));
-        return cut_governance(node, (next, limit), in_flight, head, pace);
+    if head.height.saturating_sub(final_height) >= limits.max_unfinal_blocks {
+        return cut_governance(node, (next, limit), in_flight, pace);
     }
+    pace.reset();
     let full = waiting.transactions >= limit.transactions || waiting.bytes >= limit.bytes;
     let since = *oldest.get_or_insert_with(Instant::now);
     // Nobody waits for events to change the network, least of all that limit.
@@ -289,26 +288,21 @@ fn still_valid(node: &Node, next: Next, cut: Vec<Pooled>) -> Cut {
     if cut.is_empty() { Cut::Soon } else { Cut::Now(cut) }
 }
 
-/// Pause before the next block when so many more wait to be final than the limit says.
-fn governance_pace(surplus: u64) -> Duration {
-    let doublings = u32::try_from(surplus / GOVERNANCE_BLOCKS).unwrap_or(u32::MAX);
-    GOVERNANCE_PACE * 2_u32.saturating_pow(doublings)
-}
-
 /// While too many blocks wait to be final, the actors can still change the network: perhaps they wait for an actor that is gone, and
 /// that has to be removed.
-fn cut_governance(
-    node: &Node,
-    (next, limit): (Next, Load),
-    in_flight: usize,
-    head: &Head,
-    pace: Duration,
-) -> Cut {
-    let since_last = u64::try_from(now_nano().saturating_sub(head.time_nano)).map(Duration::from_nanos);
-    if in_flight > 0 || since_last.is_ok_and(|since| since < pace) {
+fn cut_governance(node: &Node, (next, limit): (Next, Load), in_flight: usize, pace: &mut Pace) -> Cut {
+    if in_flight > 0 {
         return Cut::Soon;
     }
-    still_valid(node, next, node.pool.cut_governance(next.term, limit))
+    let now = Instant::now();
+    let cut = node
+        .pool
+        .cut_governance(next.term, limit, |actor| pace.is_due(actor, now));
+    pace.note(
+        cut.iter().map(|pooled| pooled.envelope.sender().actor.as_str()),
+        now,
+    );
+    still_valid(node, next, cut)
 }
 
 /// Refuses requests that were within the limits when they were taken, and are not any more: no peer accepts a proposal with
@@ -392,28 +386,5 @@ fn build(
     InspectedProposal {
         proposal: SignedProposal::sign(header, certificates, envelopes, &*signer),
         inspections,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::unfinal::SURPLUS;
-
-    #[test]
-    fn requests_that_somebody_brings_without_end_make_few_blocks_that_wait() {
-        let (mut blocks, mut passed) = (0, Duration::ZERO);
-        let month = Duration::from_secs(30 * 24 * 3600);
-        while passed < month {
-            let pace = governance_pace(blocks);
-            assert!(
-                blocks < 32 || pace < passed / 10,
-                "{blocks} blocks, {pace:?} after {passed:?}"
-            );
-            passed += pace;
-            blocks += 1;
-        }
-        assert!(blocks < SURPLUS, "followers take no more: {blocks}");
-        assert_eq!(governance_pace(u64::MAX), GOVERNANCE_PACE * u32::MAX);
     }
 }

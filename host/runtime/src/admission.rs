@@ -69,6 +69,19 @@ impl AdmissionError {
     pub fn is_verdict(&self) -> bool {
         !matches!(self, Self::Host(_))
     }
+
+    /// The reason of [`check_contract`] as the ledger records it. A library's text is left out, because it can differ between processes.
+    pub fn for_the_ledger(&self) -> String {
+        let what = match self {
+            Self::Size { .. } | Self::ForeignImport(_) | Self::Limit { .. } | Self::World(_) => {
+                return self.to_string();
+            }
+            Self::NotAComponent(_) => "this is not a WebAssembly component",
+            Self::Invalid(_) => "the component is not valid under the network's engine profile",
+            Self::Compile(_) | Self::Host(_) => "the component cannot be compiled",
+        };
+        format!("{what}: build it with `e2l chaincode build`")
+    }
 }
 
 /// Counts of a component so far.

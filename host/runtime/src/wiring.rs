@@ -9,12 +9,13 @@ use wasmparser::component_types::{
 };
 use wasmparser::types::TypesRef;
 use wasmparser::{
-    BinaryReader, ComponentType, ComponentTypeRef, InstanceTypeDeclaration, Payload, TypeBounds,
+    BinaryReader, ComponentExternalKind, ComponentType, ComponentTypeRef, InstanceTypeDeclaration, Payload,
+    TypeBounds,
 };
 
 /// Most bytes of all such sections. A contract that uses every interface has about 2,000.
 const MAX_BYTES: u64 = 16 << 10;
-/// Most types and component instances. It also bounds how deeply they can refer to each other.
+/// Most types. It also bounds how deeply they can refer to each other.
 const MAX_TYPES: u64 = 256;
 
 /// Most parts of one type when all that it refers to is written out.
@@ -54,8 +55,19 @@ impl Wiring {
                 let content = component.get(range.clone()).unwrap_or_default();
                 self.type_section(&mut BinaryReader::new(content, range.start))
             }
-            Payload::ComponentInstanceSection(instances) => self.count(instances.count()),
-            Payload::CoreTypeSection(_) => needless(),
+            Payload::ComponentImportSection(imports) => imports
+                .clone()
+                .into_iter()
+                .try_for_each(|import| no_resource(Some(import.map_err(invalid)?.ty))),
+            // The compiler writes out every name of every exported instance, and instances of instances multiply them.
+            Payload::ComponentExportSection(exports) => exports.clone().into_iter().try_for_each(|export| {
+                let export = export.map_err(invalid)?;
+                match export.kind {
+                    ComponentExternalKind::Func | ComponentExternalKind::Type => no_resource(export.ty),
+                    _ => needless(),
+                }
+            }),
+            Payload::ComponentInstanceSection(_) | Payload::CoreTypeSection(_) => needless(),
             _ => Ok(()),
         }
     }
@@ -120,7 +132,7 @@ impl Wiring {
 
     fn count(&mut self, types: u32) -> Result<(), AdmissionError> {
         self.types += u64::from(types);
-        limit("types and component instances", self.types, MAX_TYPES)
+        limit("types", self.types, MAX_TYPES)
     }
 }
 
@@ -172,6 +184,13 @@ fn values(of: &ComponentDefinedType) -> Vec<Option<ComponentValType>> {
 /// Skips the next byte if it is this one.
 fn skip(reader: &mut BinaryReader<'_>, byte: u8) -> bool {
     reader.clone().read_u8().is_ok_and(|next| next == byte) && reader.read_u8().is_ok()
+}
+
+fn no_resource(ty: Option<ComponentTypeRef>) -> Result<(), AdmissionError> {
+    match ty {
+        Some(ComponentTypeRef::Type(TypeBounds::SubResource)) => needless(),
+        _ => Ok(()),
+    }
 }
 
 fn needless() -> Result<(), AdmissionError> {

@@ -400,3 +400,34 @@ fn types_that_would_overflow_the_stack_or_multiply_are_not_read() {
         );
     }
 }
+
+#[test]
+fn resources_and_instances_of_exports_are_refused() {
+    let name = b"event2ledger:ledger/state@1.0.0";
+    let imports_a_resource = [&[1, 0, name.len() as u8][..], name, &[3, 1]].concat();
+    // An instance with no exports: the first of a tree.
+    let bundles_exports = vec![1, 1, 0];
+    let exports_an_instance = vec![1, 0, 1, b'x', 5, 0, 0];
+    for (id, data) in [
+        (10, imports_a_resource),
+        (5, bundles_exports),
+        (11, exports_an_instance),
+    ] {
+        let mut component = wasm_encoder::Component::new();
+        component.section(&wasm_encoder::RawSection { id, data: &data });
+        let refused = check(&component.finish()).unwrap_err();
+        assert!(matches!(refused, AdmissionError::Limit { .. }), "{id}: {refused}");
+    }
+}
+
+#[test]
+fn the_ledger_records_no_text_of_a_library() {
+    for error in [
+        AdmissionError::NotAComponent,
+        AdmissionError::Invalid,
+        AdmissionError::Compile,
+    ] {
+        let reasons = ["id 1", "id 2"].map(|text| error(text.to_owned()).for_the_ledger());
+        assert_eq!(reasons[0], reasons[1]);
+    }
+}

@@ -67,5 +67,5 @@ impl SkeletonCache {
 }
 
 fn bytes_of(skeleton: &Skeleton) -> usize {
-    (skeleton.envelopes.len() + 1) * HEADER_BYTES + skeleton.certificates.iter().map(Vec::len).sum::<usize>()
+    (skeleton.envelopes.len() + 1) * HEADER_BYTES
 }

@@ -263,7 +263,7 @@ impl View {
         Err(self.database().corrupt(HEADERS, format!("height {height}"), why))
     }
 
-    /// The skeleton of a block, checked against its header.
+    /// The skeleton of a block, checked against its header. Its certificates are left out: they would fill the cache.
     pub(crate) fn skeleton(&self, height: u64) -> Result<Arc<Skeleton>, StoreError> {
         if let Some(skeleton) = self.0.skeletons.get(height) {
             return Ok(skeleton);
@@ -271,7 +271,10 @@ impl View {
         let header = self
             .header(height)?
             .ok_or_else(|| self.missing(HEADERS, height))?;
-        let skeleton = Arc::new(self.read_skeleton(&header)?);
+        let skeleton = Arc::new(Skeleton {
+            certificates: Vec::new(),
+            ..self.read_skeleton(&header)?
+        });
         self.0
             .skeletons
             .put(self.0.generation, height, Arc::clone(&skeleton));

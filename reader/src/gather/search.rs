@@ -2,13 +2,13 @@
 
 use super::period::DAYS_AT_ONCE;
 use super::{Gatherer, Recorder};
-use crate::verify::{Source, Summary, Unproven};
+use crate::verify::{LogRead, Source, Summary, Unproven};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::LogEntry;
 use e2l_ledger::attributes::SHORTENED;
 use e2l_ledger::event::logs::{of_day, recorded};
 use e2l_ledger::event::{Event, EventKind, Glance, Observation};
-use e2l_ledger::proof::PageEntry;
+use e2l_ledger::proof::{FinalHeader, PageEntry};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -103,18 +103,38 @@ impl<S: Source> Gatherer<'_, S> {
     /// # Errors
     /// There is no answer, or it is not proven.
     pub async fn search(&self, text: &str) -> Result<Objects, S::Error> {
-        let logs: Vec<_> = self.days_with_events().await?.into_iter().map(of_day).collect();
+        let days = self.days_with_events().await?.into_iter();
+        let logs: Vec<_> = days.map(|day| of_day(day).to_vec()).collect();
+        // A collector can date one event on each day since 1970, so short days are read together.
+        let short = self.verifier.short_logs(self.chaincode, &logs).await?;
         let days =
-            futures::stream::iter(&logs).map(|log| self.verifier.summary(self.chaincode, log, self.shelf));
+            futures::stream::iter(logs.iter().zip(short)).map(|(log, short)| self.objects_of_day(log, short));
         let mut days = std::pin::pin!(days.buffered(DAYS_AT_ONCE));
         let (mut objects, mut done) = (Objects::default(), 0);
-        while let Some((day, _, block)) = days.try_next().await? {
+        while let Some((day, block)) = days.try_next().await? {
             self.check_age(&block)?;
             objects.add_matches(day, text);
             done += 1;
             (self.progress)("day", done, logs.len() as u64);
         }
         Ok(objects)
+    }
+
+    /// The objects of a day's log. `whole` has its entries, if they were read already.
+    async fn objects_of_day(
+        &self,
+        log: &[u8],
+        whole: Option<LogRead>,
+    ) -> Result<(Objects, FinalHeader), S::Error> {
+        let Some(whole) = whole else {
+            let (objects, _, block) = self.verifier.summary(self.chaincode, log, self.shelf).await?;
+            return Ok((objects, block));
+        };
+        let mut objects = Objects::default();
+        for page in whole.proofs {
+            objects.push(page.entries)?;
+        }
+        Ok((objects, whole.block))
     }
 
     /// All events of some containers and the gaps of whole hosts, in the order of the ledger. Only collectors that `counts` accepts are read.

@@ -35,7 +35,7 @@ impl Pooled {
 pub struct Load {
     /// Transactions.
     pub transactions: u64,
-    /// Bytes, as [`Envelope::size`] counts them.
+    /// Bytes, as [`Envelope::size`] counts them, and those of the certificates that may have to go with them.
     pub bytes: u64,
 }
 
@@ -65,7 +65,7 @@ impl Entry {
     pub fn new(pooled: Pooled) -> Self {
         let load = Load {
             transactions: pooled.envelope.transactions() as u64,
-            bytes: pooled.envelope.size() as u64,
+            bytes: (pooled.envelope.size() + pooled.certificate.der().len()) as u64,
         };
         Self {
             digest: pooled.envelope.signed_digest(),

@@ -410,11 +410,12 @@ impl Pool {
         cut
     }
 
-    /// Of the same only the requests that may change the network.
-    pub fn cut_governance(&self, term: u64, limit: Load) -> Vec<Pooled> {
+    /// The same, but only requests that may change the network, and only of the actors that are `due`.
+    pub fn cut_governance(&self, term: u64, limit: Load, due: impl Fn(&str) -> bool) -> Vec<Pooled> {
         let mut inner = self.inner.lock();
         inner.propose_in(term);
-        let (cut, _) = inner.cut_requests(&mut Room::new(limit), is_governance);
+        let wanted = |envelope: &Envelope| is_governance(envelope) && due(&envelope.sender().actor);
+        let (cut, _) = inner.cut_requests(&mut Room::new(limit), wanted);
         cut
     }
 
@@ -462,10 +463,10 @@ impl Pool {
                 turns.pop();
                 continue;
             };
-            // Here the room counts envelopes, not their calls. Each travels with its certificate.
+            // Here the room counts envelopes, not their calls.
             if !room.take(Load {
                 transactions: 1,
-                bytes: entry.load.bytes + entry.pooled.certificate.der().len() as u64,
+                ..entry.load
             }) {
                 break;
             }
