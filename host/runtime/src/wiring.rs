@@ -20,6 +20,10 @@ const MAX_TYPES: u64 = 256;
 
 /// Most parts of one type when all that it refers to is written out.
 const MAX_PARTS: u64 = 1000;
+/// Most bytes of the names in such a type. wasmparser compares them all at each use.
+const MAX_NAME_BYTES: u64 = 4096;
+/// Most imports, exports and lifted or lowered functions. Each is a use of a type. A contract that uses every interface has about 30.
+const MAX_USES: u64 = 96;
 
 // First bytes of types and of declarations, from the component model's Binary.md.
 const RESOURCE: u8 = 0x3f;
@@ -33,6 +37,7 @@ const DECLARES_TYPE: u8 = 1;
 pub(crate) struct Wiring {
     bytes: u64,
     types: u64,
+    uses: u64,
     /// Types whose size is checked.
     measured: u32,
 }
@@ -50,6 +55,17 @@ impl Wiring {
         };
         self.bytes += range.len() as u64;
         limit("bytes of types, imports and exports", self.bytes, MAX_BYTES)?;
+        self.uses += u64::from(match section {
+            Payload::ComponentImportSection(imports) => imports.count(),
+            Payload::ComponentExportSection(exports) => exports.count(),
+            Payload::ComponentCanonicalSection(functions) => functions.count(),
+            _ => 0,
+        });
+        limit(
+            "imports, exports and lifted or lowered functions",
+            self.uses,
+            MAX_USES,
+        )?;
         match section {
             Payload::ComponentTypeSection(_) => {
                 let content = component.get(range.clone()).unwrap_or_default();
@@ -75,11 +91,17 @@ impl Wiring {
     /// Checks the types that were validated since the last call. A few bytes can describe a million parts, which wasmparser walks at each use.
     pub(crate) fn check_sizes(&mut self, types: TypesRef<'_>) -> Result<(), AdmissionError> {
         for index in self.measured..types.component_type_count() {
-            let (mut left, mut count) = (vec![types.component_any_type_at(index)], 1);
+            let (mut left, mut count, mut bytes) = (vec![types.component_any_type_at(index)], 1, 0);
             while let Some(next) = left.pop() {
                 let parts = parts(types, next);
                 count += parts.len() as u64;
                 limit("or more parts in one of its types", count, MAX_PARTS)?;
+                bytes += name_bytes(types, next) as u64;
+                limit(
+                    "or more bytes of names in one of its types",
+                    bytes,
+                    MAX_NAME_BYTES,
+                )?;
                 left.extend(parts.into_iter().flatten());
             }
         }
@@ -161,6 +183,22 @@ fn parts(types: TypesRef<'_>, of: ComponentAnyTypeId) -> Vec<Option<ComponentAny
         _ => None,
     };
     values.into_iter().map(defined).collect()
+}
+
+/// Bytes of the names of a type's direct parts.
+fn name_bytes(types: TypesRef<'_>, of: ComponentAnyTypeId) -> usize {
+    use ComponentDefinedType as Type;
+    match of {
+        ComponentAnyTypeId::Defined(id) => match &types[id] {
+            Type::Record(record) => record.fields.keys().map(|name| name.len()).sum(),
+            Type::Variant(variant) => variant.cases.keys().map(|name| name.len()).sum(),
+            Type::Flags(names) | Type::Enum(names) => names.iter().map(|name| name.len()).sum(),
+            _ => 0,
+        },
+        ComponentAnyTypeId::Func(id) => types[id].params.iter().map(|(name, _)| name.len()).sum(),
+        ComponentAnyTypeId::Instance(id) => types[id].exports.keys().map(|name| name.len()).sum(),
+        ComponentAnyTypeId::Resource(_) | ComponentAnyTypeId::Component(_) => 0,
+    }
 }
 
 /// The fields or cases of a value's type; `None` for a case without a value.

@@ -431,3 +431,25 @@ fn the_ledger_records_no_text_of_a_library() {
         assert_eq!(reasons[0], reasons[1]);
     }
 }
+
+#[test]
+fn long_names_and_many_uses_of_a_type_are_refused() {
+    // An enum with one case of 127 letters, and a tuple that has it 40 times.
+    let long_names = [&[2, 0x6d, 1, 127][..], &[b'n'; 127], &[0x6f, 40], &[0; 40]].concat();
+    let exports = (0..100).flat_map(|number| [0, 2, b'a' + number / 10, b'0' + number % 10, 3, 0, 0]);
+    let many_uses: Vec<u8> = [100].into_iter().chain(exports).collect();
+    for (sections, words) in [
+        (vec![(7, long_names)], "names"),
+        (vec![(7, vec![1, 0x7d]), (11, many_uses)], "exports"),
+    ] {
+        let mut component = wasm_encoder::Component::new();
+        for (id, data) in &sections {
+            component.section(&wasm_encoder::RawSection { id: *id, data });
+        }
+        let refused = check(&component.finish()).unwrap_err();
+        assert!(
+            matches!(refused, AdmissionError::Limit { what, .. } if what.contains(words)),
+            "{refused}"
+        );
+    }
+}

@@ -4,6 +4,7 @@ use super::day::{DAY, DayRecord, is_container, time_of};
 use super::fold::{FoldedDay, Sum};
 use super::seen::Seen;
 use super::{Gatherer, Question, Recorder};
+use crate::usage::Watch;
 use crate::verify::{Source, actors_of};
 use e2l_ledger::event::logs::{DAYS, collectors, of_day};
 use e2l_ledger::event::{Day, Event};
@@ -11,6 +12,7 @@ use e2l_ledger::{Domain, LogHead};
 use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// Part of the names on the shelf. Raise it when what is kept has another form, or when the same events come to something else.
 const VERSION: u32 = 5;
@@ -144,18 +146,39 @@ impl<S: Source> Gatherer<'_, S> {
         if let Some(kept) = kept.filter(|kept| !kept.has_any_of(apart))
             && self.is_head(day, &kept.rest.head).await
         {
-            let watches = self.own_words(&kept.rest.recorders).await?;
+            let watches = self.words_of(&kept.rest.recorders, question).await?;
             if kept.rests_on(&watches, time) {
                 return Ok(kept);
             }
         }
         let record = self.record(day).await?;
-        let watches = self.own_words(&record.recorders).await?;
+        let watches = self.words_of(&record.recorders, question).await?;
         let folded = FoldedDay::of(record, (time, period), &watches, sum, apart);
         if !is_part {
             self.keep(&name, || folded.write());
         }
         Ok(folded)
+    }
+
+    /// What these collectors say of themselves, in their order. Those that were not asked for are not read, and say nothing.
+    async fn words_of(
+        &self,
+        recorders: &[Recorder],
+        question: Question<'_>,
+    ) -> Result<Vec<Arc<Watch>>, S::Error> {
+        let counts = |one: &Recorder| question.recorded_by.is_none_or(|wanted| one.is(wanted));
+        let wanted: Vec<Recorder> = recorders.iter().filter(|one| counts(one)).cloned().collect();
+        let (mut read, nothing) = (
+            self.own_words(&wanted).await?.into_iter(),
+            Arc::<Watch>::default(),
+        );
+        let word = |one| {
+            counts(one)
+                .then(|| read.next())
+                .flatten()
+                .unwrap_or_else(|| nothing.clone())
+        };
+        Ok(recorders.iter().map(word).collect())
     }
 
     /// Whether a day's log still ends with this head. If the peer is behind or has another log the answer is no, and the day is read again.
