@@ -18,6 +18,9 @@ const ALLOWED: [&str; 4] = [
     "event2ledger:ledger/types@1.0.0",
 ];
 
+/// Most arguments of all direct calls together.
+const MAX_ARGUMENTS: u64 = 2_000_000;
+
 /// Why a component is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum AdmissionError {
@@ -94,6 +97,7 @@ struct Counts {
     globals: u64,
     code_bytes: u64,
     work: u64,
+    arguments: u64,
 }
 
 /// Checks all that can be known of a component without compiling it: some milliseconds, where compiling takes tens to
@@ -167,6 +171,8 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
                 work.total(),
                 limits.function_work,
             )?;
+            counts.arguments += work.arguments;
+            limit("arguments in all calls", counts.arguments, MAX_ARGUMENTS)?;
             counts.work += work.total();
             limit("units of work for the compiler", counts.work, limits.work)?;
         }

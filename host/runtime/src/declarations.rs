@@ -4,7 +4,7 @@
 use crate::admission::{AdmissionError, invalid, limit};
 use wasmparser::{DataKind, Payload};
 
-/// Most types, exports and data segments of all modules, each. One takes the compiler up to 30 KB.
+/// Most types, exports, data segments and custom sections of all modules, each. One takes the compiler up to 30 KB.
 const MAX_COUNT: u64 = 2_000;
 /// Most bytes of all element sections, and of all global sections. One byte takes the compiler up to 3 KB.
 const MAX_SECTION_BYTES: u64 = 16 << 10;
@@ -19,6 +19,7 @@ pub(crate) struct Declarations {
     data_segments: u64,
     element_bytes: u64,
     global_bytes: u64,
+    custom_sections: u64,
 }
 
 impl Declarations {
@@ -32,6 +33,7 @@ impl Declarations {
             Payload::ExportSection(section) => self.exports += u64::from(section.count()),
             Payload::ElementSection(section) => self.element_bytes += section.range().len() as u64,
             Payload::GlobalSection(section) => self.global_bytes += section.range().len() as u64,
+            Payload::CustomSection(_) => self.custom_sections += 1,
             Payload::DataSection(section) => {
                 self.data_segments += u64::from(section.count());
                 for segment in section.clone() {
@@ -45,6 +47,7 @@ impl Declarations {
         }
         limit("function types", self.types, MAX_COUNT)?;
         limit("exports of modules", self.exports, MAX_COUNT)?;
+        limit("custom sections", self.custom_sections, MAX_COUNT)?;
         limit("data segments", self.data_segments, MAX_COUNT)?;
         limit("bytes of element segments", self.element_bytes, MAX_SECTION_BYTES)?;
         limit("bytes of globals", self.global_bytes, MAX_SECTION_BYTES)

@@ -13,7 +13,7 @@ const MAX_WASM_STACK: usize = 16 << 20;
 pub const REQUIRED_STACK_BYTES: usize = MAX_WASM_STACK + (8 << 20);
 
 /// Counts the rules of admission: what is refused, and in which words, is part of a proposal's result.
-const ADMISSION: u32 = 9;
+const ADMISSION: u32 = 10;
 
 /// Fuel per byte that a host call copies, and per host call: a byte copied and hashed costs about as much as
 /// an instruction, a call some hundreds.

@@ -21,6 +21,8 @@ pub(crate) struct Work {
     branches: u64,
     /// Most operands on the stack at a time.
     pub operands: u64,
+    /// Arguments of all its direct calls. The validator checks each, and a call takes two bytes.
+    pub arguments: u64,
     /// Parameters and locals.
     locals: u64,
     /// The open blocks: whether each is a loop.
@@ -49,6 +51,10 @@ impl Work {
             let (operator, at) = operators.read_with_offset()?;
             function.op(at, &operator)?;
             work.note(&operator);
+            if matches!(operator, Operator::Call { .. }) {
+                let arity = operator.operator_arity(&*function);
+                work.arguments += arity.map_or(0, |(arguments, _)| u64::from(arguments));
+            }
             work.operands = work.operands.max(function.operand_stack_height().into());
         }
         operators.finish()?;

@@ -3,8 +3,8 @@
 use crate::admission::{AdmissionError, features, invalid};
 use std::sync::LazyLock;
 use wasmparser::component_types::{ComponentAnyTypeId, ComponentEntityType, ComponentItem, ComponentType};
-use wasmparser::types::TypesRef;
-use wasmparser::{BinaryReaderError, ComponentImport, Parser, Payload, Validator};
+use wasmparser::types::{Types, TypesRef};
+use wasmparser::{BinaryReaderError, ComponentImport, Parser, Payload, ValidPayload, Validator};
 use wit_parser::Resolve;
 
 /// The interface of contracts, as binary WIT: each world is the type of a component.
@@ -33,11 +33,7 @@ pub(crate) fn check(component: &[u8]) -> Result<(), AdmissionError> {
     let wit = WIT.as_ref().map_err(|why| AdmissionError::World(why.clone()))?;
     // Types are compared within one validator only.
     let mut validator = Validator::new_with_features(features());
-    let mut types = |bytes| {
-        validator.reset();
-        validator.validate_all(bytes)
-    };
-    let (offered, found) = (types(wit).map_err(invalid)?, types(component).map_err(invalid)?);
+    let (offered, found) = (types(&mut validator, wit)?, types(&mut validator, component)?);
     let (offered, found) = (offered.as_ref(), found.as_ref());
     for (name, more) in WORLDS {
         let Some(world) = world(offered, name) else {
@@ -57,6 +53,18 @@ pub(crate) fn check(component: &[u8]) -> Result<(), AdmissionError> {
         }
     }
     Ok(())
+}
+
+/// The types of a component. The bodies of its functions are not validated again.
+fn types(validator: &mut Validator, component: &[u8]) -> Result<Types, AdmissionError> {
+    validator.reset();
+    let mut last = None;
+    for payload in Parser::new(0).parse_all(component) {
+        if let ValidPayload::End(types) = validator.payload(&payload.map_err(invalid)?).map_err(invalid)? {
+            last = Some(types);
+        }
+    }
+    last.ok_or_else(|| AdmissionError::NotAComponent("it has no end".to_owned()))
 }
 
 /// The type of the components of a world.

@@ -453,3 +453,26 @@ fn long_names_and_many_uses_of_a_type_are_refused() {
         );
     }
 }
+
+#[test]
+fn calls_with_many_arguments_are_bounded_also_where_nothing_reaches_them() {
+    let (mut types, mut functions, mut code) =
+        (TypeSection::new(), FunctionSection::new(), CodeSection::new());
+    types.ty().function([ValType::I32; 64], []);
+    functions.function(0);
+    let mut body = Function::new([]);
+    body.instruction(&Instruction::Unreachable);
+    for _ in 0..40_000 {
+        body.instruction(&Instruction::Call(0));
+    }
+    code.function(body.instruction(&Instruction::End));
+    let (mut module, mut component) = (Module::new(), wasm_encoder::Component::new());
+    component.section(&wasm_encoder::ModuleSection(
+        module.section(&types).section(&functions).section(&code),
+    ));
+    let refused = check(&component.finish()).unwrap_err();
+    assert!(
+        refused.to_string().contains("arguments in all calls"),
+        "{refused}"
+    );
+}

@@ -2,7 +2,7 @@
 
 use super::period::DAYS_AT_ONCE;
 use super::{Gatherer, Recorder};
-use crate::verify::{LogRead, Source, Summary, Unproven};
+use crate::verify::{LogRead, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::LogEntry;
 use e2l_ledger::attributes::SHORTENED;
@@ -105,17 +105,19 @@ impl<S: Source> Gatherer<'_, S> {
     pub async fn search(&self, text: &str) -> Result<Objects, S::Error> {
         let days = self.days_with_events().await?.into_iter();
         let logs: Vec<_> = days.map(|day| of_day(day).to_vec()).collect();
-        // A collector can date one event on each day since 1970, so short days are read together.
-        let short = self.verifier.short_logs(self.chaincode, &logs).await?;
-        let days =
-            futures::stream::iter(logs.iter().zip(short)).map(|(log, short)| self.objects_of_day(log, short));
-        let mut days = std::pin::pin!(days.buffered(DAYS_AT_ONCE));
         let (mut objects, mut done) = (Objects::default(), 0);
-        while let Some((day, block)) = days.try_next().await? {
-            self.check_age(&block)?;
-            objects.add_matches(day, text);
-            done += 1;
-            (self.progress)("day", done, logs.len() as u64);
+        // A collector can date one event on each day since 1970, so short days are read together.
+        for some in logs.chunks(SHORT_LOGS_AT_ONCE) {
+            let short = self.verifier.short_logs(self.chaincode, some).await?;
+            let days = futures::stream::iter(some.iter().zip(short))
+                .map(|(log, short)| self.objects_of_day(log, short));
+            let mut days = std::pin::pin!(days.buffered(DAYS_AT_ONCE));
+            while let Some((day, block)) = days.try_next().await? {
+                self.check_age(&block)?;
+                objects.add_matches(day, text);
+                done += 1;
+                (self.progress)("day", done, logs.len() as u64);
+            }
         }
         Ok(objects)
     }

@@ -17,6 +17,7 @@ pub use chained::Chained;
 pub use checkpoint::Checkpoint;
 pub use configurations::{actors_of, learn_changes, learn_changes_from};
 pub use log_pages::{LogPages, Page};
+pub(crate) use short_logs::SHORT_LOGS_AT_ONCE;
 pub use source::{Heights, SentBlock, SentCode, SentHead, Source};
 pub use summary::Shelf;
 pub(crate) use summary::Summary;

@@ -6,7 +6,7 @@ use super::verifier::{LogRead, Verifier};
 /// Most entries of a short log.
 const SHORT_LOG: u32 = 16;
 /// Logs in one request. A peer answers for no more.
-const AT_ONCE: usize = 64;
+pub(crate) const SHORT_LOGS_AT_ONCE: usize = 64;
 
 impl<S: Source> Verifier<S> {
     /// Reads those of these logs that have at most 16 entries. The result has `None` for a longer log, and for one that the source has left
@@ -21,7 +21,7 @@ impl<S: Source> Verifier<S> {
     ) -> Result<Vec<Option<LogRead>>, S::Error> {
         let mut found = Vec::with_capacity(logs.len());
         while let Some(rest) = logs.get(found.len()..).filter(|rest| !rest.is_empty()) {
-            let asked = &rest[..rest.len().min(AT_ONCE)];
+            let asked = &rest[..rest.len().min(SHORT_LOGS_AT_ONCE)];
             let sent = self.source().first_pages(chaincode, asked, SHORT_LOG).await?;
             if sent.is_empty() {
                 break;

@@ -72,6 +72,8 @@ pub struct Left {
 /// A request of an admin.
 struct Request {
     entry: Entry,
+    /// Digest of the key that has signed it.
+    key: Digest,
     /// The pool's clock when it came.
     arrived: u64,
     proposed: bool,
@@ -86,6 +88,8 @@ struct Inner {
     clock: u64,
     /// The clock when a request of each actor was last cut.
     last_cut: HashMap<String, u64>,
+    /// The same for each key that has requests waiting. Whoever has stolen one must not hold up its actor's other admins.
+    last_cut_of_key: HashMap<Digest, u64>,
     /// Bytes of all.
     held: usize,
     /// The term that what is proposed was proposed in, as the leader.
@@ -140,7 +144,7 @@ impl Inner {
 
     /// Takes requests that are not proposed, as long as there is room, and marks them proposed. Says whether all fit.
     ///
-    /// Actors take turns, each with its oldest request. The actor that has waited longest begins, because one request may fill a block.
+    /// Actors take turns, and so do the keys of each, with their oldest requests. The actor that has waited longest begins, because one request may fill a block.
     /// An actor's requests beyond [`CALLS_PER_BLOCK`] wait for the next block.
     fn cut_requests(&mut self, room: &mut Room, wanted: impl Fn(&Envelope) -> bool) -> (Vec<Pooled>, bool) {
         let waiting = self.requests.values_mut();
@@ -150,8 +154,14 @@ impl Inner {
         let mut cut: Vec<Pooled> = Vec::new();
         let mut of_actor: HashMap<String, usize> = HashMap::new();
         loop {
-            let turn =
-                |request: &Request| (self.last_cut.get(request.entry.actor()).copied(), request.arrived);
+            let turn = |request: &Request| {
+                let of_actor = self.last_cut.get(request.entry.actor()).copied();
+                (
+                    of_actor,
+                    self.last_cut_of_key.get(&request.key).copied(),
+                    request.arrived,
+                )
+            };
             let Some(next) = (0..waiting.len()).min_by_key(|place| turn(waiting[*place])) else {
                 return (cut, true);
             };
@@ -168,6 +178,7 @@ impl Inner {
             self.unproposed -= request.entry.load;
             self.clock += 1;
             self.last_cut.insert(request.entry.actor().to_owned(), self.clock);
+            self.last_cut_of_key.insert(request.key, self.clock);
             cut.push(request.entry.pooled.clone());
         }
     }
@@ -207,6 +218,9 @@ impl Inner {
 
     fn remove_request(&mut self, id: &Digest) -> Option<Entry> {
         let request = self.requests.remove(id)?;
+        if self.requests.values().all(|other| other.key != request.key) {
+            self.last_cut_of_key.remove(&request.key);
+        }
         self.held -= request.entry.held();
         if !request.proposed {
             self.unproposed -= request.entry.load;
@@ -381,6 +395,7 @@ impl Pool {
         inner.requests.insert(
             id,
             Request {
+                key: entry.pooled.certificate.key_digest(),
                 entry,
                 arrived: inner.clock,
                 proposed: false,

@@ -152,6 +152,18 @@ fn a_request_waits_for_one_of_another_actor_at_most() {
 }
 
 #[test]
+fn a_stolen_key_does_not_hold_up_its_actors_other_admin() {
+    let pool = Pool::new(PoolOptions::default());
+    let (stolen, other) = (Collector::new("stolen"), Collector::new("other"));
+    for number in 0..100 {
+        take(&pool, request(&stolen, number)).unwrap();
+    }
+    take(&pool, request(&other, 0)).unwrap();
+    let cut = pool.cut(1, events(2));
+    assert_eq!(cut[1].envelope.sender().name, "other");
+}
+
+#[test]
 fn batches_behind_one_that_a_block_has_replaced_are_not_proposed() {
     let pool = Pool::new(PoolOptions::default());
     let mut collector = Collector::new("two-faced");
