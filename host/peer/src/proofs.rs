@@ -253,8 +253,9 @@ pub(crate) fn final_header_with(
         let after = changed.as_ref().unwrap_or(&quorum);
         if endorsed > height {
             descendants.push(header_at(endorsed)?);
-            // Signatures are costly, and most of these heights lack an actor's vote altogether.
-            let votes = store.votes(endorsed)?;
+            // Signatures are costly, and most of these heights lack an actor's endorsement altogether.
+            let mut votes = store.votes(endorsed)?;
+            votes.retain(|(_, vote)| matches!(vote.vote, Vote::Endorsement(_)));
             if !quorum.is_met(after, |actor| votes.iter().any(|(voter, _)| voter == actor)) {
                 continue;
             }
