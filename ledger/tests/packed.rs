@@ -385,7 +385,7 @@ fn neither_a_name_nor_a_certificate_makes_a_block_too_large_to_send() {
                 envelopes: 1,
             },
             certificates: vec![vec![0; certificate]; count],
-            envelopes: vec![Arc::new(envelope); count],
+            envelopes: std::iter::repeat_n(Arc::new(envelope), count).collect(),
             signature: signature(),
         };
         let error = proposal.check(&Digest::ZERO, &Limits::default()).unwrap_err();

@@ -40,8 +40,8 @@ impl Work {
         body: &FunctionBody<'_>,
     ) -> wasmparser::Result<Self> {
         let mut reader = body.get_binary_reader();
-        function.read_locals(&mut reader)?;
         reader.set_features(features());
+        function.read_locals(&mut reader)?;
         let mut operators = OperatorsReader::new(reader);
         let mut work = Self {
             locals: function.len_locals().into(),

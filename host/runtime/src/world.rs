@@ -58,8 +58,9 @@ pub(crate) fn check(component: &[u8]) -> Result<(), AdmissionError> {
 /// The types of a component. The bodies of its functions are not validated again.
 fn types(validator: &mut Validator, component: &[u8]) -> Result<Types, AdmissionError> {
     validator.reset();
-    let mut last = None;
-    for payload in Parser::new(0).parse_all(component) {
+    let (mut parser, mut last) = (Parser::new(0), None);
+    parser.set_features(features());
+    for payload in parser.parse_all(component) {
         if let ValidPayload::End(types) = validator.payload(&payload.map_err(invalid)?).map_err(invalid)? {
             last = Some(types);
         }
