@@ -237,3 +237,17 @@ async fn operators_leave_out_a_peer_that_goes_on_naming_a_rival() {
         .await
         .unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_has_signed_another_block_is_waited_for_while_it_restarts() {
+    let mut stage = stage().await;
+    let (block, rival) = (first_block(&mut stage, 0, 0), first_block(&mut stage, 1, 0));
+    stage.liar.append(HONEST[0], vec![block], true).await;
+    first_peer_executes(&stage).await;
+    // Its votes reach the other peer. No status shows votes of heights to come.
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    stage.network.stop_peer(HONEST[0]);
+    stage.liar.append(HONEST[1], vec![rival], true).await;
+    stage.network.start_peer(HONEST[0]);
+    both_go_on_with_the_block(&mut stage).await;
+}

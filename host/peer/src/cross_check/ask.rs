@@ -61,9 +61,18 @@ async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Opt
             waited += LOOK;
         }
     };
+    let answered = async {
+        loop {
+            match link.cross_check(request.clone(), DISSENTING).await {
+                // It has signed another proposal, and may merely be restarting.
+                Err(_) if dissents(node, link, height, proposals) => tokio::time::sleep(LOOK).await,
+                reply => return reply.ok(),
+            }
+        }
+    };
     let reply = tokio::select! {
         biased;
-        reply = link.cross_check(request, DISSENTING) => reply.ok(),
+        reply = tokio::time::timeout(DISSENTING, answered) => reply.ok().flatten(),
         () = given_up => None,
     };
     node.intentions.on_answer(link.peer.raft_id, reply.is_some());
