@@ -130,7 +130,7 @@ impl<'a, S: Source> Biller<'a, S> {
         self.again_by(record, number, None).await
     }
 
-    /// The same by other rules than the issuer has named.
+    /// Computes an issued statement again. `rules` replaces the version of the rules that its issuer has named.
     async fn again_by(
         &self,
         record: &Record,

@@ -129,7 +129,7 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(())
     }
 
-    /// The same for the containers' own logs.
+    /// Reads the short ones among these containers' logs together.
     async fn read_lives(&mut self, logs: BTreeSet<Vec<u8>>) -> Result<(), H::Error> {
         let (logs, began) = (self.lives.unread(logs), self.histories.now());
         let read = self.histories.short_logs(&logs).await?;

@@ -38,7 +38,7 @@ struct Objection {
     for_now: bool,
     /// Whether blocks that this peer has still to execute decide on it.
     is_early: bool,
-    /// Whether endorsements that are on their way may end it.
+    /// Whether the proposal may become acceptable in a moment, when delayed endorsements arrive.
     is_brief: bool,
 }
 

@@ -21,7 +21,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a page waits until the height as of which it is proven is final. Callers wait 10 s, and must still hear the reason.
+/// How long a proven read waits for its block to become final. Clients give up after 10 s, so this is shorter: they then get the reason.
 const FINALITY_WAIT: Duration = Duration::from_secs(8);
 /// Most changes of the configuration that are proven at once.
 const MAX_CHANGES: usize = 64;

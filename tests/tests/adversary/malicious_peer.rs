@@ -342,7 +342,7 @@ impl MaliciousPeer {
             .await;
     }
 
-    /// The same after the entry with this index.
+    /// Appends like [`append`](Self::append), but after the entry with this index.
     pub async fn append_after(&self, entry: u64, actor: &str, payloads: Vec<Option<Bytes>>, commits: bool) {
         let (term, me) = (self.term(), self.raft_id);
         let body = forge::append((term, me), (term, me, entry), payloads, commits).unwrap();

@@ -9,7 +9,7 @@ use e2l_tests::{HostClock, PATIENCE};
 
 const HOUR: i64 = 3_600;
 
-/// The first peer's clock is an hour ahead for a moment. It takes a void proposal of that time, and block 2 after it.
+/// The first peer's clock is ahead for a moment. It then accepts a void proposal that is dated an hour ahead, and block 2 after it.
 async fn block_above_a_bad_entry(endorses: bool) -> (Stage, HostClock) {
     let (mut stage, clock) = (Stage::set("majority").await, HostClock::new());
     stage.network.stop_peer(HONEST[0]);

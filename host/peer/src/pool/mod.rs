@@ -88,7 +88,7 @@ struct Inner {
     clock: u64,
     /// The clock when a request of each actor was last cut.
     last_cut: HashMap<String, u64>,
-    /// The same for each key that has requests waiting. Whoever has stolen one must not hold up its actor's other admins.
+    /// The clock when a request of each key was last cut. Keys take turns, so that a stolen key cannot hold up its actor's other admins.
     last_cut_of_key: HashMap<Digest, u64>,
     /// Bytes of all.
     held: usize,
@@ -98,7 +98,7 @@ struct Inner {
     unproposed: Load,
     /// Bytes of each actor's batches.
     held_by: HashMap<String, usize>,
-    /// Senders with something to propose, each with a ticket. A place whose ticket the sender's queue does not have is left over, and is skipped.
+    /// Senders with something to propose, each with a ticket. An entry is stale, and is skipped, if the sender's queue has another ticket.
     round: Turns<(Member, u64)>,
     /// The lead under which what is forwarded was.
     forwarding: u64,
@@ -425,7 +425,7 @@ impl Pool {
         cut
     }
 
-    /// The same, but only requests that may change the network, and only of the actors that are `due`.
+    /// Cuts like [`cut`](Self::cut), but takes only calls to the governance, and only from actors that are `due`.
     pub fn cut_governance(&self, term: u64, limit: Load, due: impl Fn(&str) -> bool) -> Vec<Pooled> {
         let mut inner = self.inner.lock();
         inner.propose_in(term);

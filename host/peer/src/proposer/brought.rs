@@ -1,4 +1,4 @@
-//! Which certificates a proposal must bring. The leader pays for each one that is on the ledger already.
+//! Chooses the certificates that go into a proposal. A certificate that is already on the ledger counts against the leader's quota.
 
 use crate::node::Node;
 use crate::pool::Pooled;
@@ -19,7 +19,7 @@ impl Brought {
         mine: &Certificate,
         pooled: &[Pooled],
     ) -> Vec<Vec<u8>> {
-        // First, so that a block which is executed meanwhile is found in one of the two places.
+        // Read the height first. A certificate whose block is executed meanwhile is then found in this map or on the ledger.
         let newest = node.newest();
         self.0.retain(|_, at| *at > newest.header.height);
         let is_missing = |certificate: &&Certificate| {
