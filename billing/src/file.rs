@@ -12,8 +12,9 @@ const VERSION: u32 = 1;
 const MAX_PROOFS: usize = 1 << 30;
 /// Largest size of the compressed proofs, bytes. They take twice as much in the file, and `e2l verify` reads 256 MiB.
 const MAX_PACKED: usize = 120 << 20;
-/// How many times larger than their compressed form the proofs may be. Otherwise a small file could fill the reader's memory.
-const MOST_PACKED: usize = 100;
+/// No LZ4 block unpacks to more than this many times its size. A file that claims more is refused before memory is taken. A lower bound
+/// would let a member make statement files impossible, by recording texts that compress well.
+const MOST_PACKED: usize = 255;
 
 /// Says that a file is a statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -103,6 +103,12 @@ impl LedgerClient {
         let mut tries = 1;
         loop {
             match self.ask_enough(required, &request).await {
+                // A peer keeps only its newest heights. On a busy ledger that one may be gone after one slow answer.
+                Round::Settled(Err(AgreementError::TooFew { .. }))
+                    if request.at_height > 0 && tries < TRIES =>
+                {
+                    request.at_height = 0;
+                }
                 Round::Settled(settled) => return settled,
                 Round::Apart(_, said) if tries >= TRIES => return Err(AgreementError::Apart(said)),
                 Round::Apart(height, _) => request.at_height = height,

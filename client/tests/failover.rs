@@ -188,3 +188,11 @@ async fn messages_over_four_megabytes_pass() {
     let block = client(&network, &[&first]).block(20 << 20).await.unwrap();
     assert_eq!(block.block.len(), 20 << 20);
 }
+
+#[tokio::test]
+async fn a_query_begins_anew_when_the_height_of_a_slow_answer_is_gone() {
+    let (network, first, second) = two();
+    let client = client(&network, &[&first, &second]);
+    let agreed = client.query_agreed(2, "eventdb", "busy", bytes("")).await;
+    assert_eq!(agreed.unwrap().height, 100);
+}

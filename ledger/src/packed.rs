@@ -219,6 +219,11 @@ impl PackedEnvelope {
         length_of(&self.groups)
     }
 
+    /// How many calls it claims to have.
+    pub fn calls(&self) -> u64 {
+        count_of(&self.groups)
+    }
+
     /// Whether it comes to no more than an envelope may, as it says itself.
     fn check_claims(&self, limits: &Limits) -> Result<(), PackError> {
         let bytes = match self.statement {

@@ -6,6 +6,7 @@ mod claims;
 mod copies;
 mod equivocation;
 mod leaving;
+mod leftovers;
 mod malicious_peer;
 mod messages;
 mod outvoted;

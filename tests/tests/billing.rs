@@ -2,6 +2,7 @@
 
 mod foreign;
 mod fractions;
+mod padded;
 mod routine;
 
 use crate::usage::Scene;

@@ -3,7 +3,9 @@
 //!
 //! To write a contract of your own for something that actors settle among themselves, copy this directory and change `terms`.
 
-use billing_terms::{Exchange, MAX_MESSAGE, MAX_UNANSWERED, Message, Place, logs as names};
+use billing_terms::{
+    EACH_MESSAGE, Exchange, MAX_MESSAGE, MAX_SAID, MAX_UNANSWERED, Message, Place, logs as names,
+};
 use event2ledger::ledger::types::{ArgumentEncoding, FunctionDescription, FunctionKind, RejectionKind};
 use event2ledger::ledger::{logs, state};
 
@@ -47,6 +49,7 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     };
     let was_agreed = exchange.agreed_version().is_some();
     exchange.apply(&context.actor, &message, place).map_err(reject)?;
+    count_said(&context.actor, &message, length)?;
     if is_new {
         count_unanswered(&message.issuer, &exchange.customer, |count| count + 1)?;
     } else if !was_agreed && exchange.agreed_version().is_some() {
@@ -69,8 +72,7 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
 /// Counts the tariffs of an issuer that a customer has not agreed to yet.
 fn count_unanswered(issuer: &str, customer: &str, change: impl Fn(u32) -> u32) -> Result<(), Rejection> {
     let key = format!("unanswered/{issuer}/{customer}");
-    let count = state::get(key.as_bytes()).and_then(|kept| kept.try_into().ok().map(u32::from_be_bytes));
-    let count = change(count.unwrap_or(0));
+    let count = change(counter(&key));
     if count > MAX_UNANSWERED {
         return Err(reject(format!(
             "{customer} has not agreed to {MAX_UNANSWERED} tariffs of {issuer} yet: propose new versions of those"
@@ -78,6 +80,26 @@ fn count_unanswered(issuer: &str, customer: &str, change: impl Fn(u32) -> u32) -
     }
     state::put(key.as_bytes(), &count.to_be_bytes());
     Ok(())
+}
+
+/// Counts the bytes that an actor has said about a tariff.
+fn count_said(actor: &str, message: &Message, length: u32) -> Result<(), Rejection> {
+    let key = format!("said/{}/{}/{actor}", message.issuer, message.tariff);
+    let said = counter(&key).saturating_add(length).saturating_add(EACH_MESSAGE);
+    if said > MAX_SAID {
+        return Err(reject(format!(
+            "{actor} has said {} MiB about this tariff, which is the limit: go on with a tariff of another name",
+            MAX_SAID >> 20
+        )));
+    }
+    state::put(key.as_bytes(), &said.to_be_bytes());
+    Ok(())
+}
+
+/// The number under a key of the state; 0 if there is none.
+fn counter(key: &str) -> u32 {
+    let kept = state::get(key.as_bytes()).and_then(|kept| kept.try_into().ok());
+    kept.map_or(0, u32::from_be_bytes)
 }
 
 fn read(kept: &[u8]) -> Result<Exchange, Rejection> {

@@ -8,7 +8,9 @@ mod rows;
 
 pub use manifest::{Manifest, ManifestKind};
 
+use crate::collector_name::collector_name;
 use crate::commands::events::moment;
+use crate::commands::usage::check_recorded_by;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::output::stamp;
@@ -21,7 +23,7 @@ use e2l_client::Verifier;
 use e2l_ledger::StateKey;
 use e2l_ledger::event::Day;
 use e2l_ledger::proof::FinalHeaderProof;
-use e2l_reader::{Checkpoint, DAY, EVENTS_CONTRACT, Gatherer, Shelf, learn_changes};
+use e2l_reader::{Checkpoint, DAY, EVENTS_CONTRACT, Gatherer, learn_changes};
 use manifest::{DayFile, MANIFEST};
 use proofs::{ExportSource, HEAD, ROWS, check_age, events_on};
 use std::collections::{BTreeMap, BTreeSet};
@@ -50,6 +52,9 @@ pub struct ExportArgs {
     /// Up to this day, which is the last [default: the newest day that there is]
     #[arg(long, value_name = "DAY", value_parser = day)]
     until: Option<Day>,
+    /// Runs and usage only as this actor or collector has recorded them [default: all]
+    #[arg(long, value_name = "ACTOR[/NAME]", value_parser = collector_name)]
+    recorded_by: Option<String>,
     /// Add the proofs, from which `e2l verify` computes every row again without a peer. They take about 1 KB for each event
     #[arg(long)]
     proofs: bool,
@@ -78,12 +83,20 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     {
         return Err(CliError::usage("--since is after --until", "swap them"));
     }
+    if args.what == What::Events && args.recorded_by.is_some() {
+        return Err(CliError::usage(
+            "--recorded-by is for runs and usage",
+            "leave it out: each exported event names its collector",
+        ));
+    }
     session.current_config().await?;
+    check_recorded_by(session, args.recorded_by.as_deref())?;
     let directory = args.out.join(args.what.as_str());
     std::fs::create_dir_all(&directory).map_err(|error| CliError::file("create", &directory, &error))?;
     let _lock = lock(&directory)?;
     let mut manifest = Manifest::new(session.network(), &args.chaincode, args.what, args.format);
     manifest.proofs = args.proofs;
+    manifest.recorded_by.clone_from(&args.recorded_by);
     match Manifest::read(&directory.join(MANIFEST))? {
         Some(known) if args.proofs && !known.proofs => {
             return Err(CliError::usage(
@@ -104,9 +117,13 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
         None => {}
     }
     check_continues(session, &manifest).await?;
+    let verifier = session.verifier()?;
+    let reader = verifier.of(ExportSource::of_peers(session.client().clone(), None)?);
+    let shelf = CacheShelf::new(&manifest.network, &args.chaincode);
     let export = Export {
         session,
-        verifier: &session.verifier()?,
+        verifier: &verifier,
+        shared: &Gatherer::new(&reader, &args.chaincode, Some(&shelf), &|_, _, _| {}),
         args,
         directory: &directory,
     };
@@ -161,6 +178,8 @@ async fn check_continues(session: &Session, manifest: &Manifest) -> CliResult<()
 struct Export<'a> {
     session: &'a Session,
     verifier: &'a Verifier,
+    /// Reads all days of an export without proofs, so that each collector's history is read once.
+    shared: &'a Gatherer<'a, ExportSource>,
     args: &'a ExportArgs,
     directory: &'a Path,
 }
@@ -298,12 +317,14 @@ impl Export<'_> {
         // The name is fixed, so that the next export overwrites what a killed one has left.
         let temporary = self.directory.join("_unfinished");
         let file = File::create(&temporary).map_err(|error| CliError::file("write", &temporary, &error))?;
-        let verifier = self.reader(manifest, day, ROWS)?;
-        // The cache has no proofs.
-        let shelf = CacheShelf::new(&manifest.network, &manifest.chaincode);
-        let shelf: Option<&dyn Shelf> = (!manifest.proofs).then_some(&shelf);
-        let rows = rows::write_day(&verifier, shelf, manifest, day, file).await?;
-        check_age(&verifier, self.height())?;
+        let rows = if manifest.proofs {
+            // Each day has its own proofs, and the cache has none.
+            let verifier = self.reader(manifest, day, ROWS)?;
+            let gatherer = Gatherer::new(&verifier, &manifest.chaincode, None, &|_, _, _| {});
+            self.write_rows(&gatherer, manifest, day, file).await?
+        } else {
+            self.write_rows(self.shared, manifest, day, file).await?
+        };
         std::fs::rename(&temporary, &place).map_err(|error| CliError::file("write", &place, &error))?;
         Ok(DayFile {
             day: day.to_string(),
@@ -314,6 +335,18 @@ impl Export<'_> {
             events,
             settled: true,
         })
+    }
+
+    async fn write_rows(
+        &self,
+        gatherer: &Gatherer<'_, ExportSource>,
+        manifest: &Manifest,
+        day: Day,
+        file: File,
+    ) -> CliResult<u64> {
+        let rows = rows::write_day(gatherer, manifest, day, file).await?;
+        check_age(gatherer.verifier(), self.height())?;
+        Ok(rows)
     }
 
     fn is_there(&self, file: &DayFile) -> bool {

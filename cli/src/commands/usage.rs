@@ -66,6 +66,23 @@ pub struct UsageArgs {
     no_verify: bool,
 }
 
+/// Checks the value of `--recorded-by`.
+///
+/// # Errors
+/// The network never had that actor.
+pub fn check_recorded_by(session: &Session, recorded_by: Option<&str>) -> CliResult<()> {
+    let actors = session.actors();
+    let named = recorded_by.map(|name| name.split('/').next().unwrap_or(name));
+    let Some(actor) = named.filter(|actor| !actors.contains(*actor)) else {
+        return Ok(());
+    };
+    let known: Vec<&str> = actors.iter().map(String::as_str).collect();
+    Err(CliError::usage(
+        format!("--recorded-by: `{actor}` was never an actor of this network"),
+        format!("name one of: {}", known.join(", ")),
+    ))
+}
+
 /// Runs the command.
 ///
 /// # Errors
@@ -73,18 +90,7 @@ pub struct UsageArgs {
 pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
     let period = args.period.read(unix_now_nano())?;
     session.current_config().await?;
-    let actors = session.actors();
-    let named = args
-        .recorded_by
-        .as_deref()
-        .map(|name| name.split('/').next().unwrap_or(name));
-    if let Some(actor) = named.filter(|actor| !actors.contains(*actor)) {
-        let known: Vec<&str> = actors.iter().map(String::as_str).collect();
-        return Err(CliError::usage(
-            format!("--recorded-by: `{actor}` was never an actor of this network"),
-            format!("name one of: {}", known.join(", ")),
-        ));
-    }
+    check_recorded_by(session, args.recorded_by.as_deref())?;
     let by = match (&args.by, &args.of) {
         (Some(by), _) => by,
         (None, Some(filter)) => &filter.key,

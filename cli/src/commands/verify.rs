@@ -171,6 +171,7 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
         let verdict = serde_json::json!({
             "valid": true, "kind": manifest.kind, "files": manifest.files.len(), "as_of": claim,
             "rows_proven": manifest.proofs, "chaincode": manifest.chaincode, "days": manifest.days(),
+            "recorded_by": manifest.recorded_by,
         });
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
@@ -193,6 +194,9 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
         "\ndays      {}; it says nothing about others",
         manifest.days().join(", ")
     )?;
+    if let Some(recorder) = &manifest.recorded_by {
+        writeln!(out, "rows      ONLY what {} has recorded", quoted(recorder))?;
+    }
     writeln!(
         out,
         "complete  up to block {}, {} UTC",

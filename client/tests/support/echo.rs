@@ -141,7 +141,7 @@ impl Ledger for EchoLedger {
         &self,
         request: Request<wire::QueryRequest>,
     ) -> Result<Response<wire::QueryReply>, Status> {
-        self.behaviour.calls.fetch_add(1, Ordering::SeqCst);
+        let calls = self.behaviour.calls.fetch_add(1, Ordering::SeqCst);
         let member = caller(&request)?.member().to_string();
         let request = request.into_inner();
         match request.function.as_str() {
@@ -162,6 +162,21 @@ impl Ledger for EchoLedger {
                 "no leader is known",
             ))),
             "unavailable" => Ok(Response::new(wire::QueryReply::default())),
+            // The provider's first answer is slow, and the other peer has forgotten that height by then.
+            "busy" => match (request.at_height, self.actor, calls) {
+                (0, "provider", 0) => Ok(Response::new(wire::QueryReply {
+                    height: 1,
+                    ..wire::QueryReply::default()
+                })),
+                (0, ..) => Ok(Response::new(wire::QueryReply {
+                    height: 100,
+                    ..wire::QueryReply::default()
+                })),
+                _ => Err(refusal_status(&refusal(
+                    Reason::Unavailable,
+                    "that height is gone",
+                ))),
+            },
             "silence" => std::future::pending().await,
             "forbidden" => Err(refusal_status(&refusal(
                 Reason::Forbidden,

@@ -58,12 +58,21 @@ pub struct Refusal {
     pub index: u64,
     /// Why.
     pub why: String,
-    /// Whether the same proposal may be acceptable later: its leader is heard again after a while.
-    pub for_now: bool,
-    /// Whether it can be judged when the entries below it are applied.
-    pub is_early: bool,
-    /// Whether it is expected to be acceptable in a moment, whatever is applied. The leader sends it again, and is not blamed.
-    pub is_brief: bool,
+    /// When the same proposal may be acceptable.
+    pub retry: Retry,
+}
+
+/// When a refused proposal may be acceptable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Retry {
+    /// Never. Its leader is not heard for the rest of the term.
+    Never,
+    /// After a while. Its leader is not heard until then.
+    Later,
+    /// When the entries below it are applied. If they are applied already, this counts as [`Later`](Self::Later).
+    WhenApplied,
+    /// In a moment, whatever is applied. The leader sends it again, and is not blamed.
+    Soon,
 }
 
 /// The entry of the log that held a block's proposal, as the block says. The default is the genesis's entry.
@@ -177,6 +186,11 @@ pub trait Application: Send + Sync + 'static {
 
     /// Raft ids of the other nodes whose signatures this node has that they have voted for `leader` in `term`, or followed it.
     fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64>;
+
+    /// Whether a node says that it has executed fewer blocks than this one.
+    fn is_behind(&self, _node: u64) -> bool {
+        false
+    }
 
     /// Raft ids of the peers that order the block after the newest one.
     fn voters(&self) -> BTreeSet<u64>;

@@ -6,7 +6,7 @@ mod error;
 
 pub use error::HandleError;
 
-use crate::application::Application;
+use crate::application::{Application, Refusal, Retry};
 use crate::elections::Poll;
 use crate::electorates::Electorates;
 use crate::instance::Lasting;
@@ -231,17 +231,18 @@ impl Guard {
         let mut checked = self.check_entries(&request);
         let mut is_cut = false;
         if let Err(HandleError::Proposal(refusal)) = &checked
-            && (refusal.is_brief || (refusal.is_early && refusal.index > self.applied().saturating_add(1)))
+            && self.can_wait(refusal)
         {
             // Those below it are taken. It is sent again, until they are applied.
             let first_early = refusal.index;
             request.entries.retain(|entry| entry.log_id.index < first_early);
             is_cut = true;
-            checked = self.check_entries(&request);
+            checked = Ok(());
         }
         match checked {
             Err(error) if !matches!(error, HandleError::Store(_) | HandleError::Diverged(_)) => {
-                let for_now = matches!(&error, HandleError::Proposal(refusal) if refusal.for_now);
+                let for_now =
+                    matches!(&error, HandleError::Proposal(refusal) if refusal.retry != Retry::Never);
                 self.refused.refuse(sender, term, for_now, Instant::now());
                 tracing::warn!(leader = sender, term, %error, "what this leader sends is refused: it is not heard for now");
                 Err(error)
@@ -254,6 +255,15 @@ impl Guard {
                     is_partial: is_cut,
                 })
             }
+        }
+    }
+
+    /// Whether a refused proposal has merely come too early.
+    fn can_wait(&self, refusal: &Refusal) -> bool {
+        match refusal.retry {
+            Retry::Never | Retry::Later => false,
+            Retry::WhenApplied => refusal.index > self.applied().saturating_add(1),
+            Retry::Soon => true,
         }
     }
 

@@ -40,9 +40,10 @@ mod state_machine;
 mod tasks;
 mod transport;
 mod types;
+mod window;
 
 pub use application::{
-    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal,
+    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal, Retry,
     SnapshotPoint,
 };
 pub use error::{ConsensusError, ProposeError};

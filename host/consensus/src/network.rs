@@ -11,6 +11,7 @@ use crate::leadership::Leadership;
 use crate::reached::Reached;
 use crate::transport::{MessageKind, Transport, TransportError};
 use crate::types::{Pointer, TypeConfig, decode, encode, encode_append};
+use crate::window::Window;
 use openraft::error::{Fatal, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
 use openraft::raft::{
@@ -77,6 +78,7 @@ pub struct Connection {
     target: u64,
     /// Whether the node has refused the last entries: it is not sent them again before it takes a heartbeat.
     refused: bool,
+    window: Window,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
@@ -87,6 +89,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             network: self.clone(),
             target,
             refused: false,
+            window: Window::default(),
         }
     }
 }
@@ -224,21 +227,47 @@ impl Connection {
     }
 }
 
+/// How many entries of a message a follower has taken. `None` if it has another log or a later vote.
+fn taken(sent: &AppendEntriesRequest<TypeConfig>, answer: &AppendEntriesResponse<u64>) -> Option<usize> {
+    match answer {
+        AppendEntriesResponse::Success => Some(sent.entries.len()),
+        AppendEntriesResponse::PartialSuccess(reached) => {
+            let last = sent
+                .entries
+                .iter()
+                .position(|entry| Some(entry.log_id) == *reached);
+            Some(last.map_or(0, |last| last + 1))
+        }
+        AppendEntriesResponse::Conflict | AppendEntriesResponse::HigherVote(_) => None,
+    }
+}
+
 impl RaftNetwork<TypeConfig> for Connection {
     async fn append_entries(
         &mut self,
-        rpc: AppendEntriesRequest<TypeConfig>,
+        mut rpc: AppendEntriesRequest<TypeConfig>,
         _option: RPCOption,
     ) -> RpcResult<AppendEntriesResponse<u64>> {
+        let is_cut = rpc.entries.len() > self.window.entries();
+        rpc.entries.truncate(self.window.entries());
         let answer = self.append_beside_heartbeats(&rpc).await;
         self.refused = matches!(answer, Err(CallError::Transport(TransportError::Refused(_))));
-        if !rpc.entries.is_empty() {
-            let took_none = matches!(answer, Ok(AppendEntriesResponse::PartialSuccess(reached)) if reached == rpc.prev_log_id);
-            self.network
-                .followers
-                .refuses(self.target, &rpc.vote, self.refused || took_none, Instant::now());
+        let Some(last) = rpc.entries.last() else {
+            return Ok(answer?);
+        };
+        let taken = answer.as_ref().ok().and_then(|answer| taken(&rpc, answer));
+        // A follower that is still executing takes nothing for a while, and has nothing against the entries.
+        let refuses = self.refused || (taken == Some(0) && !self.network.application.is_behind(self.target));
+        (self.network.followers).refuses(self.target, &rpc.vote, refuses, Instant::now());
+        if let Some(taken) = taken {
+            self.window.note(taken, rpc.entries.len());
         }
-        Ok(answer?)
+        match answer? {
+            AppendEntriesResponse::Success if is_cut => {
+                Ok(AppendEntriesResponse::PartialSuccess(Some(last.log_id)))
+            }
+            answer => Ok(answer),
+        }
     }
 
     async fn vote(&mut self, rpc: VoteRequest<u64>, _option: RPCOption) -> RpcResult<VoteResponse<u64>> {

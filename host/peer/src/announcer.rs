@@ -118,5 +118,6 @@ fn hear(node: &Node, link: &Link, reply: &AnnounceReply) {
         tracing::warn!(peer = %link.actor, %why, "votes in an answer are not acceptable");
     }
     node.heard_peers.on_outlook(&link.actor, reply.outlook);
+    node.on_claim(&link.actor, reply.applied_height);
     node.on_link(&link.actor, true);
 }

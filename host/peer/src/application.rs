@@ -15,13 +15,13 @@ use crate::proposal_cache::Kept;
 use crate::unfinal::{FullPile, check_pile};
 use crate::votes_in::now_nano;
 use e2l_consensus::{
-    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal,
+    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal, Retry,
     SnapshotPoint,
 };
 use e2l_execution::{VoidProposal, check_proposal, is_preparing};
 use e2l_ledger::{
-    Canonical, Certificate, Digest, InForce, NetworkConfig, PackedProposal, PackedProposalError,
-    ProposalHeader, SignedProposal,
+    Canonical, Certificate, Digest, InForce, Limits, NetworkConfig, PackedProposal, ProposalHeader,
+    SignedProposal,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -34,33 +34,37 @@ use std::time::Instant;
 /// Why a proposal must not be appended.
 struct Objection {
     why: String,
-    /// Whether there may be none later.
-    for_now: bool,
-    /// Whether blocks that this peer has still to execute decide on it.
-    is_early: bool,
-    /// Whether the proposal may become acceptable in a moment, when delayed endorsements arrive.
-    is_brief: bool,
+    retry: Retry,
 }
 
 impl From<String> for Objection {
     fn from(why: String) -> Self {
-        Self {
-            why,
-            for_now: false,
-            is_early: false,
-            is_brief: false,
-        }
+        let retry = Retry::Never;
+        Self { why, retry }
     }
 }
 
-/// It can be judged when what comes before it is executed.
+/// An objection that the blocks below the proposal may remove.
 fn early(why: String) -> Objection {
-    Objection {
-        why,
-        for_now: true,
-        is_early: true,
-        is_brief: false,
+    let retry = Retry::WhenApplied;
+    Objection { why, retry }
+}
+
+/// Checks that a block's time is not too far ahead of this peer's clock. `reached_nano` is the latest time that was accepted before.
+///
+/// # Errors
+/// How far ahead it is.
+pub(crate) fn check_drift(time_nano: i64, reached_nano: i64, limits: &Limits) -> Result<(), String> {
+    let (ahead_ms, drift_ms) = (
+        ahead_ms(time_nano, now_nano(), reached_nano),
+        limits.clock_drift_ms,
+    );
+    if u64::try_from(ahead_ms).is_ok_and(|ahead_ms| ahead_ms > drift_ms) {
+        return Err(format!(
+            "its time is {ahead_ms} ms ahead of this peer's clock, at most {drift_ms} ms are accepted: check both clocks"
+        ));
     }
+    Ok(())
 }
 
 /// How far a block's time lies ahead of this peer's clock, in milliseconds. Up to a time that the ledger has come to, no
@@ -134,23 +138,28 @@ impl LedgerApplication {
 
     /// One proposal that a leader wants to append.
     fn judge(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
+        // This comes first, because it is cheap. A follower that lags is sent many proposals that must wait.
+        let packed = PackedProposal::decode(entry.payload).map_err(|error| error.to_string())?;
+        check_pile(&self.node, leader, &packed).map_err(|why| Objection {
+            why,
+            retry: match self.full_pile.is_recent(&self.node) {
+                true => Retry::Soon,
+                false => Retry::WhenApplied,
+            },
+        })?;
         loop {
             let config = self.node.config();
-            let judged = self.judge_under(&config, entry);
+            let judged = self.judge_under(&config, entry, &packed);
             // A block that was executed meanwhile may have changed the rules, also so that nothing is wrong any more.
             if judged.is_ok() || Arc::ptr_eq(&config, &self.node.config()) {
-                let checked = judged.and_then(|header| {
-                    self.check_room(leader, &header, entry.payload.len())?;
-                    Ok(header)
-                });
-                let header = match checked {
-                    Err(_) if entry.is_inherited => self.leave_to_chain(leader, entry, &config),
+                return match judged
+                    .and_then(|()| self.check_room(leader, &packed.header, entry.payload.len()))
+                {
+                    Err(_) if entry.is_inherited => {
+                        self.leave_to_chain(leader, entry, &packed.header, &config)
+                    }
                     checked => checked,
-                }?;
-                return check_pile(&self.node, leader, header.height).map_err(|why| Objection {
-                    is_brief: self.full_pile.is_recent(&self.node),
-                    ..early(why)
-                });
+                };
             }
         }
     }
@@ -161,17 +170,17 @@ impl LedgerApplication {
         &self,
         leader: u64,
         entry: &Incoming<'_>,
+        header: &ProposalHeader,
         config: &NetworkConfig,
-    ) -> Result<ProposalHeader, Objection> {
-        let packed = PackedProposal::decode(entry.payload).map_err(|error| error.to_string())?;
-        self.check_time(packed.header.time_nano, config)?;
+    ) -> Result<(), Objection> {
+        self.check_time(header.time_nano, config)?;
         if self.budgets.has_room(
             self.node.newest().header.height,
             Account::PassedOnBy(leader),
             entry.payload.len(),
             Instant::now(),
         ) {
-            return Ok(packed.header);
+            return Ok(());
         }
         Err(early(
             "its sender has passed on too many bad proposals".to_owned(),
@@ -198,11 +207,15 @@ impl LedgerApplication {
         )))
     }
 
-    fn judge_under(&self, config: &InForce, entry: &Incoming<'_>) -> Result<ProposalHeader, Objection> {
+    fn judge_under(
+        &self,
+        config: &InForce,
+        entry: &Incoming<'_>,
+        packed: &PackedProposal,
+    ) -> Result<(), Objection> {
         let inspected = match inspect(&self.node, entry.payload, &config.limits) {
             Ok(inspected) => inspected,
-            Err(PackedProposalError::Encoding(error)) => return Err(error.to_string().into()),
-            Err(error) => return self.unless_out_of_turn(entry.payload, error.to_string()),
+            Err(error) => return self.unless_out_of_turn(packed, error.to_string()),
         };
         let proposal = &inspected.proposal;
         let header = &proposal.header;
@@ -222,7 +235,7 @@ impl LedgerApplication {
         match check_proposal(proposal, &certificate, &node.network, config, &node.signatures) {
             Ok(()) => {}
             Err(error) if error.depends_on_configuration() => {
-                return self.unless_out_of_turn(entry.payload, error.to_string());
+                return self.unless_out_of_turn(packed, error.to_string());
             }
             Err(error) => return Err(error.to_string().into()),
         }
@@ -231,29 +244,20 @@ impl LedgerApplication {
         self.check_quota(proposal, config)?;
         self.check_time(header.time_nano, config)?;
         self.verify_envelopes(proposal);
-        let (limits, header) = (config.limits.clone(), header.clone());
+        let limits = config.limits.clone();
         let kept = Kept { inspected, limits };
         self.node.proposals.keep(entry.payload.clone(), kept);
-        Ok(header)
+        Ok(())
     }
 
     /// No leader may date a block far ahead of this peer's clock.
     fn check_time(&self, time_nano: i64, config: &NetworkConfig) -> Result<(), Objection> {
         let newest_nano = self.node.newest().header.time_nano;
         let reached_nano = newest_nano.max(self.latest_nano.load(Ordering::Acquire));
-        let ahead_ms = ahead_ms(time_nano, now_nano(), reached_nano);
-        let drift_ms = i64::try_from(config.limits.clock_drift_ms).unwrap_or(i64::MAX);
-        if ahead_ms > drift_ms {
-            return Err(Objection {
-                why: format!(
-                    "its time is {ahead_ms} ms ahead of this peer's clock, at most {drift_ms} ms are accepted: check both \
-                     clocks"
-                ),
-                for_now: true,
-                is_early: false,
-                is_brief: false,
-            });
-        }
+        check_drift(time_nano, reached_nano, &config.limits).map_err(|why| Objection {
+            why,
+            retry: Retry::Later,
+        })?;
         self.latest_nano.fetch_max(time_nano, Ordering::AcqRel);
         Ok(())
     }
@@ -289,17 +293,16 @@ impl LedgerApplication {
     /// Blocks that this peer has still to execute may change the configuration, and then the chain decides: whoever
     /// refuses what the others accept is never told that those blocks are committed. Blocks that it has executed, before
     /// Raft came to them, may have changed it: no block comes of such a proposal.
-    fn unless_out_of_turn(&self, payload: &[u8], why: String) -> Result<ProposalHeader, Objection> {
-        let packed = PackedProposal::decode(payload).map_err(|error| error.to_string())?;
+    fn unless_out_of_turn(&self, packed: &PackedProposal, why: String) -> Result<(), Objection> {
         if comes_next(&packed.header, self.node.newest().header.height) {
             return Err(why.into());
         }
-        let statement = packed.into_statement();
+        let statement = packed.clone().into_statement();
         check_signed(&self.node, &statement).map_err(early)?;
         // The chain has no clock.
         self.check_time(statement.header.time_nano, &self.node.config())?;
         tracing::debug!(%why, "a proposal is judged by the chain, when its turn comes");
-        Ok(statement.header)
+        Ok(())
     }
 
     /// Checks the senders' signatures now, off the execution thread, so that execution finds them checked. A
@@ -390,9 +393,7 @@ impl Application for LedgerApplication {
             self.judge(leader, entry).map_err(|objection| Refusal {
                 index: entry.index,
                 why: objection.why,
-                for_now: objection.for_now,
-                is_early: objection.is_early,
-                is_brief: objection.is_brief,
+                retry: objection.retry,
             })?;
         }
         Ok(())
@@ -415,6 +416,13 @@ impl Application for LedgerApplication {
 
     fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64> {
         supporters(&self.node, leader, term)
+    }
+
+    fn is_behind(&self, node: u64) -> bool {
+        let newest = self.node.newest().header.height;
+        self.links.get(node).is_some_and(|link| {
+            (1..newest).contains(&self.node.with_finality(|finality| finality.claimed(&link.actor)))
+        })
     }
 
     fn voters(&self) -> BTreeSet<u64> {

@@ -41,7 +41,7 @@ pub async fn catch_up(
     while node.newest().header.height < height {
         let (before, mut said) = (node.newest().header.height, Vec::new());
         for link in links.quickest_first() {
-            let fetched = fetch_up_to(node, (links, &link), chain, height)
+            let fetched = fetch_up_to(node, (links, &link), chain, Some(height))
                 .await
                 .map_err(|error| {
                     node.stopping
@@ -181,20 +181,22 @@ async fn next_block(
     }
 }
 
-/// Executes what one peer has; the inner error is that peer's fault.
+/// Executes one peer's blocks up to a height. Without a height it ends after the first page that is not full: on a busy ledger there is
+/// always one more block. The inner error is that peer's fault.
 pub(crate) async fn fetch_up_to(
     node: &Arc<Node>,
     (links, link): (&Links, &Arc<Link>),
     chain: &ChainThread,
-    height: u64,
+    target: Option<u64>,
 ) -> Result<Result<(), String>, ChainError> {
+    let (height, _fetching) = (target.unwrap_or(u64::MAX), links.begin_fetch());
     while node.newest().header.height < height {
         let from = node.newest().header.height + 1;
         let mut blocks = match link.fetch_blocks(from, PAGE).await {
             Ok(blocks) => blocks,
             Err(status) => return Ok(Err(status.message().to_owned())),
         };
-        let mut any = false;
+        let mut taken = 0;
         let mut patience = PAGE_TIMEOUT;
         loop {
             if patience.is_zero() {
@@ -213,7 +215,7 @@ pub(crate) async fn fetch_up_to(
                 break;
             }
             keep_endorsements(node, &proof)?;
-            any = true;
+            taken += 1;
             match chain.run(move |chain| chain.import(block)).await {
                 Ok(Ok(())) => {}
                 Ok(Err(ChainError::Foreign { height, why })) => {
@@ -226,7 +228,10 @@ pub(crate) async fn fetch_up_to(
                 return Ok(Err("others send blocks sooner".to_owned()));
             }
         }
-        if !any {
+        if target.is_none() && taken < PAGE {
+            break;
+        }
+        if taken == 0 {
             return Ok(Err(format!("it has no block {from} yet")));
         }
     }

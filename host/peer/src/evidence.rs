@@ -237,10 +237,10 @@ pub fn check_proposals(node: &Node, one: &SignedProposal, other: &SignedProposal
 /// # Errors
 /// The store cannot be read.
 pub fn told(node: &Node, height: u64) -> Result<Option<Told>, StoreError> {
-    let Some(block) = node.newest().view.block(height)? else {
+    let Some(statement) = node.newest().view.proposal_statement(height)? else {
         return Ok(None);
     };
-    let Some(proposal) = signed_proposal(node, &block.proposal)? else {
+    let Some(proposal) = signed_proposal(node, &statement)? else {
         return Ok(None);
     };
     let mut votes = Vec::new();

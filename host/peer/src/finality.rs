@@ -9,6 +9,7 @@ mod divergence;
 mod eras;
 #[cfg(test)]
 mod tests;
+mod witness;
 
 pub use divergence::{Disputed, Divergence};
 pub use eras::Era;
@@ -17,6 +18,7 @@ use e2l_ledger::{Digest, Vote};
 use eras::Eras;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
+use witness::Witness;
 
 /// Votes remembered per peer for heights that this peer has not executed yet.
 const AHEAD: usize = 1024;
@@ -35,21 +37,6 @@ pub struct Own {
     pub proposal: Digest,
     /// Digest of the header.
     pub header: Digest,
-}
-
-/// What another actor's peer has said.
-#[derive(Debug, Default)]
-struct Witness {
-    /// Votes on heights above those matched.
-    acknowledged_ahead: BTreeMap<u64, Digest>,
-    endorsed_ahead: BTreeMap<u64, Digest>,
-    /// Highest height whose vote matches our own chain.
-    acknowledged: u64,
-    endorsed: u64,
-    linked: bool,
-    in_step: bool,
-    /// Since when the next height waits for nothing but this peer.
-    blocking_since: Option<Instant>,
 }
 
 /// Follows votes and says which heights are final and sealed.
@@ -333,6 +320,28 @@ impl Finality {
                 witness.in_step = false;
             }
         }
+    }
+
+    /// An actor's peer says that it has executed this height.
+    pub fn claims(&mut self, actor: &str, height: u64) {
+        if let Some(witness) = self.witnesses.get_mut(actor) {
+            witness.claimed = height;
+        }
+    }
+
+    /// The height that an actor's peer says it has executed; 0 while it does not answer.
+    pub fn claimed(&self, actor: &str) -> u64 {
+        let witness = self.witnesses.get(actor).filter(|witness| witness.linked);
+        witness.map_or(0, |witness| witness.claimed)
+    }
+
+    /// Forgets acknowledgements of future heights that their signers have not stood by for a while. Returns the actors that have lost any.
+    /// Call it at least once a second.
+    pub fn forget_abandoned(&mut self, now: Instant) -> Vec<String> {
+        let witnesses = self.witnesses.iter_mut();
+        witnesses
+            .filter_map(|(actor, witness)| witness.forget_abandoned(now).then(|| actor.clone()))
+            .collect()
     }
 
     /// Advances as far as the votes allow; returns the final height. Must also be called from time to time

@@ -17,6 +17,11 @@ impl HeardVotes {
         self.0.lock().get(actor).is_some_and(|known| known.contains(vote))
     }
 
+    /// Forgets an actor's votes, so that they are counted again when they are repeated.
+    pub fn forget(&self, actor: &str) {
+        self.0.lock().remove(actor);
+    }
+
     /// A vote was counted and is kept.
     pub fn remember(&self, actor: &str, vote: &Bytes) {
         let mut heard = self.0.lock();

@@ -41,11 +41,15 @@ pub async fn inquire(node: Arc<Node>, link: Arc<Link>) {
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
+        // A liar that has gone must not keep this peer busy.
+        if !node.heard_peers.is_linked(&link.actor) {
+            continue;
+        }
         let heights = heights(&node);
         asked.retain(|height| heights.contains(height));
         for height in &heights - &asked {
             if !ask(&node, &link, height).await {
-                // Each question reads a block, and this peer may never answer.
+                // Each question reads the store, and this peer may never answer.
                 tokio::time::sleep(RETRY).await;
                 break;
             }

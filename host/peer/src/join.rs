@@ -17,6 +17,8 @@ use std::time::{Duration, Instant};
 const PAUSE: Duration = Duration::from_millis(150);
 /// Pause before the others are asked again by a peer that they do not know yet.
 const STRANGER_PAUSE: Duration = Duration::from_millis(500);
+/// Pause before a peer says again that it is ready, if no other peer has taken that.
+const READY_PAUSE: Duration = Duration::from_secs(2);
 /// How often it says that it still waits.
 const REMINDER: Duration = Duration::from_secs(30);
 /// Blocks that a peer may be behind when it says that it has caught up: the others go on meanwhile.
@@ -83,10 +85,18 @@ pub async fn observe(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Re
         let due = told.is_none_or(|at| height > at.saturating_add(NEAR));
         if due && node.config().is_staging_peer(node.me.member()) && has_caught_up(node, links).await {
             match say_ready(node, links).await {
-                Ok(()) => tracing::info!(height, "this peer has said that it is ready to vote"),
-                Err(why) => tracing::warn!(why, "that this peer is ready cannot be said now"),
+                Ok(()) => {
+                    tracing::info!(height, "this peer has said that it is ready to vote");
+                    told = Some(height);
+                }
+                Err(why) => {
+                    tracing::warn!(
+                        why,
+                        "this peer cannot say now that it is ready to vote: it tries again"
+                    );
+                    tokio::time::sleep(READY_PAUSE).await;
+                }
             }
-            told = Some(height);
         }
         if height == before {
             tokio::time::sleep(PAUSE).await;
@@ -98,7 +108,7 @@ pub async fn observe(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Re
 /// Executes what the others have more, as far as they prove it.
 pub async fn fetch_new(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Result<(), ChainError> {
     for link in links.quickest_first() {
-        if let Err(why) = fetch_up_to(node, (links, &link), chain, u64::MAX).await? {
+        if let Err(why) = fetch_up_to(node, (links, &link), chain, None).await? {
             tracing::debug!(peer = %link.actor, %why, "no more blocks from this peer");
         }
     }

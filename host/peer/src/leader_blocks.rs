@@ -5,17 +5,16 @@
 //! leader's blocks without proofs. It checks each proposal like one of a committed entry, cross-check included. A leader therefore gains
 //! nothing that it could not do with entries (docs/decisions/0041-the-ledger-has-the-last-word.md).
 
-use crate::application::{ahead_ms, execute};
+use crate::application::{check_drift, execute};
 use crate::catch_up::ordered_at;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
 use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::unfinal::check_pile;
-use crate::votes_in::now_nano;
 use bytes::Bytes;
 use e2l_consensus::{Committed, OrderedAt};
-use e2l_ledger::{Block, Canonical, PackedProposal, ProposalHeader};
+use e2l_ledger::{Block, Canonical, PackedProposal};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -89,12 +88,10 @@ impl LeaderBlocks {
         for height in first..first + u64::from(limit) {
             let reply = self.link.next_block(&mut blocks, RUN_TIMEOUT).await?;
             let reply = reply.ok_or_else(|| format!("it has no block {height}"))?;
-            let proposal = Block::decode(&reply.block)
-                .map_err(|error| error.to_string())?
-                .proposal;
-            below = self.check(node, &proposal.header, height, &below)?;
-            self.run
-                .push((below, PackedProposal::pack(&proposal).encode().into()));
+            let block = Block::decode(&reply.block).map_err(|error| error.to_string())?;
+            let proposal = PackedProposal::pack(&block.proposal);
+            below = self.check(node, &proposal, height, &below)?;
+            self.run.push((below, proposal.encode().into()));
             bytes += reply.block.len();
             if bytes >= RUN_BYTES {
                 break;
@@ -107,18 +104,20 @@ impl LeaderBlocks {
     fn check(
         &self,
         node: &Node,
-        header: &ProposalHeader,
+        proposal: &PackedProposal,
         height: u64,
         below: &OrderedAt,
     ) -> Result<OrderedAt, String> {
+        let header = &proposal.header;
         let (entry, leader) = (ordered_at(&node.anchor, header), self.link.peer.raft_id);
         if header.height != height || !entry.could_be_sent(below, self.term, leader) {
             return Err(format!("block {} of {entry} does not come next", header.height));
         }
-        let ahead_ms = ahead_ms(header.time_nano, now_nano(), node.newest().header.time_nano);
-        if u64::try_from(ahead_ms).is_ok_and(|ahead_ms| ahead_ms > node.config().limits.clock_drift_ms) {
-            return Err(format!("its time is {ahead_ms} ms ahead of this peer's clock"));
-        }
-        check_pile(node, leader, height).map(|()| entry)
+        check_drift(
+            header.time_nano,
+            node.newest().header.time_nano,
+            &node.config().limits,
+        )?;
+        check_pile(node, leader, proposal).map(|()| entry)
     }
 }

@@ -61,6 +61,8 @@ mod link;
 mod links;
 mod log_roots;
 mod lone_dispute;
+mod long_proofs;
+mod lookahead;
 mod lookout;
 mod membership;
 mod mend_log;
@@ -98,6 +100,7 @@ mod unfinal;
 mod vote_log;
 mod votes_in;
 mod waiters;
+mod withheld;
 
 pub use daemon::{GRACE, serve};
 pub use e2l_store::wait_until_closed;

@@ -203,12 +203,7 @@ impl Link {
         from_height: u64,
         limit: u32,
     ) -> Result<Streaming<GetBlockReply>, Status> {
-        let request = FetchBlocksRequest {
-            from_height,
-            limit,
-            unproven: false,
-        };
-        within(CALL_TIMEOUT, self.bulk().fetch_blocks(request)).await
+        self.fetch(from_height, limit, false).await
     }
 
     /// Asks for executed blocks, final or not. They come without proofs.
@@ -220,10 +215,19 @@ impl Link {
         from_height: u64,
         limit: u32,
     ) -> Result<Streaming<GetBlockReply>, Status> {
+        self.fetch(from_height, limit, true).await
+    }
+
+    async fn fetch(
+        &self,
+        from_height: u64,
+        limit: u32,
+        unproven: bool,
+    ) -> Result<Streaming<GetBlockReply>, Status> {
         let request = FetchBlocksRequest {
             from_height,
             limit,
-            unproven: true,
+            unproven,
         };
         within(CALL_TIMEOUT, self.bulk().fetch_blocks(request)).await
     }

@@ -22,6 +22,8 @@ const NO_ADDRESS: &str = "no address";
 
 /// Links to the voting peers of the other actors. They follow the configuration.
 pub struct Links {
+    /// Each fetch of blocks holds a clone.
+    fetches: Arc<()>,
     node: Arc<Node>,
     tls: Arc<ClientConfig>,
     peers: RwLock<Peers>,
@@ -42,6 +44,7 @@ impl Links {
             node: node.clone(),
             tls: tls.clone(),
             peers: RwLock::default(),
+            fetches: Arc::default(),
         };
         links.follow_configuration();
         Arc::new(links)
@@ -116,6 +119,16 @@ impl Links {
         let mut links = self.all();
         links.sort_by_key(|link| link.is_slow());
         links
+    }
+
+    /// Notes that blocks are being fetched, until the result is dropped.
+    pub fn begin_fetch(&self) -> Arc<()> {
+        self.fetches.clone()
+    }
+
+    /// Whether blocks are being fetched.
+    pub fn is_fetching(&self) -> bool {
+        Arc::strong_count(&self.fetches) > 1
     }
 
     /// How many other peers there are, those among them that cannot be called.

@@ -20,6 +20,7 @@ use crate::finality::{Era, Finality};
 use crate::header_tree::HeaderTree;
 use crate::heard_votes::HeardVotes;
 use crate::log_roots::LogRoots;
+use crate::long_proofs::LongProofs;
 use crate::missed_proofs::MissedProofs;
 use crate::pool::{Pool, decode_head};
 use crate::proposal_cache::ProposalCache;
@@ -102,6 +103,8 @@ pub struct Node {
     pub headers: HeaderTree,
     /// Roots over parts of logs.
     pub log_roots: LogRoots,
+    /// Proofs of finality that span many blocks.
+    pub long_proofs: LongProofs,
     /// How far the scrubber is.
     pub scrub: ScrubProgress,
     /// What the repairer is told.

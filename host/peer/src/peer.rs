@@ -31,6 +31,7 @@ use crate::silence::watch_silence;
 use crate::stale::drop_expired;
 use crate::unfinal::learn_finality;
 use crate::votes_in::now_nano;
+use crate::withheld::fetch_withheld;
 use anyhow::{Context, Result, bail};
 use e2l_client::{TlsIncoming, ledger_server, peering_server, serve, serve_metrics};
 use e2l_consensus::{Participation, RaftNode, RaftOptions};
@@ -192,6 +193,12 @@ impl Peer {
         }
         node.run(scrub(node.clone(), chain.clone(), options.scrub.clone()));
         node.run(keep_up(node.clone(), raft.clone(), links.clone(), chain.clone()));
+        node.run(fetch_withheld(
+            node.clone(),
+            raft.clone(),
+            links.clone(),
+            chain.clone(),
+        ));
         node.run(mend_log(node.clone(), raft.clone(), links.clone(), chain.clone()));
         node.run(rotate(node.clone(), links.clone(), source));
         node.run(tell_engines(node.clone(), options.releases.clone()));
@@ -302,7 +309,7 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
         let mut ticks = tokio::time::interval(FINALITY_TICK);
         loop {
             ticks.tick().await;
-            ticking.advance();
+            ticking.tick();
         }
     });
 }

@@ -87,7 +87,7 @@ async fn fetch_all(node: &Arc<Node>, links: &Links, chain: &ChainThread, answers
         .max()
         .unwrap_or(0);
     for link in links.quickest_first() {
-        if let Err(why) = fetch_up_to(node, (links, &link), chain, highest).await? {
+        if let Err(why) = fetch_up_to(node, (links, &link), chain, Some(highest)).await? {
             tracing::info!(peer = %link.actor, %why, "no more blocks from this peer");
         }
     }

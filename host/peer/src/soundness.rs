@@ -5,7 +5,7 @@ use crate::node::Node;
 use crate::proofs::{self, NoProof};
 use e2l_execution::check_proposal;
 use e2l_ledger::proof::FinalHeaderProof;
-use e2l_ledger::{Block, SignedVote};
+use e2l_ledger::{Block, SignedVote, Vote};
 use e2l_store::StoreError;
 
 /// Why a block is not served.
@@ -74,20 +74,8 @@ pub fn sound_block(node: &Node, height: u64) -> Result<Option<(Block, FinalHeade
         Err(error @ StoreError::Read { .. }) if error.is_damage() => return Err(damaged(error.to_string())),
         Err(error) => return Err(error.into()),
     };
-    let proof = match proofs::final_header(node, height) {
-        // What proved it is gone.
-        Err(NoProof::NotEndorsed(_)) if was_proven(node, height) => {
-            return Err(damaged("endorsements that made it final are missing".to_owned()));
-        }
-        Err(NoProof::Store(error @ StoreError::Read { .. })) if error.is_damage() => {
-            return Err(damaged(error.to_string()));
-        }
-        other => other?,
-    };
-    let proven = proof
-        .verify(&node.anchor)
-        .map_err(|error| damaged(error.to_string()))?;
-    if proven.header != block.header {
+    let proof = verified_proof(node, height)?;
+    if proof.header != block.header {
         return Err(damaged("its header is not the one that was endorsed".to_owned()));
     }
     if !block.is_complete() {
@@ -101,13 +89,66 @@ pub fn sound_block(node: &Node, height: u64) -> Result<Option<(Block, FinalHeade
     }
 }
 
+/// The proof that a height is final, verified.
+fn verified_proof(node: &Node, height: u64) -> Result<FinalHeaderProof, Unsound> {
+    if let Some(proof) = remembered_proof(node, height) {
+        return Ok(proof);
+    }
+    let damaged = |why: String| Unsound::Damaged { height, why };
+    let proof = match proofs::final_header(node, height) {
+        Err(error @ NoProof::NotEndorsed(_)) if was_proven(node, height) => {
+            if !has_sound_votes(node, height)? {
+                return Err(damaged("endorsements that made it final are missing".to_owned()));
+            }
+            // Endorsements of different heights make a block final together, but a proof needs them of one height. That is no damage.
+            node.missed_proofs.want(height, height);
+            return Err(error.into());
+        }
+        Err(NoProof::Store(error @ StoreError::Read { .. })) if error.is_damage() => {
+            return Err(damaged(error.to_string()));
+        }
+        other => other?,
+    };
+    proof
+        .verify(&node.anchor)
+        .map_err(|error| damaged(error.to_string()))?;
+    node.long_proofs.keep(&proof);
+    Ok(proof)
+}
+
+/// A verified proof that is made of remembered headers. Its endorsements are read anew: more may have come, or they may be lost.
+fn remembered_proof(node: &Node, height: u64) -> Option<FinalHeaderProof> {
+    let (header, descendants) = node.long_proofs.headers_from(height)?;
+    let endorsed = proofs::final_header(node, descendants.last()?.height).ok()?;
+    let proof = FinalHeaderProof {
+        header,
+        descendants,
+        ..endorsed
+    };
+    // Other voters may count at this height.
+    proof.verify(&node.anchor).is_ok().then_some(proof)
+}
+
 /// Whether a height is final by endorsements that this peer heard, or got since.
 fn was_proven(node: &Node, height: u64) -> bool {
     height <= node.with_finality(|finality| finality.final_height()) && !node.missed_proofs.contains(height)
 }
 
-/// The same, and that every vote that is kept about the height holds: one that does not proves nothing, but was not
-/// written by this peer.
+/// Whether every stored vote about a height holds, and one of them is this peer's endorsement of the stored header.
+fn has_sound_votes(node: &Node, height: u64) -> Result<bool, StoreError> {
+    let header = node.store.view().header(height)?.map(|header| header.digest());
+    let mut is_endorsed = false;
+    for (actor, vote) in node.store.votes(height)? {
+        if !vote_holds(node, height, &actor, &vote)? {
+            return Ok(false);
+        }
+        is_endorsed |= actor == node.me.member().actor
+            && matches!(&vote.vote, Vote::Endorsement(vote) if Some(vote.header) == header);
+    }
+    Ok(is_endorsed)
+}
+
+/// Checks a block like [`sound_block`], and every stored vote about its height. This peer stores no vote that does not hold.
 ///
 /// # Errors
 /// See [`Unsound`].

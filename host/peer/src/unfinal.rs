@@ -6,8 +6,10 @@
 use crate::catch_up::{fetch_block, keep_endorsements};
 use crate::finality::Finality;
 use crate::links::Links;
+use crate::lookahead::check_lookahead;
 use crate::node::Node;
 use crate::standing::ask_all;
+use e2l_ledger::PackedProposal;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,8 +17,6 @@ use std::time::{Duration, Instant};
 
 /// How many blocks an honest leader may order beyond `max_unfinal_blocks`, so that the actors can change the network.
 pub(crate) const SURPLUS: u64 = 320;
-/// How many heights above its newest block a follower takes proposals for: those of two full messages.
-const AHEAD: u64 = 128;
 /// Pause before the others are asked again what is final.
 const PAUSE: Duration = Duration::from_secs(2);
 
@@ -38,18 +38,14 @@ impl FullPile {
     }
 }
 
-/// Checks that a follower may take a proposal for this height from the leader with this Raft id. Only executed blocks count
+/// Checks that a follower may take this proposal now from the leader with this Raft id. Only executed blocks count
 /// against a leader: anybody can put its name on proposals of which no block comes.
 ///
 /// # Errors
 /// Why the proposal must wait.
-pub fn check_pile(node: &Node, leader: u64, height: u64) -> Result<(), String> {
+pub fn check_pile(node: &Node, leader: u64, proposal: &PackedProposal) -> Result<(), String> {
     let (config, newest) = (node.config(), node.newest());
-    if height > newest.header.height.saturating_add(AHEAD) {
-        return Err(format!(
-            "its height {height} is more than {AHEAD} above this peer's newest block"
-        ));
-    }
+    check_lookahead(proposal, newest.header.height)?;
     let most = config.limits.max_unfinal_blocks.saturating_add(SURPLUS);
     let endorsed = node.with_finality(Finality::endorsed_height);
     if newest.header.height.saturating_sub(endorsed) >= most && pile_of(node, leader, endorsed) >= most {

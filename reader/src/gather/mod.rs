@@ -32,12 +32,13 @@ use crate::usage::{Interval, Life, Usage, Watch};
 use crate::verify::{Shelf, Source, Unproven, Verifier, actors_of};
 use day::is_container;
 use e2l_ledger::LogEntry;
+use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::Index;
 use e2l_ledger::proof::FinalHeader;
 use futures::future::try_join_all;
 use futures::lock::Mutex;
 use seen::Seen;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
 
 /// The usual name of the contract that keeps events.
@@ -54,6 +55,13 @@ pub struct Question<'a> {
     pub recorded_by: Option<&'a str>,
     /// What to add them up by, where single containers are not wanted.
     pub sum_by: Option<&'a Key>,
+}
+
+impl Question<'_> {
+    /// Whether this collector's recordings count.
+    fn counts(&self, recorder: &Recorder) -> bool {
+        self.recorded_by.is_none_or(|wanted| recorder.is(wanted))
+    }
 }
 
 /// The answer.
@@ -128,7 +136,7 @@ impl Gathered {
     }
 }
 
-/// Reads from one chaincode.
+/// Reads from one chaincode. All its answers hold as of the oldest block that it has read: make a new one for newer answers.
 pub struct Gatherer<'a, S> {
     verifier: &'a Verifier<S>,
     chaincode: &'a str,
@@ -140,6 +148,9 @@ pub struct Gatherer<'a, S> {
     progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
     /// Height and time of the oldest block that an answer was given for.
     as_of: std::sync::Mutex<Option<(u64, i64)>>,
+    /// These three are read once, however many questions are asked.
+    days: Mutex<Option<BTreeSet<Day>>>,
+    collectors: Mutex<Option<Vec<Recorder>>>,
     watches: Mutex<BTreeMap<Recorder, Arc<Watch>>>,
 }
 
@@ -160,6 +171,8 @@ impl<'a, S: Source> Gatherer<'a, S> {
             skips_routine: true,
             progress,
             as_of: std::sync::Mutex::default(),
+            days: Mutex::default(),
+            collectors: Mutex::default(),
             watches: Mutex::default(),
         }
     }
@@ -180,6 +193,11 @@ impl<'a, S: Source> Gatherer<'a, S> {
         }
     }
 
+    /// The verifier that it reads with.
+    pub fn verifier(&self) -> &'a Verifier<S> {
+        self.verifier
+    }
+
     /// Whether lists lead to all of a filter's containers.
     pub fn has_lists(&self, filter: &Filter) -> bool {
         filter.lists(|label| self.is_always_listed(label)).is_some()
@@ -197,8 +215,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             Some(lists) => self.listed(lists, question).await?,
             None => self.of_period(question).await?,
         };
-        let counts = |recorder: &Recorder| question.recorded_by.is_none_or(|wanted| recorder.is(wanted));
-        seen.retain(counts);
+        seen.retain(|recorder| question.counts(recorder));
         let (mut containers, others) = seen.split();
         // Lists have only what was recorded. Inventories may name anything.
         let others = match &lists {

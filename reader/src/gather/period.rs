@@ -39,7 +39,7 @@ impl<S: Source> Gatherer<'_, S> {
         // For a silent collector, also read the last days on which it reported.
         let mut collectors = self.collectors().await?;
         // Skip the histories of collectors that were not asked for: they may be very long.
-        collectors.retain(|one| question.recorded_by.is_none_or(|wanted| one.is(wanted)));
+        collectors.retain(|one| question.counts(one));
         for watch in self.own_words(&collectors).await? {
             if let Some(spoke) = watch.last_day(Day::of(period.from)).filter(|day| *day < first) {
                 wanted.extend(days.range(..=spoke).rev().take(2));
@@ -82,22 +82,26 @@ impl<S: Source> Gatherer<'_, S> {
     /// # Errors
     /// There is no answer, or it is not proven.
     pub async fn days_with_events(&self) -> Result<BTreeSet<Day>, S::Error> {
+        let mut known = self.days.lock().await;
+        if let Some(days) = &*known {
+            return Ok(days.clone());
+        }
         let entries = self.log(DAYS).await?.into_iter();
-        Ok(entries
-            .filter_map(|entry| Day::parse(std::str::from_utf8(&entry.value).ok()?))
-            .collect())
+        let days = entries.filter_map(|entry| Day::parse(std::str::from_utf8(&entry.value).ok()?));
+        Ok(known.insert(days.collect()).clone())
     }
 
     /// All collectors that have said anything about themselves.
     pub(super) async fn collectors(&self) -> Result<Vec<Recorder>, S::Error> {
+        let mut known = self.collectors.lock().await;
+        if let Some(collectors) = &*known {
+            return Ok(collectors.clone());
+        }
         let actors = actors_of(self.verifier.anchor());
         let logs: Vec<Vec<u8>> = actors.iter().map(|actor| collectors(actor)).collect();
         let lists = try_join_all(logs.iter().map(|log| self.log(log))).await?;
-        Ok(lists
-            .iter()
-            .flatten()
-            .map(|entry| Recorder::from(&*entry.provenance.sender))
-            .collect())
+        let senders = lists.iter().flatten().map(|entry| &*entry.provenance.sender);
+        Ok(known.insert(senders.map(Recorder::from).collect()).clone())
     }
 
     async fn days(
@@ -166,7 +170,7 @@ impl<S: Source> Gatherer<'_, S> {
         recorders: &[Recorder],
         question: Question<'_>,
     ) -> Result<Vec<Arc<Watch>>, S::Error> {
-        let counts = |one: &Recorder| question.recorded_by.is_none_or(|wanted| one.is(wanted));
+        let counts = |one: &Recorder| question.counts(one);
         let wanted: Vec<Recorder> = recorders.iter().filter(|one| counts(one)).cloned().collect();
         let (mut read, nothing) = (
             self.own_words(&wanted).await?.into_iter(),

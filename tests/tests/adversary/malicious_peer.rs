@@ -67,6 +67,8 @@ struct Lies {
     mute: AtomicBool,
     /// Whether it lets those who ask for blocks wait without end.
     stalls: AtomicBool,
+    /// Whether it refuses announcements and questions about proposals, and how many such questions have come since.
+    away: Mutex<Option<usize>>,
     /// Blocks that it shows to whoever asks for any.
     blocks: Mutex<Vec<GetBlockReply>>,
     /// Votes that it claims to have heard.
@@ -117,7 +119,13 @@ pub struct MaliciousPeer {
 
 impl MaliciousPeer {
     /// In the place of its actor's peer; reaches the others at `addresses`, whatever lies between them.
-    pub async fn start(members: &Members, listen: &str, addresses: &BTreeMap<String, String>) -> Self {
+    ///
+    /// Returns `None` if it has not won the first election. On a busy machine the votes can come too late.
+    pub async fn start(
+        members: &Members,
+        listen: &str,
+        addresses: &BTreeMap<String, String>,
+    ) -> Option<Self> {
         let identity = members.identity(ACTOR, Role::Peer, "peer").unwrap();
         let config = members.config();
         let voters = config
@@ -164,7 +172,7 @@ impl MaliciousPeer {
         let genesis = std::fs::read(members.home(ACTOR, "peer").join("../../../genesis.json")).unwrap();
         let genesis: GenesisFile = serde_json::from_slice(&genesis).unwrap();
         let header = genesis.genesis.header();
-        let peer = Self {
+        let mut peer = Self {
             raft,
             identity,
             raft_id,
@@ -185,8 +193,11 @@ impl MaliciousPeer {
         };
         peer.others_vote().await;
         peer.raft.initialize().await.unwrap();
-        peer.leads().await;
-        peer
+        if peer.wins().await {
+            return Some(peer);
+        }
+        peer.stop().await;
+        None
     }
 
     /// It founds the network when all the others vote: its first election is the only one.
@@ -206,13 +217,18 @@ impl MaliciousPeer {
         }
     }
 
-    async fn leads(&self) {
-        eventually("the malicious peer leads", PATIENCE, || async {
+    /// Whether it leads in the first term.
+    async fn wins(&self) -> bool {
+        eventually("the first election is over", PATIENCE, || async {
+            if self.term() > 1 {
+                return Ok(false);
+            }
             anyhow::ensure!(self.raft.leadership().borrow().is_leader());
-            Ok(self.raft.linearizable().await?)
+            self.raft.linearizable().await?;
+            Ok(self.term() == 1)
         })
         .await
-        .unwrap();
+        .unwrap()
     }
 
     /// Speaks no more and hears nothing.
@@ -291,6 +307,15 @@ impl MaliciousPeer {
         self.lies.stalls.store(true, Ordering::SeqCst);
     }
 
+    /// From now on the others take it to be away, and it counts their questions about proposals.
+    pub fn pretend_to_be_away(&self) {
+        *self.lies.away.lock().unwrap() = Some(0);
+    }
+
+    pub fn questions_while_away(&self) -> usize {
+        self.lies.away.lock().unwrap().unwrap()
+    }
+
     /// Shows these blocks to whoever asks for any.
     pub fn show_blocks(&self, blocks: Vec<GetBlockReply>) {
         *self.lies.blocks.lock().unwrap() = blocks;
@@ -349,6 +374,21 @@ impl MaliciousPeer {
         self.send(actor, me, MessageKind::AppendEntries, body)
             .await
             .unwrap();
+    }
+
+    /// Sends an actor's peer heartbeats that say nothing of new entries, until the task is aborted.
+    pub fn heartbeats_to(&self, actor: &str) -> tokio::task::JoinHandle<()> {
+        let (term, me, target) = (self.term(), self.raft_id, self.raft_id_of(actor));
+        let body = forge::append((term, me), (term, me, self.beginning.entry), Vec::new(), false).unwrap();
+        let lines = self.lines.clone();
+        tokio::spawn(async move {
+            loop {
+                let _ = lines
+                    .raft(target, me, MessageKind::AppendEntries, body.clone())
+                    .await;
+                tokio::time::sleep(Duration::from_millis(100)).await;
+            }
+        })
     }
 
     /// Tells an actor's peer of a vote in the name of another peer, whose key it has.
@@ -607,9 +647,12 @@ impl Peering for Service {
     ) -> Result<Response<Self::AnnounceStream>, Status> {
         let actor = e2l_client::caller(&request)?.member().actor.clone();
         let (identity, lies) = (self.identity.clone(), self.lies.clone());
-        let answers = request
-            .into_inner()
-            .map(move |announced| Ok(lies.answer(&actor, announced?, &identity)));
+        let answers = request.into_inner().map(move |announced| {
+            if lies.away.lock().unwrap().is_some() {
+                return Err(Status::unavailable("it is away"));
+            }
+            Ok(lies.answer(&actor, announced?, &identity))
+        });
         Ok(Response::new(answers.boxed()))
     }
 
@@ -667,6 +710,10 @@ impl Peering for Service {
         &self,
         _request: Request<FetchProposalRequest>,
     ) -> Result<Response<FetchProposalReply>, Status> {
+        if let Some(questions) = &mut *self.lies.away.lock().unwrap() {
+            *questions += 1;
+            return Err(Status::unavailable("it is away"));
+        }
         let votes = self.lies.votes.lock().unwrap().clone();
         let votes = votes.ok_or_else(|| Status::not_found("it does not say"))?;
         Ok(Response::new(FetchProposalReply {

@@ -49,6 +49,15 @@ impl Stage {
 
     /// Like [`set`](Self::set), but passes these arguments to `e2l network init`.
     pub async fn set_with(arguments: &[&str]) -> Self {
+        for _ in 0..3 {
+            if let Some(stage) = Self::try_set(arguments).await {
+                return stage;
+            }
+        }
+        panic!("the malicious peer has lost the first election of three networks");
+    }
+
+    async fn try_set(arguments: &[&str]) -> Option<Self> {
         let ports: [u16; 3] = free_ports();
         let [listen, one, other] = ports.map(|port| format!("127.0.0.1:{port}"));
         let between = [&one, &other].map(|address| Relay::to(address.clone(), Line::SHORT));
@@ -66,17 +75,17 @@ impl Stage {
             network.start_peer(actor);
         }
         let members = Members::of(&network).unwrap();
-        let liar = MaliciousPeer::start(&members, &listen, &behind).await;
+        let liar = MaliciousPeer::start(&members, &listen, &behind).await?;
         let readers = HONEST.map(|actor| reader(&members, actor, &behind[actor])).into();
         let collectors = [1, 2].map(|number| members.collector(number, HONEST[0]).unwrap());
-        Self {
+        Some(Self {
             network,
             members,
             liar,
             collectors,
             between,
             readers,
-        }
+        })
     }
 
     /// Cuts the two honest peers apart, or lets them meet again.

@@ -2,6 +2,7 @@
 
 use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::stage::{FULL_PILE, HONEST, Stage};
+use e2l_client::wire::{FetchBlocksRequest, StatusReply};
 use e2l_identity::{Identity, Validity};
 use e2l_ledger::{Canonical, Digest, Endorsement, PackedProposal, SignedVote, Vote};
 use e2l_tests::{PATIENCE, wait_until};
@@ -15,13 +16,7 @@ async fn first_block(stage: &mut Stage, time_nano: i64) -> Vote {
     stage
         .liar
         .propose(PackedProposal::pack(&proposal).encode().into(), None);
-    let endorsements = HONEST.map(|actor| {
-        wait_until("it has endorsed the block", PATIENCE, || {
-            let heard = stage.liar.heard_from(actor)?.votes;
-            let mut votes = heard.iter().map(|vote| SignedVote::decode(vote).unwrap().vote);
-            votes.find(|vote| matches!(vote, Vote::Endorsement(vote) if vote.height == 1))
-        })
-    });
+    let endorsements = HONEST.map(|actor| endorsement_of(stage, actor, 1));
     endorsements[0].clone()
 }
 
@@ -75,6 +70,80 @@ async fn an_endorsement_whose_certificate_expires_before_its_block_does_not_coun
     is_final_at_second_peer_only(&stage, &endorsement).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_that_is_final_by_endorsements_of_different_heights_is_no_damage() {
+    let mut stage = Stage::set("all").await;
+    stage.liar.sign_no_votes();
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, 1).await;
+    tell(
+        &stage,
+        HONEST[1],
+        &stage.liar.identity,
+        &endorsement_of(&stage, HONEST[1], 1),
+    )
+    .await;
+    stage.order(&mut story, 1).await;
+    stage
+        .until("both have block 2", PATIENCE, |all| {
+            all.iter().all(|one| one.applied_height == 2)
+        })
+        .await;
+    // The first peer has endorsed up to block 2, and the liar endorses only block 3.
+    let has_heard = |status: &StatusReply| {
+        status
+            .peers
+            .iter()
+            .any(|peer| peer.actor == HONEST[0] && peer.endorsed_height == 2)
+    };
+    stage
+        .until_one(1, "the second peer has heard the first", has_heard)
+        .await;
+    stage.network.freeze_peer(HONEST[0], true);
+    stage.order(&mut story, 1).await;
+    tell(
+        &stage,
+        HONEST[1],
+        &stage.liar.identity,
+        &endorsement_of(&stage, HONEST[1], 3),
+    )
+    .await;
+    stage
+        .until_one(1, "block 2 is final", |status| status.final_height >= 2)
+        .await;
+    let request = FetchBlocksRequest {
+        from_height: 2,
+        limit: 1,
+        unproven: false,
+    };
+    let fetched = async {
+        stage
+            .liar
+            .stub(HONEST[1])
+            .fetch_blocks(request)
+            .await?
+            .into_inner()
+            .message()
+            .await
+    };
+    let refusal = fetched.await.unwrap_err();
+    stage.network.freeze_peer(HONEST[0], false);
+    assert!(refusal.message().contains("enough endorsements"), "{refusal}");
+    assert_eq!(
+        stage.network.json(HONEST[1], &["incidents"]),
+        serde_json::json!([])
+    );
+}
+
+/// Waits for an honest peer's endorsement of a height.
+fn endorsement_of(stage: &Stage, actor: &str, height: u64) -> Vote {
+    wait_until("it has endorsed the block", PATIENCE, || {
+        let heard = stage.liar.heard_from(actor)?.votes;
+        let mut votes = heard.iter().map(|vote| SignedVote::decode(vote).unwrap().vote);
+        votes.find(|vote| matches!(vote, Vote::Endorsement(vote) if vote.height == height))
+    })
+}
+
 /// The second honest peer is down, so the first needs the leader's endorsements. The leader gives none.
 async fn pile_up_at_first_peer() -> (Stage, Story) {
     let mut stage = Stage::set("majority").await;
@@ -117,11 +186,7 @@ async fn blocks_far_below_the_only_endorsed_one_are_proven_to_a_peer_that_was_aw
     let more = more.collect();
     stage.liar.append_after(before, HONEST[0], more, true).await;
     let top = story.height;
-    let endorsement = wait_until("it has endorsed the last one", PATIENCE, || {
-        let heard = stage.liar.heard_from(HONEST[0])?.votes;
-        let mut votes = heard.iter().map(|vote| SignedVote::decode(vote).unwrap().vote);
-        votes.find(|vote| matches!(vote, Vote::Endorsement(vote) if vote.height == top))
-    });
+    let endorsement = endorsement_of(&stage, HONEST[0], top);
     tell(&stage, HONEST[0], &stage.liar.identity, &endorsement).await;
     stage
         .until_one(0, "all are final", |status| status.final_height == top)

@@ -2,8 +2,10 @@
 
 use super::Scene;
 use e2l_event::Event;
-use e2l_tests::said;
+use e2l_tests::{LyingPeer, Members, TestCollector, said};
 use serde_json::Value;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 const DAY: i64 = 86_400;
 
@@ -52,4 +54,81 @@ fn a_run_does_not_repeat_long_texts_of_its_container() {
     let rows = export(&scene, "runs", &[]).1.concat();
     assert!(rows[0]["labels"].is_null() && rows[0].to_string().len() < 2000);
     assert_eq!(rows[1]["labels"]["note"], "short");
+}
+
+/// The developer's made-up collectors: each says once that it is there.
+const MADE_UP: usize = 60;
+
+/// A ledger with one container of the provider, the made-up collectors, and their events on so many old days. The user's peer is replaced by
+/// one that counts its answers.
+fn with_made_up_collectors(old_days: i64) -> (Scene, LyingPeer, Arc<AtomicUsize>) {
+    let mut scene = Scene::set();
+    scene.record(&scene.life("web", 20, 10, &[]));
+    let members = Members::of(&scene.network).unwrap();
+    for number in 0..MADE_UP {
+        let name = format!("made-up-{number}");
+        let mut collector = TestCollector::issued(&scene.network, &members, "developer", &name).unwrap();
+        let mut events = vec![Event {
+            actor_id: collector.member().to_string(),
+            ..scene.word("heartbeat", 0, &[])
+        }];
+        if number == 0 {
+            let on_day =
+                |day: i64| scene.life(&format!("old-{day}"), (40 + day) * DAY, (40 + day) * DAY - 1, &[]);
+            events.extend((0..old_days).flat_map(on_day));
+        }
+        scene.runtime.block_on(collector.submit(events)).unwrap();
+    }
+    scene.network.stop_peer("user");
+    let answers = Arc::new(AtomicUsize::new(0));
+    let counter = Arc::clone(&answers);
+    let count = Arc::new(move |_: &mut Vec<u8>| {
+        counter.fetch_add(1, Ordering::Relaxed);
+    });
+    let peer = LyingPeer::start(&members, "user", "provider", count).unwrap();
+    (scene, peer, answers)
+}
+
+#[test]
+fn an_export_reads_each_collector_once_however_many_days_it_has() {
+    let (scene, _peer, answers) = with_made_up_collectors(30);
+    assert_eq!(export(&scene, "runs", &[]).1.concat().len(), 31);
+    let answers = answers.load(Ordering::Relaxed);
+    assert!((MADE_UP..4 * MADE_UP + 10 * 30).contains(&answers), "{answers}");
+}
+
+#[test]
+fn what_one_actor_has_recorded_is_read_without_the_others_collectors() {
+    let (scene, _peer, answers) = with_made_up_collectors(1);
+    let only = ["--recorded-by", "provider"];
+    let usage = scene
+        .network
+        .json("user", &[&["usage", "--since", "1h"], &only[..]].concat());
+    assert_eq!(usage.as_array().unwrap().len(), 1);
+    assert!((1..MADE_UP / 2).contains(&answers.swap(0, Ordering::Relaxed)));
+    let rows = export(&scene, "runs", &[&only[..], &["--proofs"]].concat())
+        .1
+        .concat();
+    assert!(answers.load(Ordering::Relaxed) < MADE_UP);
+    assert_eq!(rows.len(), 1, "{rows:?}");
+
+    // Nobody takes it for everything, or mixes it with another export.
+    let path = |name: &str| scene.network.root().join(name).to_str().unwrap().to_owned();
+    let (manifest, genesis) = (path("export/runs/manifest.json"), path("genesis.json"));
+    let verify = || {
+        scene
+            .network
+            .e2l("user", &["verify", &manifest, "--genesis", &genesis])
+    };
+    let verified = said(&verify());
+    assert!(
+        verified.contains("valid") && verified.contains("ONLY what provider has recorded"),
+        "{verified}"
+    );
+    let all = ["export", "runs", "--format", "jsonl", "--out", &path("export")];
+    assert!(said(&scene.network.e2l("user", &all)).contains("an export of something else"));
+    let mut forged: Value = serde_json::from_slice(&std::fs::read(&manifest).unwrap()).unwrap();
+    forged.as_object_mut().unwrap().remove("recorded_by");
+    std::fs::write(&manifest, forged.to_string()).unwrap();
+    assert_eq!(verify().status.code(), Some(1));
 }

@@ -15,6 +15,10 @@ pub const MAX_UNANSWERED: u32 = 16;
 pub const MAX_OPEN_VERSIONS: usize = 8;
 /// Most bytes of a message: its customer reads it, whether it wants to or not.
 pub const MAX_MESSAGE: usize = 64 << 10;
+/// Most bytes that each side may say about one tariff. Every statement file holds all that was said, so neither side may make it too large.
+pub const MAX_SAID: u32 = 16 << 20;
+/// What a message counts towards [`MAX_SAID`] besides its own bytes.
+pub const EACH_MESSAGE: u32 = 256;
 
 /// Names of the logs.
 pub mod logs {

@@ -19,8 +19,8 @@ use std::path::{Component, Path, PathBuf};
 
 /// Name of the file.
 pub const MANIFEST: &str = "manifest.json";
-/// Version 2 added `proofs`.
-const VERSION: u32 = 2;
+/// Version 2 added `proofs`, and version 3 `recorded_by`.
+const VERSION: u32 = 3;
 
 /// The one word that tells a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,6 +49,9 @@ pub struct Manifest {
     /// Whether the export has the proofs of its rows.
     #[serde(default)]
     pub proofs: bool,
+    /// The only actor or collector whose recordings the rows have, as `ACTOR` or `ACTOR/NAME`. Without it they have everybody's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recorded_by: Option<String>,
     /// One for each day, in order.
     pub files: Vec<DayFile>,
     /// The block as of which they are all that there was, with proof that it is final.
@@ -87,6 +90,7 @@ impl Manifest {
             rows_of,
             format,
             proofs: false,
+            recorded_by: None,
             files: Vec::new(),
             as_of: None,
         }
@@ -135,7 +139,7 @@ impl Manifest {
             } = manifest;
             (*network, manifest.chaincode.clone(), *rows_of, *format)
         };
-        of(self) == of(other)
+        of(self) == of(other) && self.recorded_by == other.recorded_by
     }
 
     /// Reads the manifest of a directory; `None` if it has none.
@@ -201,6 +205,9 @@ impl Manifest {
             |what: String| CliError::refused(what, "do not rely on it: export again, or ask whoever sent it");
         if self.network != *genesis.network() {
             return Err(refused("it is of another network than the genesis".to_owned()));
+        }
+        if self.rows_of == What::Events && self.recorded_by.is_some() {
+            return Err(refused("no export of events has `recorded_by`".to_owned()));
         }
         let as_of = self
             .as_of

@@ -8,7 +8,7 @@ use crate::error::{CliError, CliResult};
 use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::of_day;
 use e2l_reader::{
-    Endorsers, EventRecord, Gathered, Gatherer, Key, Question, Shelf, Source, Unproven, Usage, Verifier,
+    Endorsers, EventRecord, Gathered, Gatherer, Key, Question, Source, Unproven, Usage, Verifier,
     container_fields, measured_fields, run_object, time_of,
 };
 use serde_json::Value;
@@ -19,23 +19,21 @@ use std::fs::File;
 /// # Errors
 /// An answer is missing or not proven, or the file cannot be written.
 pub async fn write_day<S: Source<Error = CliError>>(
-    verifier: &Verifier<S>,
-    shelf: Option<&dyn Shelf>,
+    gatherer: &Gatherer<'_, S>,
     manifest: &Manifest,
     day: Day,
     file: File,
 ) -> CliResult<u64> {
     let columns = manifest.rows_of.columns();
     let mut rows = RowFile::new(file, manifest.format, &columns)?;
-    let gatherer = Gatherer::new(verifier, &manifest.chaincode, shelf, &|_, _, _| {});
     let question = Question {
         period: time_of(day),
         of: None,
-        recorded_by: None,
+        recorded_by: manifest.recorded_by.as_deref(),
         sum_by: None,
     };
     match manifest.rows_of {
-        What::Events => events(verifier, &manifest.chaincode, day, &mut rows).await?,
+        What::Events => events(gatherer.verifier(), &manifest.chaincode, day, &mut rows).await?,
         What::Runs => runs(&gatherer.gather(question).await?, day, &mut rows)?,
         What::Usage => usage(&gatherer.gather(question).await?, day, &mut rows)?,
     }

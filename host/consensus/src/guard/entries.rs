@@ -1,7 +1,7 @@
 //! Judges the entries of a message: their order, and how they fit what the log holds.
 
 use super::{Guard, HandleError, MAX_BODY};
-use crate::application::{Incoming, Refusal};
+use crate::application::{Incoming, Refusal, Retry};
 use crate::rewind::MAX_ABOVE_BLOCK;
 use crate::types::{TypeConfig, proposal};
 use openraft::raft::AppendEntriesRequest;
@@ -14,6 +14,7 @@ const MAX_PROPOSAL: usize = MAX_BODY - (4 << 20);
 pub(super) const MAX_ENTRIES: usize = 256;
 
 impl Guard {
+    /// Checks all entries of a message. After [`HandleError::Proposal`], those below the refused one are acceptable.
     pub(super) fn check_entries(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
@@ -51,27 +52,17 @@ impl Guard {
         if fresh.is_empty() {
             return Ok(());
         }
-        self.check_distance(&fresh)?;
-        self.check_fresh(present, &fresh)
-    }
-
-    /// Checks that the log does not grow far beyond its newest block. Another node would need long to fetch and apply all that.
-    fn check_distance(&self, fresh: &[&Entry<TypeConfig>]) -> Result<(), Refusal> {
-        let limit = self
-            .application
-            .newest_block()
-            .ordered
-            .index
-            .saturating_add(MAX_ABOVE_BLOCK);
-        let too_far = fresh.iter().find(|entry| entry.log_id.index > limit);
-        too_far.map_or(Ok(()), |entry| {
-            Err(Refusal {
+        // The log must not grow far beyond its newest block. Another node would need long to fetch and apply all that.
+        let newest = self.application.newest_block().ordered.index;
+        let limit = newest.saturating_add(MAX_ABOVE_BLOCK);
+        let (near, too_far) = fresh.split_at(fresh.partition_point(|entry| entry.log_id.index <= limit));
+        self.check_fresh(present, near)?;
+        too_far.first().map_or(Ok(()), |entry| {
+            Err(HandleError::Proposal(Refusal {
                 index: entry.log_id.index,
                 why: format!("it is more than {MAX_ABOVE_BLOCK} entries above that of the newest block"),
-                for_now: true,
-                is_early: true,
-                is_brief: false,
-            })
+                retry: Retry::WhenApplied,
+            }))
         })
     }
 

@@ -1,7 +1,7 @@
 use bytes::Bytes;
 use e2l_consensus::conformance::{Marker, decode};
 use e2l_consensus::{
-    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal,
+    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal, Retry,
     SnapshotPoint,
 };
 use futures::FutureExt;
@@ -143,9 +143,10 @@ impl Application for MemoryLedger {
                 return Err(Refusal {
                     index: entry.index,
                     why: "it is bad".to_owned(),
-                    for_now: false,
-                    is_brief: false,
-                    is_early: entry.payload.starts_with(b"bad early"),
+                    retry: match entry.payload.starts_with(b"bad early") {
+                        true => Retry::WhenApplied,
+                        false => Retry::Never,
+                    },
                 });
             }
         }

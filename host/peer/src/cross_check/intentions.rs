@@ -73,6 +73,11 @@ impl Intentions {
         self.published.lock().cleared.contains(digest)
     }
 
+    /// Whether a proposal for this height may be executed.
+    pub fn is_cleared_at(&self, height: u64) -> bool {
+        self.at(height).is_some_and(|next| self.is_cleared(&next.digest))
+    }
+
     /// Nothing that is published above the newest height will be executed.
     pub fn withdraw(&self, newest: u64) {
         self.publish(newest, &[]);

@@ -396,3 +396,33 @@ fn a_founder_outvotes_nobody_at_a_height_where_it_was_alone() {
     assert_eq!(finality.divergences().len(), 1);
     assert_eq!(finality.outvoted(), None);
 }
+
+#[test]
+fn an_acknowledgement_of_a_future_height_is_forgotten_when_its_signer_does_not_stand_by_it() {
+    // Whether the signer answers, the height that it claims, and whether its acknowledgement of height 5 is kept.
+    for (linked, claimed, is_kept) in [(true, 4, true), (true, 3, false), (false, 4, false)] {
+        let (mut finality, now) = (three(Policy::Majority), Instant::now());
+        finality.voted("two", &acknowledged(5, proposal(99)), None);
+        finality.claims("two", claimed);
+        finality.linked("two", linked);
+        for early in [now, now + Duration::from_secs(34)] {
+            assert!(finality.forget_abandoned(early).is_empty());
+        }
+        let lost = finality.forget_abandoned(now + witness::ABANDONED_AFTER);
+        assert_eq!(lost.is_empty(), is_kept);
+        assert_eq!(finality.announces_rival("two", 5, &proposal(5)), is_kept);
+        execute(&mut finality, 1..=5);
+        assert_eq!(finality.disputes().next().is_some(), is_kept);
+    }
+}
+
+#[test]
+fn a_signer_that_comes_back_in_time_gets_the_whole_time_again() {
+    let (mut finality, now) = (three(Policy::Majority), Instant::now());
+    finality.voted("two", &acknowledged(1, proposal(99)), None);
+    for (second, linked) in [(0, false), (30, true), (100, true), (101, false), (131, false)] {
+        finality.linked("two", linked);
+        finality.forget_abandoned(now + Duration::from_secs(second));
+    }
+    assert!(finality.announces_rival("two", 1, &proposal(1)));
+}

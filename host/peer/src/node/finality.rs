@@ -125,6 +125,25 @@ impl Node {
         self.advance();
     }
 
+    /// Another actor's peer has answered that it has executed this height.
+    pub fn on_claim(&self, actor: &str, height: u64) {
+        self.finality.lock().claims(actor, height);
+    }
+
+    /// Does what depends on time alone.
+    pub fn tick(&self) {
+        let actors = self.finality.lock().forget_abandoned(Instant::now());
+        for actor in actors {
+            tracing::info!(
+                peer = actor,
+                "its acknowledgements of future heights are forgotten: it is away, or has not come so far"
+            );
+            // If it comes back and repeats them, they count again.
+            self.heard_votes.forget(&actor);
+        }
+        self.advance();
+    }
+
     /// The operator has decided, about the disputes of a height, that this peer goes on on its own chain. Recorded as an
     /// incident.
     ///

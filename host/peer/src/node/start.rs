@@ -19,6 +19,7 @@ use crate::finality::{Era, Finality};
 use crate::header_tree::HeaderTree;
 use crate::heard_votes::HeardVotes;
 use crate::log_roots::LogRoots;
+use crate::long_proofs::LongProofs;
 use crate::missed_proofs::MissedProofs;
 use crate::pool::Pool;
 use crate::proposal_cache::ProposalCache;
@@ -86,6 +87,7 @@ impl Node {
             keeping_votes: Mutex::default(),
             headers: HeaderTree::default(),
             log_roots: LogRoots::default(),
+            long_proofs: LongProofs::default(),
             scrub: ScrubProgress::default(),
             damage: DamageReports::default(),
             heights,
@@ -115,9 +117,23 @@ impl Node {
             self.finality.lock().endorsed(height);
         }
         for (actor, vote) in self.store.newest_votes() {
-            self.on_vote(&actor, &vote);
+            if !self.is_settled(&vote.vote) {
+                self.on_vote(&actor, &vote);
+            }
         }
         self.advance();
+    }
+
+    /// Whether a stored vote acknowledges another proposal for a height that is final here. Its dispute is on record, or its signer had
+    /// abandoned it in time. It must not stop finality again at a start.
+    fn is_settled(&self, vote: &Vote) -> bool {
+        let Vote::Acknowledgement(vote) = vote else {
+            return false;
+        };
+        vote.height <= self.with_finality(Finality::final_height)
+            && self
+                .own_at(vote.height)
+                .is_some_and(|own| own.proposal != vote.proposal)
     }
 
     /// Says again what was signed last, so that the others hear it after a restart.

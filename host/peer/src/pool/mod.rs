@@ -2,7 +2,9 @@
 //! drops nothing. Order within a sender is that of its sequence; actors take turns, and so do the senders of each.
 
 mod entry;
+mod inner;
 mod queue;
+mod requests;
 #[cfg(test)]
 mod tests;
 mod turns;
@@ -11,14 +13,15 @@ pub use entry::{Load, Pooled};
 
 use e2l_client::refusal;
 use e2l_client::wire::{Refusal, refusal::Reason};
-use e2l_ledger::governance::{CALLS_PER_BLOCK, GOVERNANCE};
+use e2l_ledger::governance::GOVERNANCE;
 use e2l_ledger::{
     Block, Canonical, Digest, Envelope, EnvelopeSource, Inspection, Member, PackedEnvelope, SenderHead,
     SignedBatch,
 };
 use entry::{Entry, Room};
+use inner::Inner;
 use parking_lot::Mutex;
-use queue::{Gone, Queue};
+use queue::Queue;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -67,196 +70,6 @@ pub struct Left {
     pub batches: Vec<EnvelopeSource>,
     /// Those whose number the block gives to another batch: their sender has numbered two alike.
     pub rivals: Vec<Pooled>,
-}
-
-/// A request of an admin.
-struct Request {
-    entry: Entry,
-    /// Digest of the key that has signed it.
-    key: Digest,
-    /// The pool's clock when it came.
-    arrived: u64,
-    proposed: bool,
-    forwarded: bool,
-}
-
-#[derive(Default)]
-struct Inner {
-    queues: HashMap<Member, Queue>,
-    requests: BTreeMap<Digest, Request>,
-    /// Counts requests that come and that are cut, and senders that enter the round.
-    clock: u64,
-    /// The clock when a request of each actor was last cut.
-    last_cut: HashMap<String, u64>,
-    /// The clock when a request of each key was last cut. Keys take turns, so that a stolen key cannot hold up its actor's other admins.
-    last_cut_of_key: HashMap<Digest, u64>,
-    /// Bytes of all.
-    held: usize,
-    /// The term that what is proposed was proposed in, as the leader.
-    proposing: u64,
-    /// What is not proposed.
-    unproposed: Load,
-    /// Bytes of each actor's batches.
-    held_by: HashMap<String, usize>,
-    /// Senders with something to propose, each with a ticket. An entry is stale, and is skipped, if the sender's queue has another ticket.
-    round: Turns<(Member, u64)>,
-    /// The lead under which what is forwarded was.
-    forwarding: u64,
-    /// Whether batches go before requests into the next block.
-    batches_first: bool,
-}
-
-impl Inner {
-    /// What an earlier term proposed counts as not proposed.
-    fn propose_in(&mut self, term: u64) {
-        if self.proposing != term {
-            self.proposing = term;
-            self.unpropose();
-        }
-    }
-
-    fn unpropose(&mut self) {
-        self.unproposed = Load::default();
-        self.round = Turns::default();
-        for request in self.requests.values_mut() {
-            request.proposed = false;
-            self.unproposed += request.entry.load;
-        }
-        for (member, queue) in &mut self.queues {
-            queue.unpropose();
-            self.unproposed += queue.unproposed();
-            self.clock += 1;
-            queue.ticket = Some(self.clock);
-            self.round.push(&member.actor, (member.clone(), self.clock));
-        }
-    }
-
-    /// What another leader was sent counts as not forwarded.
-    fn forward_in(&mut self, lead: u64) {
-        if self.forwarding != lead {
-            self.forwarding = lead;
-            self.requests
-                .values_mut()
-                .for_each(|request| request.forwarded = false);
-            self.queues.values_mut().for_each(Queue::unforward);
-        }
-    }
-
-    /// Takes requests that are not proposed, as long as there is room, and marks them proposed. Says whether all fit.
-    ///
-    /// Actors take turns, and so do the keys of each, with their oldest requests. The actor that has waited longest begins, because one request may fill a block.
-    /// An actor's requests beyond [`CALLS_PER_BLOCK`] wait for the next block.
-    fn cut_requests(&mut self, room: &mut Room, wanted: impl Fn(&Envelope) -> bool) -> (Vec<Pooled>, bool) {
-        let waiting = self.requests.values_mut();
-        let mut waiting: Vec<&mut Request> = waiting
-            .filter(|request| !request.proposed && wanted(&request.entry.pooled.envelope))
-            .collect();
-        let mut cut: Vec<Pooled> = Vec::new();
-        let mut of_actor: HashMap<String, usize> = HashMap::new();
-        loop {
-            let turn = |request: &Request| {
-                let of_actor = self.last_cut.get(request.entry.actor()).copied();
-                (
-                    of_actor,
-                    self.last_cut_of_key.get(&request.key).copied(),
-                    request.arrived,
-                )
-            };
-            let Some(next) = (0..waiting.len()).min_by_key(|place| turn(waiting[*place])) else {
-                return (cut, true);
-            };
-            let request = waiting.swap_remove(next);
-            let calls = of_actor.entry(request.entry.actor().to_owned()).or_default();
-            *calls += 1;
-            if *calls > CALLS_PER_BLOCK {
-                continue;
-            }
-            if !room.take(request.entry.load) {
-                return (cut, false);
-            }
-            request.proposed = true;
-            self.unproposed -= request.entry.load;
-            self.clock += 1;
-            self.last_cut.insert(request.entry.actor().to_owned(), self.clock);
-            self.last_cut_of_key.insert(request.key, self.clock);
-            cut.push(request.entry.pooled.clone());
-        }
-    }
-
-    /// Takes a batch of each sender in turn that is not proposed, as long as there is room, and marks them proposed.
-    fn cut_batches(&mut self, room: &mut Room) -> Vec<Pooled> {
-        let mut cut = Vec::new();
-        let Inner {
-            queues,
-            round,
-            unproposed,
-            ..
-        } = self;
-        while let Some((member, ticket)) = round.current() {
-            let Some(queue) = queues
-                .get_mut(&*member)
-                .filter(|queue| queue.ticket == Some(*ticket))
-            else {
-                round.pop();
-                continue;
-            };
-            let Some(next) = queue.next_to_propose() else {
-                queue.ticket = None;
-                round.pop();
-                continue;
-            };
-            if !room.take(next.load) {
-                break;
-            }
-            *unproposed -= next.load;
-            cut.push(next.pooled.clone());
-            round.serve(next.cost());
-            queue.proposed_one();
-        }
-        cut
-    }
-
-    fn remove_request(&mut self, id: &Digest) -> Option<Entry> {
-        let request = self.requests.remove(id)?;
-        if self.requests.values().all(|other| other.key != request.key) {
-            self.last_cut_of_key.remove(&request.key);
-        }
-        self.held -= request.entry.held();
-        if !request.proposed {
-            self.unproposed -= request.entry.load;
-        }
-        Some(request.entry)
-    }
-
-    /// Drops a sender's queue if nothing waits in it. An actor can make up any number of senders.
-    fn forget_if_empty(&mut self, sender: &Member) {
-        if self.queues.get(sender).is_none_or(|queue| queue.len() > 0) {
-            return;
-        }
-        self.queues.remove(sender);
-        // Searching the round for each sender would take quadratic time.
-        if self.round.len() > 2 * self.queues.len() {
-            let Self { queues, round, .. } = self;
-            round.retain(|(member, ticket)| {
-                queues
-                    .get(member)
-                    .is_some_and(|queue| queue.ticket == Some(*ticket))
-            });
-            queues.shrink_to(2 * queues.len());
-        }
-    }
-
-    fn account(&mut self, gone: &Gone) {
-        self.held -= gone.held();
-        if let Some(held) = gone
-            .entries
-            .first()
-            .and_then(|entry| self.held_by.get_mut(entry.actor()))
-        {
-            *held -= gone.held();
-        }
-        self.unproposed -= gone.unproposed;
-    }
 }
 
 /// The pool.
@@ -374,7 +187,7 @@ impl Pool {
     }
 
     fn take_request(&self, inner: &mut Inner, id: Digest, pooled: Pooled) -> Result<Taken, Refusal> {
-        if inner.requests.contains_key(&id) {
+        if inner.requests.get(&id).is_some() {
             return Ok(Taken::Waiting);
         }
         // An actor's requests count twice, so that it takes at most half of what the others leave free.
@@ -391,17 +204,7 @@ impl Pool {
         let entry = Entry::new(pooled);
         inner.held += entry.held();
         inner.unproposed += entry.load;
-        inner.clock += 1;
-        inner.requests.insert(
-            id,
-            Request {
-                key: entry.pooled.certificate.key_digest(),
-                entry,
-                arrived: inner.clock,
-                proposed: false,
-                forwarded: false,
-            },
-        );
+        inner.requests.insert(id, entry);
         Ok(Taken::Waiting)
     }
 
@@ -415,14 +218,14 @@ impl Pool {
         inner.batches_first = !inner.batches_first;
         if inner.batches_first {
             let mut cut = inner.cut_batches(&mut room);
-            cut.extend(inner.cut_requests(&mut room, |_| true).0);
+            cut.extend(inner.cut_requests(&mut room, |_| true).requests);
             return cut;
         }
-        let (mut cut, fits) = inner.cut_requests(&mut room, |_| true);
-        if fits {
-            cut.extend(inner.cut_batches(&mut room));
+        let mut cut = inner.cut_requests(&mut room, |_| true);
+        if !cut.is_full {
+            cut.requests.extend(inner.cut_batches(&mut room));
         }
-        cut
+        cut.requests
     }
 
     /// Cuts like [`cut`](Self::cut), but takes only calls to the governance, and only from actors that are `due`.
@@ -430,8 +233,7 @@ impl Pool {
         let mut inner = self.inner.lock();
         inner.propose_in(term);
         let wanted = |envelope: &Envelope| is_governance(envelope) && due(&envelope.sender().actor);
-        let (cut, _) = inner.cut_requests(&mut Room::new(limit), wanted);
-        cut
+        inner.cut_requests(&mut Room::new(limit), wanted).requests
     }
 
     /// What could be proposed in `term`.

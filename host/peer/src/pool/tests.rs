@@ -1,9 +1,10 @@
 //! Order, turns and bounds.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-use super::{CALLS_PER_BLOCK, Load, MAX_FORWARDED, Pool, PoolOptions, Pooled, Taken};
+use super::{Load, MAX_FORWARDED, Pool, PoolOptions, Pooled, Taken};
 use e2l_client::wire::{Refusal, refusal::Reason};
 use e2l_identity::{Authority, Identity, Validity};
+use e2l_ledger::governance::CALLS_PER_BLOCK;
 use e2l_ledger::{
     BatchHeader, Block, Call, Digest, Envelope, EnvelopeSource, Header, Inspection, Member, ProposalHeader,
     Role, SenderHead, SignedBatch, SignedProposal, SignedRequest, Signer, TransactionResult, ValidationCode,
@@ -76,6 +77,11 @@ fn take(pool: &Pool, pooled: Pooled) -> Result<Taken, Refusal> {
     known.unwrap()
 }
 
+/// Bytes that an envelope takes of a message to the leader.
+fn travels(pooled: &Pooled) -> usize {
+    pooled.envelope.size() + pooled.certificate.der().len()
+}
+
 fn name_of(pooled: &Pooled) -> (String, u64) {
     match pooled.envelope.source() {
         EnvelopeSource::Batch(member, _, sequence) => (member.name, sequence),
@@ -105,7 +111,9 @@ fn one_that_floods_the_pool_holds_nobody_up() {
     names.sort();
     let expected = [("loud", 1), ("loud", 2), ("quiet", 1), ("quiet", 2)];
     assert_eq!(names, expected.map(|(name, number)| (name.to_owned(), number)));
-    let forwarded: Vec<_> = pool.to_forward(1, 12_000).iter().map(name_of).collect();
+    // There is room for four batches.
+    let room = first.iter().map(travels).sum();
+    let forwarded: Vec<_> = pool.to_forward(1, room).iter().map(name_of).collect();
     assert!(forwarded.contains(&("quiet".to_owned(), 2)), "{forwarded:?}");
 }
 
@@ -134,7 +142,12 @@ fn an_actor_with_many_senders_takes_neither_all_turns_nor_all_room() {
             .count()
     };
     assert_eq!(of_honest(pool.cut(1, events(200))), 10);
-    assert_eq!(of_honest(pool.to_forward(1, 60_000)), 10);
+    // The honest batches cost about as much as one of the others.
+    let large = travels(&Collector::of("developer", "made-up-0").batch(100));
+    assert_eq!(
+        of_honest(pool.to_forward(1, 10 * travels(&honest.batch(5)) + large + 100)),
+        10
+    );
 }
 
 #[test]
@@ -185,7 +198,7 @@ fn no_more_is_forwarded_at_once_than_a_leader_takes() {
             take(&pool, collector.batch(1)).unwrap();
         }
     }
-    assert_eq!(pool.to_forward(1, 8 << 20).len(), MAX_FORWARDED);
+    assert_eq!(pool.to_forward(1, usize::MAX).len(), MAX_FORWARDED);
 }
 
 #[test]
@@ -223,7 +236,7 @@ fn certificates_count_in_the_pool_and_in_a_message_to_the_leader() {
     let pool = Pool::new(PoolOptions::default());
     let mut collector = Collector::new("c");
     let batches: Vec<Pooled> = (0..10).map(|_| collector.batch(1)).collect();
-    let travels = batches[0].envelope.size() + batches[0].certificate.der().len();
+    let travels = travels(&batches[0]);
     batches.into_iter().for_each(|batch| drop(take(&pool, batch)));
     assert!(pool.load().1 > 10 * travels as u64);
     assert_eq!(pool.to_forward(1, 4 * travels).len(), 4);

@@ -1,0 +1,170 @@
+//! A liar leaves work or votes behind that would burden the others long after it has gone.
+
+use super::malicious_peer::{ACTOR, Story};
+use super::stage::{HONEST, Stage};
+use bytes::Bytes;
+use e2l_client::wire::StatusReply;
+use e2l_ledger::{
+    Acknowledgement, Call, Digest, Endorsement, Envelope, Role, SignedRequest, SignedVote, Signer, Vote,
+};
+use e2l_tests::{PATIENCE, event, wait_until};
+use std::time::Duration;
+
+/// The next proposal of a story, with a request of the liar's admin.
+fn with_request(stage: &Stage, story: &mut Story) -> Bytes {
+    let admin = stage.members.identity(ACTOR, Role::Admin, "admin").unwrap();
+    let call = Call {
+        chaincode: "governance".to_owned(),
+        function: "propose".to_owned(),
+        argument: story.height.to_le_bytes().to_vec(),
+    };
+    let request = SignedRequest::sign(stage.members.digest(), [7; 16], 1000, call, &*admin);
+    let certificate = admin.certificate().der().to_vec();
+    stage
+        .liar
+        .continue_story(story, (Envelope::Request(request), certificate))
+}
+
+/// The next proposal of a story, with a batch of almost 1 MB.
+fn with_large_batch(stage: &mut Stage, story: &mut Story) -> Bytes {
+    let mut large = event("web", "exec_start");
+    large.attributes.insert("note".to_owned(), "x".repeat(200_000));
+    let collector = &mut stage.collectors[0];
+    let batch = Envelope::Batch(collector.batch(vec![large; 5]));
+    let certificate = collector.identity.certificate().der().to_vec();
+    stage.liar.continue_story(story, (batch, certificate))
+}
+
+/// The liar commits all proposals with one message to each peer, and goes. Returns how many became blocks.
+async fn executed_of(mut stage: Stage, proposals: Vec<Bytes>) -> u64 {
+    stage.liar.raft.shutdown().await;
+    for actor in HONEST {
+        let entries = proposals.iter().cloned().map(Some).collect();
+        stage.liar.append(actor, entries, true).await;
+    }
+    stage.the_honest_go_on(1).await;
+    stage.status(0).await.final_height - 1
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_leaves_only_a_few_blocks_with_requests_to_execute() {
+    let stage = Stage::set("majority").await;
+    let mut story = stage.liar.beginning.clone();
+    let proposals = (0..100).map(|_| with_request(&stage, &mut story)).collect();
+    // The second peer may have fetched the first one's blocks when its message comes.
+    let executed = executed_of(stage, proposals).await;
+    assert!((4..=8).contains(&executed), "{executed}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_leaves_only_some_megabytes_of_batches_to_execute() {
+    let mut stage = Stage::set("majority").await;
+    let mut story = stage.liar.beginning.clone();
+    let proposals = (0..60)
+        .map(|_| with_large_batch(&mut stage, &mut story))
+        .collect();
+    let executed = executed_of(stage, proposals).await;
+    assert!((16..=32).contains(&executed), "{executed}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_was_away_catches_up_with_many_costly_blocks() {
+    let mut stage = Stage::set("majority").await;
+    stage.network.stop_peer(HONEST[1]);
+    let mut story = stage.liar.beginning.clone();
+    for number in 0..80 {
+        let proposal = match number < 40 {
+            true => with_request(&stage, &mut story),
+            false => with_large_batch(&mut stage, &mut story),
+        };
+        stage.liar.raft.propose(proposal).await.unwrap();
+    }
+    stage.network.start_peer(HONEST[1]);
+    stage
+        .until_one(1, "it has them", |status| status.applied_height == 80)
+        .await;
+    stage.the_honest_go_on(1).await;
+}
+
+async fn tell_both(stage: &Stage, vote: Vote) {
+    let signed = SignedVote::sign(vote, &*stage.liar.identity);
+    for actor in HONEST {
+        stage.liar.announce(actor, &stage.liar.identity, &signed).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_false_acknowledgement_of_a_future_height_lapses_after_its_signer_has_gone() {
+    let mut stage = Stage::set("majority").await;
+    let vote = Acknowledgement {
+        network: stage.members.digest(),
+        height: 2,
+        proposal: Digest([7; 32]),
+    };
+    tell_both(&stage, Vote::Acknowledgement(vote)).await;
+    stage.liar.stop().await;
+    for actor in HONEST {
+        wait_until("it has lapsed", PATIENCE, || {
+            stage
+                .network
+                .peer_log(actor)
+                .contains("are forgotten")
+                .then_some(())
+        });
+    }
+    for _ in 0..3 {
+        stage.the_honest_go_on(0).await;
+    }
+    // The vote is still on disk, and a start reads it.
+    stage.network.stop_peer(HONEST[0]);
+    stage.network.start_peer(HONEST[0]);
+    stage.the_honest_go_on(0).await;
+    for actor in HONEST {
+        let log = stage.network.peer_log(actor);
+        assert!(!log.contains("finalizes nothing more"), "{log}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_is_away_is_not_asked_about_its_false_endorsement() {
+    let mut stage = Stage::set("majority").await;
+    stage.order(&mut stage.liar.beginning.clone(), 1).await;
+    stage.liar.pretend_to_be_away();
+    for actor in HONEST {
+        wait_until("it is taken to be away", PATIENCE, || {
+            let log = stage.network.peer_log(actor);
+            log.contains("does not answer any more").then_some(())
+        });
+    }
+    let vote = Endorsement {
+        network: stage.members.digest(),
+        height: 1,
+        header: Digest([7; 32]),
+    };
+    tell_both(&stage, Vote::Endorsement(vote)).await;
+    let has_seen_it = |one: &StatusReply| {
+        one.alarms
+            .iter()
+            .any(|alarm| alarm.contains(ACTOR) && alarm.contains("height 1"))
+    };
+    stage
+        .until("both have seen it", PATIENCE, |all| all.iter().all(has_seen_it))
+        .await;
+    // A peer that asks does so every 0.7 s.
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    assert_eq!(stage.liar.questions_while_away(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_that_gets_only_heartbeats_fetches_the_final_blocks() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.be_silent_to(HONEST[1]);
+    let heartbeats = stage.liar.heartbeats_to(HONEST[1]);
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, 20).await;
+    stage
+        .until_one(1, "it has them", |status| status.applied_height == 20)
+        .await;
+    heartbeats.abort();
+    stage.the_honest_go_on(1).await;
+}

@@ -1,0 +1,59 @@
+//! A customer pads its objections, so that no statement fits into a file any more.
+
+use super::{Office, PROJECT, TARIFF};
+use crate::usage::Scene;
+use e2l_client::LedgerClient;
+use e2l_identity::Identity;
+use e2l_ledger::{Call, Canonical, Digest, Envelope, Role, SignedRequest};
+use e2l_tests::Members;
+use serde_json::json;
+
+/// Objects to a line, or withdraws that, with a message of 65,000 bytes. Returns whether the contract takes it.
+async fn object(client: &LedgerClient, (network, admin): (Digest, &Identity), number: u128) -> bool {
+    let deed = match number % 2 {
+        0 => json!({"dispute": {"statement": 1, "line": 1, "reason": "no"}}),
+        _ => json!({"withdraw": {"statement": 1, "line": 1}}),
+    };
+    let message = json!({"issuer": "provider", "tariff": "shop", "deed": deed});
+    let mut argument = message.to_string().into_bytes();
+    argument.resize(65_000, b' ');
+    let call = Call {
+        chaincode: "billing".to_owned(),
+        function: "say".to_owned(),
+        argument,
+    };
+    let request = SignedRequest::sign(network, number.to_le_bytes(), 5000, call, admin);
+    let done = client.submit(Envelope::Request(request).encode().into()).await;
+    done.unwrap().codes.iter().all(|code| *code == 0)
+}
+
+#[test]
+fn a_customer_cannot_make_its_statements_too_large_for_a_file() {
+    let scene = Scene::set();
+    let mut office = Office::set(&[scene.life("shop-1", 3600, 1800, &[PROJECT])], scene);
+    let tariff = office.file("tariff.toml", TARIFF);
+    office.does("provider", &["tariff", "propose", tariff.to_str().unwrap()]);
+    office.does("user", &["tariff", "agree", "provider/shop"]);
+    office.does("provider", &["statement", "issue"]);
+
+    let members = Members::of(&office.0.network).unwrap();
+    let admin = members.identity("user", Role::Admin, "admin").unwrap();
+    let taken = office.0.runtime.block_on(async {
+        let (client, mut taken) = (members.client(&admin, "user").unwrap(), 0);
+        while taken < 300 && object(&client, (members.digest(), &admin), taken).await {
+            taken += 1;
+        }
+        taken
+    });
+
+    office.record(Vec::new());
+    let [out, genesis] = ["statement.json", "genesis.json"].map(|name| office.0.network.root().join(name));
+    let [out, genesis] = [&out, &genesis].map(|path| path.to_str().unwrap());
+    office.does(
+        "provider",
+        &["statement", "show", "provider/shop/1", "--out", out],
+    );
+    office.does("user", &["verify", out, "--genesis", genesis]);
+    assert_eq!(taken, 257, "16 MiB");
+    office.does("provider", &["statement", "issue", "--out", out]);
+}
