@@ -51,3 +51,18 @@ fn who_was_told_the_newest_change_alone_learns_those_before_it_from_others() {
         "nothing is new"
     );
 }
+
+#[test]
+fn a_former_quorum_adds_no_change_below_those_that_are_known() {
+    let vectors: Value = serde_json::from_str(VECTORS).unwrap();
+    let genesis = &vectors["proofs"]["genesis_files"]["three-actors"];
+    let anchor = Anchor::new(&serde_json::from_value(genesis.clone()).unwrap()).unwrap();
+    // A peer has executed ten blocks, and only the last has changed anything.
+    anchor.know(11, (*anchor.newest()).clone());
+    let mut vectors = vectors["proofs"]["vectors"].as_array().unwrap().iter();
+    let signed = vectors.find(|vector| vector["name"] == "one that skips two others");
+    let signed = bytes(&signed.unwrap()["encoding"]);
+    let liar = |_| std::future::ready(Ok::<_, Box<dyn std::error::Error>>(vec![signed.clone()]));
+    assert!(!block_on(learn_changes_from(&anchor, liar)).unwrap());
+    assert_eq!(anchor.count(), 2);
+}

@@ -4,6 +4,7 @@ mod deployment;
 mod engines;
 mod limits;
 mod policies;
+mod provable;
 mod refusals;
 mod revocation;
 mod steps;

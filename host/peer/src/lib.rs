@@ -97,6 +97,7 @@ mod standpoint;
 mod take_part;
 mod told_standing;
 mod unfinal;
+mod unfinal_changes;
 mod vote_log;
 mod votes_in;
 mod waiters;

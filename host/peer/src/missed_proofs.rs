@@ -8,7 +8,7 @@ use crate::catch_up::{keep_endorsements, learn_and_prove};
 use crate::first_good::first_good;
 use crate::links::{Link, Links};
 use crate::node::Node;
-use crate::proofs::{NoProof, final_header};
+use crate::proofs::{NoProof, final_change, final_header};
 use e2l_ledger::proof::{Epoch, FinalHeaderProof};
 use e2l_store::StoreError;
 use parking_lot::Mutex;
@@ -169,7 +169,7 @@ fn proven_below(node: &Node, proof: &FinalHeaderProof) -> u64 {
 
 /// Whether this peer can prove a change to whoever knows all the others.
 fn is_change_proven(node: &Node, change: &Epoch, all: &[Epoch]) -> bool {
-    let Ok(finality) = final_header(node, change.from.saturating_sub(1)) else {
+    let Ok(finality) = final_change(node, change.from.saturating_sub(1)) else {
         return false;
     };
     let others = all.iter().filter(|other| other.from != change.from);

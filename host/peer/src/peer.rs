@@ -30,6 +30,7 @@ use crate::scrubber::scrub;
 use crate::silence::watch_silence;
 use crate::stale::drop_expired;
 use crate::unfinal::learn_finality;
+use crate::unfinal_changes::finalize_changes;
 use crate::votes_in::now_nano;
 use crate::withheld::fetch_withheld;
 use anyhow::{Context, Result, bail};
@@ -301,6 +302,7 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(prove_missed(node.clone(), links.clone()));
     node.run(recall_silent(node.clone(), links.clone()));
     node.run(learn_finality(node.clone(), links.clone()));
+    node.run(finalize_changes(node.clone(), links.clone()));
     node.run(watch_reach(node.clone(), raft.clone()));
     node.run(propose(node.clone(), raft.clone(), raft.leadership()));
     node.run(forward(node.clone(), links.clone(), raft.leadership()));

@@ -25,6 +25,8 @@ use std::time::Duration;
 const FINALITY_WAIT: Duration = Duration::from_secs(8);
 /// Most changes of the configuration that are proven at once.
 const MAX_CHANGES: usize = 64;
+/// Most changes in one answer: those, and the later ones that they need.
+pub(crate) const MOST_CHANGES_SENT: usize = 2 * MAX_CHANGES;
 /// A page ends when its entries have this many bytes.
 const PAGE_BYTES: usize = 2 << 20;
 /// Most entries of a page.
@@ -144,6 +146,41 @@ pub fn final_header(node: &Node, height: u64) -> Result<FinalHeaderProof, NoProo
     found?.ok_or(NoProof::NotEndorsed(height))
 }
 
+/// Proof that a block which changes the configuration is final: see [`final_change_with`].
+///
+/// # Errors
+/// See [`NoProof`].
+pub(crate) fn final_change(node: &Node, height: u64) -> Result<FinalHeaderProof, NoProof> {
+    let view = node.newest().view;
+    let found = final_change_with((&node.store, &view), &node.anchor, height, |height, digest| {
+        endorsements(node, height, digest)
+    });
+    found?.ok_or(NoProof::NotEndorsed(height))
+}
+
+/// Like [`final_header_with`], for a block that changes the configuration. It prefers endorsements that count for somebody who knows only the
+/// configuration before.
+///
+/// # Errors
+/// The store cannot be read.
+pub(crate) fn final_change_with(
+    ledger: (&LedgerStore, &View),
+    anchor: &Anchor,
+    height: u64,
+    endorsements: impl Fn(u64, &Digest) -> Result<Endorsements, StoreError>,
+) -> Result<Option<FinalHeaderProof>, StoreError> {
+    let before = anchor.config_at(height);
+    let preferred = final_header_with(ledger, anchor, height, |height, digest| {
+        let mut found = endorsements(height, digest)?;
+        found.retain(|_, (_, certificate)| certificate.check_issued(&before).is_ok());
+        Ok(found)
+    })?;
+    match preferred {
+        Some(proof) => Ok(Some(proof)),
+        None => final_header_with(ledger, anchor, height, endorsements),
+    }
+}
+
 /// Proofs of the first changes of the configuration that are in force from heights above `after`, as far as they are final.
 ///
 /// # Errors
@@ -155,17 +192,15 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
         .epochs()
         .into_iter()
         .partition(|epoch| epoch.from <= after);
-    let (mut new, unfinal): (Vec<Epoch>, Vec<Epoch>) = new
-        .into_iter()
-        .partition(|epoch| epoch.from <= final_height.saturating_add(1));
-    new.truncate(MAX_CHANGES);
+    let is_final = |epoch: &Epoch| epoch.from <= final_height.saturating_add(1);
+    let (new, later) = new.split_at(new.partition_point(is_final).min(MAX_CHANGES));
     let asker = node.anchor.afresh_with(known);
-    let prove = |epoch: &Epoch| Ok((epoch.clone(), final_header(node, epoch.from - 1)?));
+    let prove = |epoch: &Epoch| Ok((epoch.clone(), final_change(node, epoch.from - 1)?));
     let mut proofs: Vec<_> = new.iter().map(prove).collect::<Result<_, NoProof>>()?;
     let mut changes = asker.reach_all(proofs.clone());
     proofs.retain(|(epoch, _)| !asker.begins(epoch.from));
     if let Some((_, last)) = proofs.last() {
-        let later = changes_above(&unfinal, last);
+        let later = changes_above(later, last);
         changes.extend(asker.reach_all([later, proofs].concat()));
     }
     // Endorsements of a header above do not prove a change to everybody. Others may have those of its own.
@@ -179,11 +214,11 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
     }
 }
 
-/// The changes among a proof's descendants, the highest first, each with the rest of that proof.
+/// Those of the `later` changes that are among a proof's descendants, the highest first, each with the rest of that proof.
 ///
 /// Where all must endorse, the block that admits a voter may be final only by a later one that removes another. That block in turn waits for
 /// the new voter, which needs both changes to fetch its first blocks.
-fn changes_above(unfinal: &[Epoch], proof: &FinalHeaderProof) -> Vec<(Epoch, FinalHeaderProof)> {
+fn changes_above(later: &[Epoch], proof: &FinalHeaderProof) -> Vec<(Epoch, FinalHeaderProof)> {
     let rest = |epoch: &Epoch| {
         let place = proof
             .descendants
@@ -198,7 +233,7 @@ fn changes_above(unfinal: &[Epoch], proof: &FinalHeaderProof) -> Vec<(Epoch, Fin
         };
         Some((epoch.clone(), rest))
     };
-    unfinal.iter().rev().filter_map(rest).take(MAX_CHANGES).collect()
+    later.iter().rev().filter_map(rest).take(MAX_CHANGES).collect()
 }
 
 /// What the state holds under a key, proven as of the newest height, once that is final.

@@ -108,7 +108,7 @@ pub async fn learn_finality(node: Arc<Node>, links: Arc<Links>) {
             // The heights below need proofs of their own.
             node.missed_proofs.want(known + 1, height);
             match keep_endorsements(&node, &proof) {
-                Ok(()) => node.count_stored_votes(),
+                Ok(()) => node.count_stored_endorsements(),
                 Err(error) => tracing::error!(%error, "endorsements cannot be kept"),
             }
         }

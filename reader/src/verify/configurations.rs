@@ -37,7 +37,10 @@ where
         let known = anchor.known_from();
         for bytes in ask(known).await? {
             let change = ConfigChange::decode(&bytes).map_err(Unproven::from)?;
-            anchor.learn(&change).map_err(Unproven::from)?;
+            // Every change below is known. Somebody who once was a quorum alone could sign another one there.
+            if change.finality.header.height >= known {
+                anchor.learn(&change).map_err(Unproven::from)?;
+            }
         }
         if anchor.known_from() == known {
             return Ok(anchor.count() != before);

@@ -57,7 +57,7 @@ fn bring_back(network: &mut Network, away: &str) {
 }
 
 /// All actors change how many make a block final; returns the height from which on it is so.
-fn set_finality(network: &Network, policy: &str) -> u64 {
+pub fn set_finality(network: &Network, policy: &str) -> u64 {
     let created = ["proposal", "create", "policies", "--finality", policy];
     let id = network.run("provider", &created);
     approve(network, &["developer", "user"], &id);

@@ -4,6 +4,7 @@ use super::{Executed, Node};
 use crate::dispute::{AcceptError, Dispute};
 use crate::finality::{Divergence, Finality, Own};
 use crate::pool::{Pooled, heads_after};
+use crate::unfinal_changes::unfinal_changes;
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
 use e2l_ledger::{Block, Header, InForce, SignedVote, Vote};
@@ -66,7 +67,10 @@ impl Node {
         }
         let mut finality = self.finality.lock();
         let header = block.header.digest();
-        finality.retain_early(height, &header, |actor| can_prove(self, actor, &block.header));
+        let final_height = finality.final_height();
+        finality.retain_early(height, &header, |actor| {
+            can_prove(self, actor, &block.header, final_height)
+        });
         finality.executed(height, block.header.proposal, header);
         if endorsed {
             finality.endorsed(height);
@@ -92,7 +96,7 @@ impl Node {
         if let Vote::Endorsement(endorsement) = &vote.vote
             && let Ok(Some(header)) = self.newest().view.header(height)
             && header.digest() == endorsement.header
-            && !can_prove(self, actor, &header)
+            && !can_prove(self, actor, &header, finality.final_height())
         {
             return;
         }
@@ -225,11 +229,14 @@ pub(super) fn own_at(view: &View, height: u64) -> Result<Option<Own>, StoreError
 /// time, or its signer is not the actor's peer at that height. With such votes a liar could make blocks final that nobody can prove.
 ///
 /// What cannot be read counts: it is damage, and is repaired elsewhere.
-fn can_prove(node: &Node, actor: &str, header: &Header) -> bool {
+fn can_prove(node: &Node, actor: &str, header: &Header, final_height: u64) -> bool {
     let Ok(votes) = node.store.votes(header.height) else {
         return true;
     };
     let (config, digest) = (node.anchor.config_at(header.height), header.digest());
+    // The vote would make these changes final, and each is proven by the configuration before it.
+    let changes = unfinal_changes(node, final_height).take_while(|height| *height <= header.height);
+    let changes: Vec<_> = changes.map(|height| node.anchor.config_at(height)).collect();
     let mut stored = votes.iter().filter(|(voter, vote)| {
         voter == actor && matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == digest)
     });
@@ -240,6 +247,9 @@ fn can_prove(node: &Node, actor: &str, header: &Header) -> bool {
                 // An honest peer signs its last vote again when it has a new authority, which only a later configuration trusts.
                 config.is_voting_peer(certificate.member())
                     && (holds(&config) || holds(&node.configs.trusted()))
+                    && changes
+                        .iter()
+                        .all(|before| !before.is_voting_peer(certificate.member()) || holds(before))
             }
             Ok(None) | Err(_) => true,
         },

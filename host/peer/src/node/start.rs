@@ -111,13 +111,22 @@ impl Node {
 
     /// Counts everyone's newest votes in the store. They are from before the start, or came with fetched blocks.
     pub fn count_stored_votes(&self) {
+        self.count_stored(|vote| !self.is_settled(vote));
+    }
+
+    /// Counts everyone's newest endorsements in the store. Acknowledgements that have lapsed stay so.
+    pub fn count_stored_endorsements(&self) {
+        self.count_stored(|vote| matches!(vote, Vote::Endorsement(_)));
+    }
+
+    fn count_stored(&self, wanted: impl Fn(&Vote) -> bool) {
         if let Some((height, header)) = self.store.signed().endorsement
             && self.own_at(height).is_some_and(|own| own.header == header)
         {
             self.finality.lock().endorsed(height);
         }
         for (actor, vote) in self.store.newest_votes() {
-            if !self.is_settled(&vote.vote) {
+            if wanted(&vote.vote) {
                 self.on_vote(&actor, &vote);
             }
         }

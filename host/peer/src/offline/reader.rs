@@ -2,7 +2,7 @@
 
 use super::read_genesis;
 use crate::node::know_configs;
-use crate::proofs::{Endorsements, final_header_with};
+use crate::proofs::{Endorsements, final_change_with, final_header_with};
 use e2l_client::pipe::{Frame, write_frame};
 use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof};
 use e2l_ledger::{Canonical, Certificate, Digest, Domain, StateMap, Vote};
@@ -124,8 +124,13 @@ impl Reader {
         let epochs = self.anchor.epochs().into_iter().filter(|epoch| epoch.from > 0);
         // What cannot be read is told with its block.
         let proven = epochs.filter_map(|epoch| {
-            let finality = self.proof(view, epoch.from - 1).ok()??;
-            Some((epoch, finality))
+            let finality = final_change_with(
+                (&self.store, view),
+                &self.anchor,
+                epoch.from - 1,
+                |height, digest| self.endorsements(height, digest),
+            );
+            Some((epoch, finality.ok()??))
         });
         self.anchor.afresh().reach_all(proven.collect())
     }

@@ -1,0 +1,83 @@
+//! Makes changes of the configuration final that this peer has executed without hearing the votes of that time.
+//!
+//! A change is proven by the configuration before it. So a vote with a certificate of a newer authority does not make it final: an actor
+//! could otherwise leave a final change that nobody can prove. A peer that was away may hear only such votes. It asks the others for the
+//! proof of the change.
+
+use crate::catch_up::keep_endorsements;
+use crate::finality::Finality;
+use crate::links::{Link, Links};
+use crate::node::Node;
+use e2l_ledger::proof::ConfigChange;
+use e2l_ledger::{Canonical, Certificate};
+use e2l_store::StoreError;
+use futures::future::join_all;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long a change may wait for votes before the others are asked.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Heights above the final one whose blocks change the configuration, ascending.
+pub fn unfinal_changes(node: &Node, final_height: u64) -> impl Iterator<Item = u64> + use<> {
+    // This runs for every vote, and mostly there is none.
+    let epochs = match node.anchor.newest_from() > final_height.saturating_add(1) {
+        true => node.anchor.epochs(),
+        false => Vec::new(),
+    };
+    let heights = epochs.into_iter().map(|epoch| epoch.from.saturating_sub(1));
+    heights.filter(move |height| *height > final_height)
+}
+
+/// Runs until the process ends.
+pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
+    let final_height = || node.with_finality(Finality::final_height);
+    let mut known = final_height();
+    loop {
+        tokio::time::sleep(PAUSE).await;
+        let change = unfinal_changes(&node, known).next();
+        let change = change.filter(|height| *height <= node.newest().header.height);
+        if change.is_some() && final_height() == known && !node.is_disputed() {
+            join_all(links.all().iter().map(|link| learn_from(&node, link, known))).await;
+        }
+        known = final_height();
+        if change.is_some_and(|height| height <= known) {
+            // Those that were passed over count now.
+            node.count_stored_endorsements();
+        }
+    }
+}
+
+/// Counts the endorsements with which another peer proves the changes above the final height.
+async fn learn_from(node: &Node, link: &Link, final_height: u64) {
+    let Ok(reply) = link.config_changes(final_height.saturating_add(1)).await else {
+        return;
+    };
+    let changes = reply
+        .changes
+        .iter()
+        .map_while(|change| ConfigChange::decode(change).ok());
+    for change in changes.take(crate::proofs::MOST_CHANGES_SENT) {
+        if let Err(error) = count(node, &change) {
+            tracing::error!(%error, "endorsements cannot be kept");
+        }
+    }
+}
+
+fn count(node: &Node, change: &ConfigChange) -> Result<(), StoreError> {
+    let proof = &change.finality;
+    let unfinal = node.with_finality(Finality::final_height).saturating_add(1)..=node.newest().header.height;
+    if !unfinal.contains(&proof.header.height) || proof.verify(&node.anchor).is_err() {
+        return Ok(());
+    }
+    keep_endorsements(node, proof)?;
+    // The heights below need proofs of their own.
+    node.missed_proofs.want(*unfinal.start(), proof.header.height);
+    for (vote, der) in proof.endorsements.iter().zip(&proof.certificates) {
+        if let Ok(certificate) = Certificate::parse(der) {
+            node.on_vote(&certificate.member().actor, vote);
+        }
+    }
+    node.advance();
+    Ok(())
+}

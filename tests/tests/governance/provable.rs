@@ -1,0 +1,95 @@
+//! Every final change must be provable. Otherwise no reader and no collector can work any more.
+
+use super::policies::{propose_removal, set_finality};
+use super::steps::text;
+use e2l_tests::{Network, PATIENCE, wait_until};
+use std::process::{Child, Stdio};
+
+/// The actor whose peer does not endorse as it should.
+const ODD: &str = "developer";
+
+fn height(network: &Network, actor: &str, name: &str) -> u64 {
+    let status = network.json(actor, &["peer", "status"]);
+    status.get(0).unwrap_or(&status)[name].as_u64().unwrap()
+}
+
+/// All agree on a change, but the odd peer is stopped before the last approval. Returns the approving process, and the height of its block.
+fn change_without_odd_peer(network: &mut Network, proposal: &[&str]) -> (Child, u64) {
+    let id = network.run(ODD, proposal);
+    network.run("user", &["proposal", "approve", &id]);
+    network.stop_peer(ODD);
+    let before = height(network, "user", "applied_height");
+    let mut approve = network.e2l_command("provider", &["proposal", "approve", &id]);
+    let approving = approve
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    wait_until("the change is executed", PATIENCE, || {
+        let has_it = |actor| height(network, actor, "applied_height") > before;
+        (has_it("provider") && has_it("user")).then_some(())
+    });
+    (approving, before + 1)
+}
+
+/// The others remove the odd actor. Somebody who knows only the genesis then follows every change.
+fn remove_and_audit(network: &Network, mut approving: Child) {
+    let (mut proposing, id) = propose_removal(network, "provider", ODD);
+    wait_until("the proposal is on the ledger", PATIENCE, || {
+        network
+            .e2l("user", &["proposal", "show", &id])
+            .status
+            .success()
+            .then_some(())
+    });
+    network.run("user", &["proposal", "approve", &id]);
+    proposing.wait().unwrap();
+    approving.wait().unwrap();
+    let cache = tempfile::tempdir().unwrap();
+    for command in [&["proposal", "list"][..], &["audit"]] {
+        let output = network
+            .e2l_command("user", command)
+            .env("XDG_CACHE_HOME", cache.path())
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{}", e2l_tests::said(&output));
+    }
+}
+
+#[test]
+fn an_endorsement_by_a_new_authority_does_not_make_the_change_final_that_brings_it() {
+    let mut network = Network::start(1);
+    set_finality(&network, "all");
+    let home = network.root().join("actors").join(ODD);
+    let [old, new, certificate, peer] =
+        ["ca/ca.pem", "ca-2", "ca-2/ca.pem", "peer/peer.pem"].map(|name| home.join(name));
+    network.run(ODD, &["cert", "authority", "--out", text(&new)]);
+    let proposal = [
+        "proposal",
+        "create",
+        "authorities",
+        ODD,
+        text(&old),
+        text(&certificate),
+    ];
+    let (approving, change) = change_without_odd_peer(&mut network, &proposal);
+    // It endorses the change with a certificate that only this very change makes trusted.
+    network.run(ODD, &["cert", "renew", text(&peer), "--authority", text(&new)]);
+    network.start_peer(ODD);
+    wait_until("it has endorsed the change", PATIENCE, || {
+        (network.view(ODD)?.final_height >= change).then_some(())
+    });
+    remove_and_audit(&network, approving);
+}
+
+#[test]
+fn the_last_change_of_an_answer_is_proven_by_a_removal_after_it() {
+    let mut network = Network::start(1);
+    set_finality(&network, "all");
+    // An answer has 64 changes.
+    for number in 2..64 {
+        network.decide(&["proposal", "create", "labels", &format!("label-{number}")]);
+    }
+    let (approving, _) = change_without_odd_peer(&mut network, &["proposal", "create", "labels", "last"]);
+    remove_and_audit(&network, approving);
+}
