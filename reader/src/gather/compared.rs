@@ -57,10 +57,17 @@ fn compare(
     (first, watch): (&Container, &Watch),
     (other, others_life, others_watch): (&Container, &Life, &Watch),
 ) {
-    if other.recorder.actor == first.recorder.actor {
+    let (is_same_actor, recorder) = (
+        other.recorder.actor == first.recorder.actor,
+        other.recorder.to_string(),
+    );
+    if is_same_actor {
         life.go_on(watch, others_life);
     }
-    life.compare(watch, others_life, others_watch, &other.recorder.to_string());
+    life.compare(watch, others_life, others_watch, &recorder);
+    if !is_same_actor {
+        life.may_have_run(others_life, &recorder);
+    }
 }
 
 /// Takes a recording that is not compared. Its collector may have taken the first one's place, so later runs must not get lost.

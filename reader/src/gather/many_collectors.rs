@@ -121,7 +121,18 @@ fn many_collectors_of_a_liar_do_not_crowd_out_another_actor() {
 fn many_collectors_of_a_liar_do_not_go_on_with_another_actors_container() {
     let mut all = vec![recording(("honest", 0), "web", &[(0, 10)])];
     all.extend((0..100).map(|number| recording(("liar", number), "web", &[(0, 10), (20, 90)])));
-    assert_eq!(seconds(&all), (10, 10));
+    assert_eq!(
+        seconds(&all),
+        (10, 80),
+        "their later run counts only for the highest"
+    );
+}
+
+#[test]
+fn a_first_recording_that_knows_little_hides_no_run_of_another_actor() {
+    let liar = recording(("liar", 0), "web", &[(0, 5)]);
+    let honest = recording(("honest", 0), "web", &[(100, 700)]);
+    assert_eq!(seconds(&[liar, honest]).1, 605);
 }
 
 #[test]

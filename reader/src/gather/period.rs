@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Part of the names on the shelf. Raise it when what is kept has another form, or when the same events come to something else.
-const VERSION: u32 = 5;
+const VERSION: u32 = 6;
 /// Days that are read at the same time: while one is computed, a peer prepares others.
 pub(super) const DAYS_AT_ONCE: usize = 3;
 

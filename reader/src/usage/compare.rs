@@ -11,6 +11,9 @@ use super::watch::Watch;
 /// collector had recorded no gap. Otherwise every container would be cut into as many pieces as there are gaps.
 const EXCUSING_GAPS: usize = 256;
 
+/// How much later one collector may have seen a container run than another one, without a doubt: five minutes, in nanoseconds.
+const LAG: u64 = 300_000_000_000;
+
 /// What another collector says that a container might use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OtherLimits {
@@ -114,6 +117,27 @@ impl Life {
         }
         self.unknown.extend(runs);
         self.unknown_pauses.extend(pauses);
+    }
+
+    /// Counts for the highest what another actor's collector says has run, and this recording lacks. Call it after [`compare`](Self::compare).
+    ///
+    /// A leader decides which recording comes first. If that one knew nothing, nothing would contradict it, and the container would be hidden.
+    pub(crate) fn may_have_run(&mut self, other: &Self, recorder: &str) {
+        let counted = merged([run_times(&self.runs), self.unknown_times()].concat());
+        for run in &other.runs {
+            // Two collectors that watch a running container have not spoken at the same moment.
+            let least = if run.end == End::Open {
+                LAG
+            } else {
+                TOLD_WITHIN.unsigned_abs()
+            };
+            let lacking = run.time.without(&counted).into_iter();
+            self.unknown
+                .extend(lacking.filter(|time| time.length() > least).map(|time| Unknown {
+                    time,
+                    why: Why::Contradicted(recorder.to_owned()),
+                }));
+        }
     }
 
     /// Doubts that it ran at all, because this other collector contradicts what it belongs to.

@@ -46,6 +46,7 @@ fn a_customer_cannot_make_its_statements_too_large_for_a_file() {
         taken
     });
 
+    office.0.now = e2l_tests::now_nano();
     office.record(Vec::new());
     let [out, genesis] = ["statement.json", "genesis.json"].map(|name| office.0.network.root().join(name));
     let [out, genesis] = [&out, &genesis].map(|path| path.to_str().unwrap());

@@ -76,8 +76,12 @@ fn an_endorsement_by_a_new_authority_does_not_make_the_change_final_that_brings_
     // It endorses the change with a certificate that only this very change makes trusted.
     network.run(ODD, &["cert", "renew", text(&peer), "--authority", text(&new)]);
     network.start_peer(ODD);
-    wait_until("it has endorsed the change", PATIENCE, || {
-        (network.view(ODD)?.final_height >= change).then_some(())
+    // Its endorsement goes with its acknowledgement, or right after it.
+    wait_until("it has voted for the change", PATIENCE, || {
+        let status = network.json("provider", &["peer", "status"]);
+        let peers = status.get(0).unwrap_or(&status)["peers"].as_array()?;
+        let odd = peers.iter().find(|peer| peer["actor"] == ODD)?;
+        (odd["acknowledged_height"].as_u64()? >= change).then_some(())
     });
     remove_and_audit(&network, approving);
 }

@@ -132,3 +132,20 @@ fn what_one_actor_has_recorded_is_read_without_the_others_collectors() {
     std::fs::write(&manifest, forged.to_string()).unwrap();
     assert_eq!(verify().status.code(), Some(1));
 }
+
+#[test]
+fn a_container_is_not_hidden_by_an_empty_recording_that_comes_first() {
+    let mut scene = Scene::set();
+    let life = scene.life("victim", 700, 100, &[]);
+    let members = Members::of(&scene.network).unwrap();
+    let mut liar = TestCollector::issued(&scene.network, &members, "developer", "liar").unwrap();
+    scene.runtime.block_on(liar.submit(life[..1].to_vec())).unwrap();
+    scene.record(&life);
+    let shown = said(&scene.usage(&["--by", "container"]));
+    assert!(
+        shown.contains("victim") && shown.contains("provider/collector-1"),
+        "{shown}"
+    );
+    let rows = export(&scene, "usage", &[]).1.concat();
+    assert!(!rows.is_empty(), "{rows:?}");
+}

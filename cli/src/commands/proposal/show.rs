@@ -6,6 +6,7 @@ use crate::output::{Format, sanitise, sanitise_json, stamp};
 use crate::session::Session;
 use e2l_ledger::governance::{Change, ProposalRecord, ProposalStatus};
 use e2l_ledger::{Certificate, Digest, InForce, Limits, StateKey};
+use futures::{StreamExt, TryStreamExt};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::sync::Arc;
@@ -110,14 +111,19 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     Ok(())
 }
 
+/// Keys whose holders are looked up at the same time.
+const KEYS_AT_ONCE: usize = 16;
+
 /// What there is to say of a change beyond its name.
 async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) -> CliResult<Vec<String>> {
     let Change::Revoke(keys) = change else {
         return Ok(details(change, before));
     };
     let mut lines = Vec::new();
-    for key in keys {
-        let holders = holders(session, key).await?;
+    // A proposal can name 2,000 keys, and its approvers must see whose each one is.
+    let found = futures::stream::iter(keys).map(|key| holders(session, key));
+    let found: Vec<_> = found.buffered(KEYS_AT_ONCE).try_collect().await?;
+    for (key, holders) in keys.iter().zip(found) {
         lines.push(format!("key {key}"));
         lines.extend(holders.iter().map(|certificate| {
             format!(
