@@ -17,8 +17,8 @@ use std::time::{Duration, Instant};
 const PAUSE: Duration = Duration::from_millis(150);
 /// Pause before the others are asked again by a peer that they do not know yet.
 const STRANGER_PAUSE: Duration = Duration::from_millis(500);
-/// Pause before a peer says again that it is ready, if no other peer has taken that.
-const READY_PAUSE: Duration = Duration::from_secs(2);
+/// First and longest pause before a peer without a vote says again that it is ready. The pause doubles each time.
+const READY_PAUSES: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(600));
 /// How often it says that it still waits.
 const REMINDER: Duration = Duration::from_secs(30);
 /// Blocks that a peer may be behind when it says that it has caught up: the others go on meanwhile.
@@ -76,27 +76,23 @@ fn refuse_if_removed(node: &Node) -> Result<()> {
 /// # Errors
 /// This peer's own store or engine fails.
 pub async fn observe(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Result<(), ChainError> {
-    let mut told: Option<u64> = None;
+    let (mut attempts, mut due, mut pause) = (0, Instant::now(), READY_PAUSES.0);
     while !node.me.votes_under(&node.config()) {
         let before = node.newest().header.height;
         fetch_new(node, links, chain).await?;
         let height = node.newest().header.height;
-        // Asked again when the ledger has gone on without it: what was said may have been refused, or lost.
-        let due = told.is_none_or(|at| height > at.saturating_add(NEAR));
-        if due && node.config().is_staging_peer(node.me.member()) && has_caught_up(node, links).await {
-            match say_ready(node, links).await {
-                Ok(()) => {
-                    tracing::info!(height, "this peer has said that it is ready to vote");
-                    told = Some(height);
-                }
-                Err(why) => {
-                    tracing::warn!(
-                        why,
-                        "this peer cannot say now that it is ready to vote: it tries again"
-                    );
-                    tokio::time::sleep(READY_PAUSE).await;
-                }
+        // It is said until the ledger shows it. A peer that calls it final may have dropped it.
+        let is_due = Instant::now() >= due && node.config().is_staging_peer(node.me.member());
+        if is_due && has_caught_up(node, links).await {
+            match say_ready(node, links, attempts).await {
+                Ok(()) => tracing::info!(height, "this peer has said that it is ready to vote"),
+                Err(why) => tracing::warn!(why, "this peer cannot say now that it is ready to vote"),
             }
+            (attempts, due, pause) = (
+                attempts + 1,
+                Instant::now() + pause,
+                READY_PAUSES.1.min(pause * 2),
+            );
         }
         if height == before {
             tokio::time::sleep(PAUSE).await;
@@ -123,11 +119,12 @@ async fn has_caught_up(node: &Node, links: &Links) -> bool {
     reached.count() > majority_of_others(node)
 }
 
-/// Has the ledger take down that this peer is ready.
-async fn say_ready(node: &Node, links: &Links) -> Result<(), String> {
+/// Submits the request that says that this peer is ready. Each attempt begins with another peer.
+async fn say_ready(node: &Node, links: &Links, attempt: usize) -> Result<(), String> {
     let envelope = own_request(node, function::READY, Vec::new());
     let mut failed = "no peer votes".to_owned();
-    for link in links.all() {
+    let links = links.all();
+    for link in links.iter().cycle().skip(attempt).take(links.len()) {
         match link.submit(envelope.clone()).await {
             Ok(()) => return Ok(()),
             Err(status) => failed = format!("{}: {}", link.actor, status.message()),
