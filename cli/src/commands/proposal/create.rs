@@ -9,7 +9,7 @@ use crate::session::Session;
 use e2l_ledger::governance::{
     Change, GOVERNANCE, GovernanceProposal, MAX_NOTE, ProposedChange, Proposing, function,
 };
-use e2l_ledger::{Call, Canonical, Certificate, Digest, EngineProfile, Policy, StateKey};
+use e2l_ledger::{Call, Canonical, Certificate, Digest, EngineProfile, NetworkConfig, Policy, StateKey};
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -206,7 +206,7 @@ pub(crate) async fn propose(
     let changes = changes
         .into_iter()
         .map(|change| ProposedChange::of(&config, change));
-    let proposal = GovernanceProposal {
+    let mut proposal = GovernanceProposal {
         changes: changes.collect(),
         expires_at: height.saturating_add(life.expires_in.max(1)),
         note: life.note.clone(),
@@ -218,6 +218,7 @@ pub(crate) async fn propose(
     proposal
         .apply(&config)
         .map_err(|why| CliError::usage(why, "correct the proposal"))?;
+    follow_unfinal_changes(session, &mut proposal).await?;
     let id = proposal.id();
     let call = Call {
         chaincode: GOVERNANCE.to_owned(),
@@ -226,6 +227,20 @@ pub(crate) async fn propose(
     };
     session.note(&format!("proposal {id}"));
     conclude(session, &id, call, ("proposed", true)).await
+}
+
+/// Bases removals on the peer's newest configuration, also if that is not final. An actor could otherwise change its authorities, withhold
+/// its endorsement, and so supersede every proposal to remove it. A peer that lies here can only get the proposal refused.
+async fn follow_unfinal_changes(session: &Session, proposal: &mut GovernanceProposal) -> CliResult<()> {
+    let changes = proposal.changes.iter_mut();
+    for removal in changes.filter(|proposed| matches!(proposed.change, Change::RemoveActor(_))) {
+        let (newest, _) = session.client().newest_state_value(&StateKey::config()).await?;
+        let newest = newest.and_then(|bytes| NetworkConfig::decode(&bytes).ok());
+        if let Some(newest) = newest {
+            *removal = ProposedChange::of(&newest, removal.change.clone());
+        }
+    }
+    Ok(())
 }
 
 /// The ledger knows the holder of a key only once the key has signed something there. So the note names the holders, as far as it has room.
