@@ -41,17 +41,15 @@ fn other(network: &Network, actor: &str, named: &str) -> Option<Value> {
     peers.into_iter().find(|peer| peer["actor"] == named)
 }
 
-/// Waits until an actor's peer votes, as another sees it.
+/// Waits until `actor`'s peer has an endorsement from `named`'s peer. Events must be flowing.
 fn wait_until_it_votes(network: &Network, actor: &str, named: &str) {
     let endorsed = || other(network, actor, named)?["endorsed_height"].as_u64();
     let listed_at = wait_until("the newcomer's peer has a vote", PATIENCE, || {
         endorsed()?;
         Some(network.view(actor)?.final_height)
     });
-    // On a quiet ledger there may be no block yet that it votes about.
     wait_until("the newcomer's peer endorses", PATIENCE, || {
-        let is_quiet = network.view(actor)?.final_height == listed_at;
-        (is_quiet || endorsed()? >= listed_at).then_some(())
+        (endorsed()? >= listed_at).then_some(())
     });
 }
 
