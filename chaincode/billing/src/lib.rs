@@ -96,7 +96,7 @@ fn count_said(actor: &str, message: &Message, length: u32) -> Result<(), Rejecti
     Ok(())
 }
 
-/// The number under a key of the state; 0 if there is none.
+/// Reads a counter from the state. A missing key counts as 0.
 fn counter(key: &str) -> u32 {
     let kept = state::get(key.as_bytes()).and_then(|kept| kept.try_into().ok());
     kept.map_or(0, u32::from_be_bytes)

@@ -318,7 +318,7 @@ impl Export<'_> {
         let temporary = self.directory.join("_unfinished");
         let file = File::create(&temporary).map_err(|error| CliError::file("write", &temporary, &error))?;
         let rows = if manifest.proofs {
-            // Each day has its own proofs, and the cache has none.
+            // Each day's directory needs all its proofs, so read without the cache and without other days' answers.
             let verifier = self.reader(manifest, day, ROWS)?;
             let gatherer = Gatherer::new(&verifier, &manifest.chaincode, None, &|_, _, _| {});
             self.write_rows(&gatherer, manifest, day, file).await?

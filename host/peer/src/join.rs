@@ -81,7 +81,7 @@ pub async fn observe(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Re
         let before = node.newest().header.height;
         fetch_new(node, links, chain).await?;
         let height = node.newest().header.height;
-        // It is said until the ledger shows it. A peer that calls it final may have dropped it.
+        // Repeat the request until this peer has its vote. A liar may report it as final and drop it.
         let is_due = Instant::now() >= due && node.config().is_staging_peer(node.me.member());
         if is_due && has_caught_up(node, links).await {
             match say_ready(node, links, attempts).await {

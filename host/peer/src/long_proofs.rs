@@ -1,8 +1,7 @@
 //! The headers of the last few long proofs of finality.
 //!
-//! A leader can leave hundreds of blocks in a row of which only the last has enough endorsements. The proof of each holds all headers up to
-//! that one. A reader of these blocks would make the peer search the store for each proof anew. Instead, a block's headers are cut from the
-//! proof of a block below it.
+//! A leader can order hundreds of blocks and endorse only the last. The proof of each block then contains all headers up to the last one.
+//! This cache keeps those headers, so that the peer does not read them from the store again for every block.
 
 use e2l_ledger::Header;
 use e2l_ledger::proof::FinalHeaderProof;
@@ -31,7 +30,7 @@ impl LongProofs {
         kept.push_back(proof.descendants.clone());
     }
 
-    /// The header of a height, and those above it up to one that has enough endorsements.
+    /// Returns the cached header of this height, and the headers that link it to the next endorsed block.
     pub fn headers_from(&self, height: u64) -> Option<(Header, Vec<Header>)> {
         self.0.lock().iter().find_map(|headers| {
             let place = usize::try_from(height.checked_sub(headers.first()?.height)?).ok()?;

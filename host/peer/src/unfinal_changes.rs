@@ -20,7 +20,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// Heights above the final one whose blocks change the configuration, ascending.
 pub fn unfinal_changes(node: &Node, final_height: u64) -> impl Iterator<Item = u64> + use<> {
-    // This runs for every vote, and mostly there is none.
+    // This runs for every vote, so skip copying the epochs when all changes are final.
     let epochs = match node.anchor.newest_from() > final_height.saturating_add(1) {
         true => node.anchor.epochs(),
         false => Vec::new(),
@@ -42,7 +42,7 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
         }
         known = final_height();
         if change.is_some_and(|height| height <= known) {
-            // Those that were passed over count now.
+            // Endorsements with certificates of a new authority were ignored, and count now.
             node.count_stored_endorsements();
         }
     }

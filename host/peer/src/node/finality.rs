@@ -134,7 +134,7 @@ impl Node {
         self.finality.lock().claims(actor, height);
     }
 
-    /// Does what depends on time alone.
+    /// Forgets lapsed acknowledgements and advances finality. Called on a timer.
     pub fn tick(&self) {
         let actors = self.finality.lock().forget_abandoned(Instant::now());
         for actor in actors {

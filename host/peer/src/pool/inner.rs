@@ -14,9 +14,9 @@ pub struct Inner {
     pub requests: Requests,
     /// Counts the senders that enter the round.
     pub clock: u64,
-    /// Bytes of all.
+    /// Bytes of all waiting envelopes.
     pub held: usize,
-    /// The term that what is proposed was proposed in, as the leader.
+    /// The term for which the `proposed` marks hold.
     proposing: u64,
     /// What is not proposed.
     pub unproposed: Load,
@@ -24,7 +24,7 @@ pub struct Inner {
     pub held_by: HashMap<String, usize>,
     /// Senders with something to propose, each with a ticket. An entry is stale, and is skipped, if the sender's queue has another ticket.
     pub round: Turns<(Member, u64)>,
-    /// The lead under which what is forwarded was.
+    /// Number of the lead for which the `forwarded` marks hold.
     forwarding: u64,
     /// Whether batches go before requests into the next block.
     pub batches_first: bool,

@@ -20,7 +20,7 @@ pub struct Request {
 #[derive(Default)]
 pub struct CutRequests {
     pub requests: Vec<Pooled>,
-    /// Their sum.
+    /// Total transactions and bytes of these requests.
     pub load: Load,
     /// Whether a request was left because the block is full.
     pub is_full: bool,
@@ -35,7 +35,7 @@ pub struct Requests {
     clock: u64,
     /// The clock when a request of each actor was last cut.
     last_cut: HashMap<String, u64>,
-    /// The same for each key, so that a stolen key cannot hold up its actor's other admins.
+    /// The clock when a request of each key was last cut. Keys take turns, so a stolen key cannot delay other admins.
     last_cut_of_key: HashMap<Digest, u64>,
 }
 
