@@ -410,6 +410,8 @@ class Governance:
         self.approved, self.ready = [], []
         # Approved proposals whose contracts are being prepared.
         self.queue = []
+        # Digests of the configurations that have been in force.
+        self.roots = set()
 
     def call(self, caller, function, argument, epoch):
         """Makes a call; returns its id's text, or raises Refused, and then nothing has changed."""
@@ -595,8 +597,15 @@ class Governance:
                     longer.append((before, [*became, (key, "failed")]))
             found = longer[:256]
         found = [outcome for before in found for outcome in self.with_prepared(*before, epoch, height, known)]
-        return [(with_replaced_collector(self.with_votes(after, epoch, height), epoch, height, nano), became)
+        self.roots.add(epoch.root)
+        return [(self.unrepeated(with_replaced_collector(self.with_votes(after, epoch, height), epoch, height, nano)), became)
                 for after, became in found]
+
+    def unrepeated(self, after):
+        """The same epoch, with one Raft id skipped if its configuration has been in force before."""
+        if not after or after.root not in self.roots:
+            return after
+        return Epoch(after.config | {"next_raft_id": after.config["next_raft_id"] + 1}, after.start)
 
     def with_prepared(self, before, became, epoch, height, known):
         """The same, and then with the first preparation done; with any of them, where steps are not known."""

@@ -705,6 +705,9 @@ pub struct AnnounceReply {
     /// The receiver's: a peer that nobody can call learns it only so.
     #[prost(message, optional, tag = "6")]
     pub outlook: ::core::option::Option<Outlook>,
+    /// The receiver's clock, in nanoseconds since the Unix epoch; 0 from earlier releases.
+    #[prost(int64, tag = "7")]
+    pub clock_nano: i64,
 }
 /// What a peer has computed at a height, signed. Headers commit to all below: two peers that stand alike at one height
 /// have the same chain up to there.

@@ -1,9 +1,9 @@
 //! Judges the answers of other nodes before openraft sees them, as [`Guard`](crate::guard::Guard) judges their messages: it
 //! believes them, and ends, or leads by a vote that nobody gave, when one of them lies.
 
-use crate::guard::highest_term;
+use crate::terms::highest_term;
 use crate::types::TypeConfig;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteResponse};
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use openraft::{LogId, Vote};
 
 /// An answer that no honest node gives.
@@ -21,10 +21,10 @@ pub(crate) enum FalseAnswer {
     NoConflict,
 }
 
-/// The vote of another node, which was asked by a vote of this one.
-pub(crate) fn check_vote(asked: &Vote<u64>, found: &Vote<u64>) -> Result<(), FalseAnswer> {
+/// Checks the vote that another node names in its answer. `asked` is this node's vote; `clock_nano` is the slowest of the voters' clocks.
+pub(crate) fn check_vote(asked: &Vote<u64>, found: &Vote<u64>, clock_nano: i64) -> Result<(), FalseAnswer> {
     let (asked_id, found_id) = (&asked.leader_id, &found.leader_id);
-    if found_id.term > highest_term() {
+    if found_id.term > highest_term(asked_id.term, clock_nano) {
         return Err(FalseAnswer::Term {
             found: found_id.term,
             asked: asked_id.term,
@@ -41,6 +41,7 @@ pub(crate) fn check_vote(asked: &Vote<u64>, found: &Vote<u64>) -> Result<(), Fal
 pub(crate) fn check_append(
     sent: &AppendEntriesRequest<TypeConfig>,
     answer: &AppendEntriesResponse<u64>,
+    clock_nano: i64,
 ) -> Result<(), FalseAnswer> {
     match answer {
         AppendEntriesResponse::Success => Ok(()),
@@ -53,16 +54,13 @@ pub(crate) fn check_append(
             }
             Err(FalseAnswer::NotSent)
         }
-        AppendEntriesResponse::HigherVote(found) if *found > sent.vote => check_vote(&sent.vote, found),
+        AppendEntriesResponse::HigherVote(found) if *found > sent.vote => {
+            check_vote(&sent.vote, found, clock_nano)
+        }
         AppendEntriesResponse::HigherVote(_) => Err(FalseAnswer::NotLater),
         AppendEntriesResponse::Conflict if sent.prev_log_id.is_some() => Ok(()),
         AppendEntriesResponse::Conflict => Err(FalseAnswer::NoConflict),
     }
-}
-
-/// The answer to a request for a vote.
-pub(crate) fn check_election(asked: &Vote<u64>, answer: &VoteResponse<u64>) -> Result<(), FalseAnswer> {
-    check_vote(asked, &answer.vote)
 }
 
 #[cfg(test)]
@@ -72,6 +70,7 @@ mod tests {
 
     const ME: u64 = 1;
     const OTHER: u64 = 2;
+    const CLOCK: i64 = 1_800_000_000_000_000_000;
 
     fn id(term: u64, index: u64) -> LogId<u64> {
         LogId::new(CommittedLeaderId::new(term, ME), index)
@@ -93,10 +92,10 @@ mod tests {
 
     #[test]
     fn a_later_vote_is_near_and_not_for_the_node_that_asks() {
-        let check = |vote| check_append(&sent(), &AppendEntriesResponse::HigherVote(vote));
+        let check = |vote| check_append(&sent(), &AppendEntriesResponse::HigherVote(vote), CLOCK);
         assert_eq!(check(Vote::new(8, OTHER)), Ok(()));
-        assert_eq!(check(Vote::new_committed(highest_term(), OTHER)), Ok(()));
-        for term in [2 * highest_term(), u64::MAX] {
+        assert_eq!(check(Vote::new_committed(highest_term(7, CLOCK), OTHER)), Ok(()));
+        for term in [highest_term(7, CLOCK) + 1, u64::MAX] {
             let far = FalseAnswer::Term {
                 found: term,
                 asked: 7,
@@ -114,7 +113,7 @@ mod tests {
 
     #[test]
     fn an_answer_about_entries_is_about_those_that_were_sent() {
-        let check = |reached| check_append(&sent(), &AppendEntriesResponse::PartialSuccess(reached));
+        let check = |reached| check_append(&sent(), &AppendEntriesResponse::PartialSuccess(reached), CLOCK);
         for reached in [id(6, 4), id(7, 5), id(7, 6)] {
             assert_eq!(check(Some(reached)), Ok(()));
         }
@@ -127,13 +126,16 @@ mod tests {
         ] {
             assert_eq!(check(reached), Err(FalseAnswer::NotSent), "{reached:?}");
         }
-        assert_eq!(check_append(&sent(), &AppendEntriesResponse::Conflict), Ok(()));
+        assert_eq!(
+            check_append(&sent(), &AppendEntriesResponse::Conflict, CLOCK),
+            Ok(())
+        );
         let heartbeat = AppendEntriesRequest {
             prev_log_id: None,
             entries: Vec::new(),
             ..sent()
         };
-        let check = |answer| check_append(&heartbeat, &answer);
+        let check = |answer| check_append(&heartbeat, &answer, CLOCK);
         assert_eq!(
             check(AppendEntriesResponse::Conflict),
             Err(FalseAnswer::NoConflict)
@@ -145,15 +147,15 @@ mod tests {
     #[test]
     fn who_is_asked_for_a_vote_gives_that_or_names_another_near_one() {
         let asked = Vote::new(7, ME);
-        let check = |vote, granted| check_election(&asked, &VoteResponse::new(vote, None, granted));
-        assert_eq!(check(asked, true), Ok(()));
+        let check = |vote| check_vote(&asked, &vote, CLOCK);
+        assert_eq!(check(asked), Ok(()));
         assert_eq!(
-            check(Vote::new_committed(6, OTHER), false),
+            check(Vote::new_committed(6, OTHER)),
             Ok(()),
             "it hears its leader"
         );
-        assert_eq!(check(Vote::new(8, OTHER), false), Ok(()));
-        assert_eq!(check(Vote::new(9, ME), true), Err(FalseAnswer::NeverAsked(9)));
-        assert!(check(Vote::new(u64::MAX, OTHER), false).is_err());
+        assert_eq!(check(Vote::new(8, OTHER)), Ok(()));
+        assert_eq!(check(Vote::new(9, ME)), Err(FalseAnswer::NeverAsked(9)));
+        assert!(check(Vote::new(u64::MAX, OTHER)).is_err());
     }
 }

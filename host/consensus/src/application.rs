@@ -187,6 +187,13 @@ pub trait Application: Send + Sync + 'static {
     /// Raft ids of the other nodes whose signatures this node has that they have voted for `leader` in `term`, or followed it.
     fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64>;
 
+    /// The slowest of the voters' clocks, as far as they are known, in nanoseconds since the Unix epoch. It bounds the terms that are
+    /// accepted. Asked with every message. By default it is this node's clock.
+    fn slowest_clock_nano(&self) -> i64 {
+        let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
+        i64::try_from(now.as_nanos()).unwrap_or(i64::MAX)
+    }
+
     /// Whether a node says that it has executed fewer blocks than this one.
     fn is_behind(&self, _node: u64) -> bool {
         false

@@ -14,6 +14,7 @@ use crate::network::SnapshotMessage;
 use crate::participation::{Participation, SharedParticipation};
 use crate::refused_leaders::RefusedLeaders;
 use crate::state_machine::Progress;
+use crate::terms::highest_term;
 use crate::types::{TypeConfig, decode, log_id};
 use e2l_store::RaftLog;
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
@@ -22,17 +23,10 @@ use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Instant, UNIX_EPOCH};
+use std::time::Instant;
 
 /// Largest message, bytes.
 pub const MAX_BODY: usize = 64 << 20;
-
-/// The highest term that is accepted: the milliseconds since the Unix epoch. A huge term would end all elections. The bound must not depend on a
-/// node's own term, or a liar could lift one honest node out of the others' reach step by step.
-pub(crate) fn highest_term() -> u64 {
-    let now = UNIX_EPOCH.elapsed().unwrap_or_default();
-    u64::try_from(now.as_millis()).unwrap_or(u64::MAX / 2)
-}
 
 /// The guard.
 pub struct Guard {
@@ -117,7 +111,9 @@ impl Guard {
         if !self.electorates().votes(sender) {
             return Err(HandleError::NotAVoter(sender));
         }
-        let (found, highest) = (vote.leader_id.term, highest_term());
+        let own = self.own_vote()?.map_or(0, |own| own.leader_id.term);
+        let highest = highest_term(own, self.application.slowest_clock_nano());
+        let found = vote.leader_id.term;
         if found > highest {
             return Err(HandleError::Term { found, highest });
         }
@@ -202,12 +198,11 @@ impl Guard {
 
     /// Whether this node has a later vote.
     fn is_outdated(&self, vote: &Vote<u64>) -> Result<bool, HandleError> {
-        let own = self
-            .log
-            .vote()?
-            .map(|bytes| parse::<Vote<u64>>(&bytes))
-            .transpose()?;
-        Ok(own.is_some_and(|own| own > *vote))
+        Ok(self.own_vote()?.is_some_and(|own| own > *vote))
+    }
+
+    fn own_vote(&self) -> Result<Option<Vote<u64>>, HandleError> {
+        self.log.vote()?.map(|bytes| parse(&bytes)).transpose()
     }
 
     /// Reports that this node has committed another entry than the leader has, or holds another content under the same id.

@@ -38,6 +38,7 @@ mod rewind;
 mod runtime;
 mod state_machine;
 mod tasks;
+mod terms;
 mod transport;
 mod types;
 mod window;

@@ -4,7 +4,7 @@
 //! follower does not take its leader for lost while a large block travels on a slow line, heartbeats go beside every message
 //! that takes longer than a moment.
 
-use crate::answers::{FalseAnswer, check_append, check_election, check_vote};
+use crate::answers::{FalseAnswer, check_append, check_vote};
 use crate::application::Application;
 use crate::followers::Followers;
 use crate::leadership::Leadership;
@@ -129,6 +129,10 @@ enum Ended<A> {
 type RpcResult<T> = Result<T, RPCError<u64, EmptyNode, RaftError<u64>>>;
 
 impl Connection {
+    fn clock_nano(&self) -> i64 {
+        self.network.application.slowest_clock_nano()
+    }
+
     async fn call<A: DeserializeOwned>(
         &self,
         kind: MessageKind,
@@ -148,7 +152,7 @@ impl Connection {
     ) -> Result<AppendEntriesResponse<u64>, CallError> {
         let answer = self.call(MessageKind::AppendEntries, encode_append(request), patience);
         let answer = answer.await?;
-        check_append(request, &answer)?;
+        check_append(request, &answer, self.clock_nano())?;
         match &answer {
             AppendEntriesResponse::HigherVote(later) => self.believe(&request.vote, later)?,
             _ => (self.network.followers).follows(self.target, &request.vote, Instant::now()),
@@ -274,7 +278,7 @@ impl RaftNetwork<TypeConfig> for Connection {
         // openraft has written this vote, which is for this node itself.
         self.network.reached.note(&rpc.vote, None);
         let answer: VoteResponse<u64> = self.call(MessageKind::Vote, encode(&rpc), patience).await?;
-        check_election(&rpc.vote, &answer).map_err(CallError::from)?;
+        check_vote(&rpc.vote, &answer.vote, self.clock_nano()).map_err(CallError::from)?;
         if answer.vote_granted {
             // With votes that it cannot show it would lead, and nobody would follow.
             let LeaderId { term, node_id } = rpc.vote.leader_id;
@@ -308,7 +312,7 @@ impl RaftNetwork<TypeConfig> for Connection {
         let call = async {
             let answer = self.call(MessageKind::Snapshot, encode(&message), |_| SNAPSHOT_TIMEOUT);
             let answer: SnapshotResponse<u64> = answer.await?;
-            check_vote(&vote, &answer.vote)?;
+            check_vote(&vote, &answer.vote, self.clock_nano())?;
             self.believe(&vote, &answer.vote)?;
             Ok(answer)
         };

@@ -171,6 +171,14 @@ impl Overlay {
         }
     }
 
+    /// Digest of the genesis's configuration, which the state does not keep after the first change.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn genesis_config_root(&self) -> Result<Option<Digest>, StoreError> {
+        Ok(self.base.header(0)?.map(|header| header.config_root))
+    }
+
     /// Writes or removes a value in the current call.
     pub fn set(&mut self, key: StateKey, value: Option<Vec<u8>>) {
         self.call.written.insert(key, value);

@@ -61,8 +61,11 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
             told.compared = Some(Instant::now());
             ask_to_compare(&node, &link, &told, &mut request);
         }
+        let asked = Instant::now();
         match say(&mut line, &link, request).await {
             Ok(reply) => {
+                node.clocks
+                    .on_answer(&link.actor, reply.clock_nano, asked, Instant::now());
                 told.votes = news.last;
                 told.evidence += passed_on;
                 told.applied = reply.applied_height;

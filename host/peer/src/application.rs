@@ -1,6 +1,7 @@
 //! What Raft drives: validates what a leader wants to append, applies what is committed.
 
 use crate::admission::inspect;
+use crate::block_time::{check_time, slowest_clock_nano};
 use crate::catch_up::{catch_up, ordered_at};
 use crate::chain::{ChainError, check_calls, leader_certificate};
 use crate::chain_thread::ChainThread;
@@ -13,15 +14,13 @@ use crate::node::{Executed, Node};
 use crate::proposal_budget::{Account, ProposalBudgets};
 use crate::proposal_cache::Kept;
 use crate::unfinal::{FullPile, check_pile};
-use crate::votes_in::now_nano;
 use e2l_consensus::{
     Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal, Retry,
     SnapshotPoint,
 };
 use e2l_execution::{VoidProposal, check_proposal, is_preparing};
 use e2l_ledger::{
-    Canonical, Certificate, Digest, InForce, Limits, NetworkConfig, PackedProposal, ProposalHeader,
-    SignedProposal,
+    Canonical, Certificate, Digest, InForce, NetworkConfig, PackedProposal, ProposalHeader, SignedProposal,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -48,32 +47,6 @@ impl From<String> for Objection {
 fn early(why: String) -> Objection {
     let retry = Retry::WhenApplied;
     Objection { why, retry }
-}
-
-/// Checks that a block's time is not too far ahead of this peer's clock. `reached_nano` is the latest time that was accepted before.
-///
-/// # Errors
-/// How far ahead it is.
-pub(crate) fn check_drift(time_nano: i64, reached_nano: i64, limits: &Limits) -> Result<(), String> {
-    let (ahead_ms, drift_ms) = (
-        ahead_ms(time_nano, now_nano(), reached_nano),
-        limits.clock_drift_ms,
-    );
-    if u64::try_from(ahead_ms).is_ok_and(|ahead_ms| ahead_ms > drift_ms) {
-        return Err(format!(
-            "its time is {ahead_ms} ms ahead of this peer's clock, at most {drift_ms} ms are accepted: check both clocks"
-        ));
-    }
-    Ok(())
-}
-
-/// How far a block's time lies ahead of this peer's clock, in milliseconds. Up to a time that the ledger has come to, no
-/// leader bends it: if clocks were put back since, blocks keep that time until the clocks have reached it.
-pub(crate) fn ahead_ms(time_nano: i64, now_nano: i64, reached_nano: i64) -> i64 {
-    if time_nano <= reached_nano {
-        return 0;
-    }
-    time_nano.saturating_sub(now_nano) / 1_000_000
 }
 
 /// Whether a proposal is for the height after the newest block. Only then can all its rules be checked.
@@ -149,15 +122,13 @@ impl LedgerApplication {
         })?;
         loop {
             let config = self.node.config();
-            let judged = self.judge_under(&config, entry, &packed);
+            let judged = self.judge_under(leader, &config, entry, &packed);
             // A block that was executed meanwhile may have changed the rules, also so that nothing is wrong any more.
             if judged.is_ok() || Arc::ptr_eq(&config, &self.node.config()) {
                 return match judged
                     .and_then(|()| self.check_room(leader, &packed.header, entry.payload.len()))
                 {
-                    Err(_) if entry.is_inherited => {
-                        self.leave_to_chain(leader, entry, &packed.header, &config)
-                    }
+                    Err(_) if entry.is_inherited => self.leave_to_chain(leader, entry, &packed.header),
                     checked => checked,
                 };
             }
@@ -171,9 +142,8 @@ impl LedgerApplication {
         leader: u64,
         entry: &Incoming<'_>,
         header: &ProposalHeader,
-        config: &NetworkConfig,
     ) -> Result<(), Objection> {
-        self.check_time(header.time_nano, config)?;
+        self.check_time(leader, header.time_nano)?;
         if self.budgets.has_room(
             self.node.newest().header.height,
             Account::PassedOnBy(leader),
@@ -209,13 +179,14 @@ impl LedgerApplication {
 
     fn judge_under(
         &self,
+        leader: u64,
         config: &InForce,
         entry: &Incoming<'_>,
         packed: &PackedProposal,
     ) -> Result<(), Objection> {
         let inspected = match inspect(&self.node, entry.payload, &config.limits) {
             Ok(inspected) => inspected,
-            Err(error) => return self.unless_out_of_turn(packed, error.to_string()),
+            Err(error) => return self.unless_out_of_turn(leader, packed, error.to_string()),
         };
         let proposal = &inspected.proposal;
         let header = &proposal.header;
@@ -235,14 +206,14 @@ impl LedgerApplication {
         match check_proposal(proposal, &certificate, &node.network, config, &node.signatures) {
             Ok(()) => {}
             Err(error) if error.depends_on_configuration() => {
-                return self.unless_out_of_turn(packed, error.to_string());
+                return self.unless_out_of_turn(leader, packed, error.to_string());
             }
             Err(error) => return Err(error.to_string().into()),
         }
         check_calls(&inspected).map_err(|void| void.to_string())?;
         self.check_not_idle(proposal)?;
         self.check_quota(proposal, config)?;
-        self.check_time(header.time_nano, config)?;
+        self.check_time(leader, header.time_nano)?;
         self.verify_envelopes(proposal);
         let limits = config.limits.clone();
         let kept = Kept { inspected, limits };
@@ -251,10 +222,10 @@ impl LedgerApplication {
     }
 
     /// No leader may date a block far ahead of this peer's clock.
-    fn check_time(&self, time_nano: i64, config: &NetworkConfig) -> Result<(), Objection> {
+    fn check_time(&self, leader: u64, time_nano: i64) -> Result<(), Objection> {
         let newest_nano = self.node.newest().header.time_nano;
         let reached_nano = newest_nano.max(self.latest_nano.load(Ordering::Acquire));
-        check_drift(time_nano, reached_nano, &config.limits).map_err(|why| Objection {
+        check_time(&self.node, leader, time_nano, reached_nano).map_err(|why| Objection {
             why,
             retry: Retry::Later,
         })?;
@@ -293,14 +264,14 @@ impl LedgerApplication {
     /// Blocks that this peer has still to execute may change the configuration, and then the chain decides: whoever
     /// refuses what the others accept is never told that those blocks are committed. Blocks that it has executed, before
     /// Raft came to them, may have changed it: no block comes of such a proposal.
-    fn unless_out_of_turn(&self, packed: &PackedProposal, why: String) -> Result<(), Objection> {
+    fn unless_out_of_turn(&self, leader: u64, packed: &PackedProposal, why: String) -> Result<(), Objection> {
         if comes_next(&packed.header, self.node.newest().header.height) {
             return Err(why.into());
         }
         let statement = packed.clone().into_statement();
         check_signed(&self.node, &statement).map_err(early)?;
         // The chain has no clock.
-        self.check_time(statement.header.time_nano, &self.node.config())?;
+        self.check_time(leader, statement.header.time_nano)?;
         tracing::debug!(%why, "a proposal is judged by the chain, when its turn comes");
         Ok(())
     }
@@ -418,6 +389,10 @@ impl Application for LedgerApplication {
         supporters(&self.node, leader, term)
     }
 
+    fn slowest_clock_nano(&self) -> i64 {
+        slowest_clock_nano(&self.node)
+    }
+
     fn is_behind(&self, node: u64) -> bool {
         let newest = self.node.newest().header.height;
         self.links.get(node).is_some_and(|link| {
@@ -505,20 +480,4 @@ pub fn is_valid_copy(node: &Node, payload: &[u8], digest: Digest) -> bool {
 /// Raft ids of a configuration's voters.
 fn voters(config: &NetworkConfig) -> BTreeSet<u64> {
     config.voters().map(|(_, peer)| peer.raft_id).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_block_is_ahead_of_the_clock_unless_the_ledger_has_come_so_far() {
-        let (now, day) = (1_000_000_000_000, 86_400_000_000_000);
-        assert_eq!(ahead_ms(now + 7_000_000, now, 0), 7);
-        assert!(ahead_ms(now - 7_000_000, now, 0) <= 0);
-        // The clocks were a day ahead when the last block was made.
-        let reached = now + day;
-        assert_eq!(ahead_ms(reached, now, reached), 0);
-        assert_eq!(ahead_ms(reached + 1_000_000, now, reached), 86_400_001);
-    }
 }

@@ -5,7 +5,8 @@
 //! leader's blocks without proofs. It checks each proposal like one of a committed entry, cross-check included. A leader therefore gains
 //! nothing that it could not do with entries (docs/decisions/0041-the-ledger-has-the-last-word.md).
 
-use crate::application::{check_drift, execute};
+use crate::application::execute;
+use crate::block_time::check_time;
 use crate::catch_up::ordered_at;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
@@ -113,11 +114,7 @@ impl LeaderBlocks {
         if header.height != height || !entry.could_be_sent(below, self.term, leader) {
             return Err(format!("block {} of {entry} does not come next", header.height));
         }
-        check_drift(
-            header.time_nano,
-            node.newest().header.time_nano,
-            &node.config().limits,
-        )?;
+        check_time(node, leader, header.time_nano, node.newest().header.time_nano)?;
         check_pile(node, leader, proposal).map(|()| entry)
     }
 }

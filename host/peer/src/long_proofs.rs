@@ -7,10 +7,11 @@ use e2l_ledger::Header;
 use e2l_ledger::proof::FinalHeaderProof;
 use parking_lot::Mutex;
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 
-/// Fewest descendants of a proof that is kept.
-const LONG: usize = 8;
-/// Proofs that are kept, for so many readers at different heights. Each has about 100 KB.
+/// How many descendants a proof has that is kept. The longest take 2 MB.
+const LONG: RangeInclusive<usize> = 8..=8192;
+/// Proofs that are kept, for so many readers at different heights.
 const KEPT: usize = 16;
 
 /// See the module. Forgetting costs time only.
@@ -20,7 +21,7 @@ pub struct LongProofs(Mutex<VecDeque<Vec<Header>>>);
 impl LongProofs {
     /// Keeps the descendants of a verified proof, if they are many.
     pub fn keep(&self, proof: &FinalHeaderProof) {
-        if proof.descendants.len() < LONG {
+        if !LONG.contains(&proof.descendants.len()) {
             return;
         }
         let mut kept = self.0.lock();
@@ -28,6 +29,11 @@ impl LongProofs {
             kept.pop_front();
         }
         kept.push_back(proof.descendants.clone());
+    }
+
+    /// Forgets all proofs, because shorter ones have come.
+    pub fn clear(&self) {
+        self.0.lock().clear();
     }
 
     /// Returns the cached header of this height, and the headers that link it to the next endorsed block.

@@ -12,6 +12,7 @@ mod start;
 mod stopping;
 
 use crate::alarms::Alarms;
+use crate::clocks::Clocks;
 use crate::cross_check::Intentions;
 use crate::dispute_book::DisputeBook;
 use crate::engine::Engine;
@@ -85,6 +86,8 @@ pub struct Node {
     pub heard_votes: HeardVotes,
     /// When the others were last heard.
     pub heard_peers: HeardPeers,
+    /// What the others' clocks show.
+    pub clocks: Clocks,
     /// Who has called this peer.
     pub callers: Callers,
     /// How far this peer and the others are in ordering, as they have told each other.

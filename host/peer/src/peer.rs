@@ -27,6 +27,7 @@ use crate::repair::Repairer;
 use crate::restore::restore;
 use crate::rotation::{get_introduced, rotate, tell_expiry};
 use crate::scrubber::scrub;
+use crate::short_proofs::shorten_proofs;
 use crate::silence::watch_silence;
 use crate::stale::drop_expired;
 use crate::unfinal::learn_finality;
@@ -63,6 +64,8 @@ pub struct Decisions {
     pub accept_dispute: Option<u64>,
     /// Actors whose peers are treated as if they were down, and are not waited for.
     pub without: std::collections::BTreeSet<String>,
+    /// Accept blocks that are dated up to this time, whatever the clocks show. Nanoseconds since the Unix epoch.
+    pub accept_time_nano: Option<i64>,
 }
 
 /// A peer that is ready to serve.
@@ -106,6 +109,11 @@ impl Peer {
         ledger
             .node
             .leave_out(decisions.without, ledger.restoring.is_some())?;
+        if let Some(nano) = decisions.accept_time_nano {
+            ledger.node.clocks.accept_until(nano);
+            let until = e2l_reader::rfc3339(nano);
+            tracing::warn!(until, "the operator has accepted block times ahead of the clock");
+        }
         let log = ledger.compare_log(options, decisions.rejoin)?;
         if let Some(height) = decisions.accept_dispute {
             ledger.node.accept_dispute(height)?;
@@ -300,6 +308,7 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(tell_expiry(node.clone()));
     node.run(watch_silence(node.clone()));
     node.run(prove_missed(node.clone(), links.clone()));
+    node.run(shorten_proofs(node.clone(), links.clone()));
     node.run(recall_silent(node.clone(), links.clone()));
     node.run(learn_finality(node.clone(), links.clone()));
     node.run(finalize_changes(node.clone(), links.clone()));

@@ -10,6 +10,8 @@ use std::ffi::OsStr;
 use std::io::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
 
 /// Stack of a tool's thread, bytes: what contracts need at least.
 const TOOL_STACK: usize = e2l_runtime::REQUIRED_STACK_BYTES;
@@ -43,6 +45,17 @@ struct Arguments {
     /// remove one that attacks them: see docs/operations/recovery.md.
     #[arg(long, value_name = "ACTOR")]
     without: Vec<String>,
+    /// Accept blocks that are dated up to this time, such as 2027-01-31T12:00:00Z. For when another peer's clock was ahead, and nothing
+    /// becomes final: see docs/operations/recovery.md.
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    accept_time: Option<i64>,
+}
+
+/// Reads a time of RFC 3339 as nanoseconds since the Unix epoch.
+fn parse_time(text: &str) -> Result<i64, &'static str> {
+    let time = OffsetDateTime::parse(text, &Rfc3339).ok();
+    time.and_then(|time| i64::try_from(time.unix_timestamp_nanos()).ok())
+        .ok_or("write a time before the year 2262, such as 2027-01-31T12:00:00Z")
 }
 
 /// What it does besides.
@@ -110,6 +123,7 @@ pub fn program(engine: Engine) -> Result<()> {
         rejoin: arguments.rejoin,
         accept_dispute: arguments.accept_dispute,
         without: arguments.without.into_iter().collect(),
+        accept_time_nano: arguments.accept_time,
     };
     let served = serve(&options, arguments.exit_with_parent, decisions);
     let Some(demanded) = engine.demanded() else {

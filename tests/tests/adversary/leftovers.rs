@@ -7,7 +7,7 @@ use e2l_client::wire::StatusReply;
 use e2l_ledger::{
     Acknowledgement, Call, Digest, Endorsement, Envelope, Role, SignedRequest, SignedVote, Signer, Vote,
 };
-use e2l_tests::{PATIENCE, event, wait_until};
+use e2l_tests::{PATIENCE, event};
 use std::time::Duration;
 
 /// The next proposal of a story, with a request of the liar's admin.
@@ -103,15 +103,7 @@ async fn a_false_acknowledgement_of_a_future_height_lapses_after_its_signer_has_
     };
     tell_both(&stage, Vote::Acknowledgement(vote)).await;
     stage.liar.stop().await;
-    for actor in HONEST {
-        wait_until("it has lapsed", PATIENCE, || {
-            stage
-                .network
-                .peer_log(actor)
-                .contains("are forgotten")
-                .then_some(())
-        });
-    }
+    stage.both_log("are forgotten");
     for _ in 0..3 {
         stage.the_honest_go_on(0).await;
     }
@@ -129,13 +121,10 @@ async fn a_false_acknowledgement_of_a_future_height_lapses_after_its_signer_has_
 async fn a_peer_that_is_away_is_not_asked_about_its_false_endorsement() {
     let mut stage = Stage::set("majority").await;
     stage.order(&mut stage.liar.beginning.clone(), 1).await;
+    // A link that has never been up is not logged as lost.
+    stage.both_log(&format!("the other peer answers peer=\"{ACTOR}\""));
     stage.liar.pretend_to_be_away();
-    for actor in HONEST {
-        wait_until("it is taken to be away", PATIENCE, || {
-            let log = stage.network.peer_log(actor);
-            log.contains("does not answer any more").then_some(())
-        });
-    }
+    stage.both_log(&format!("does not answer any more peer=\"{ACTOR}\""));
     let vote = Endorsement {
         network: stage.members.digest(),
         height: 1,

@@ -136,6 +136,15 @@ impl Stage {
         }
     }
 
+    /// Waits until both honest peers have logged these words.
+    pub fn both_log(&self, words: &str) {
+        for actor in HONEST {
+            wait_until(&format!("{actor} logs `{words}`"), e2l_tests::PATIENCE, || {
+                self.network.peer_log(actor).contains(words).then_some(())
+            });
+        }
+    }
+
     pub async fn status(&self, honest: usize) -> wire::StatusReply {
         self.readers[honest].status().await.unwrap()
     }

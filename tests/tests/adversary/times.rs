@@ -1,12 +1,15 @@
-//! Blocks of another time.
+//! Blocks and terms that are dated wrongly, and a peer whose clock is ahead.
 
-use super::malicious_peer::now_nano;
+use super::malicious_peer::{ACTOR, now_nano};
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::StatusReply;
+use e2l_consensus::{MessageKind, forge};
 use e2l_ledger::{Canonical, PackedProposal};
-use e2l_tests::{PATIENCE, wait_until};
+use e2l_reader::rfc3339;
+use e2l_tests::{HostClock, PATIENCE, eventually, wait_until};
 
 const SECOND: i64 = 1_000_000_000;
+const HOUR: i64 = 3_600 * SECOND;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn blocks_dated_before_their_parent_or_after_the_clock_do_not_come_to_be() {
@@ -23,12 +26,7 @@ async fn blocks_dated_before_their_parent_or_after_the_clock_do_not_come_to_be()
     let dated_back = stage.liar.sign(&story, story.time_nano - 1, batch.clone());
     let payload = PackedProposal::pack(&dated_back).encode();
     stage.liar.propose(payload.into(), None);
-    for actor in HONEST {
-        wait_until("it is void", PATIENCE, || {
-            let log = stage.network.peer_log(actor);
-            log.contains("a committed proposal is void").then_some(())
-        });
-    }
+    stage.both_log("a committed proposal is void");
     assert_eq!(stage.outcome().await.finals, [1, 1]);
     story.entry += 1;
     let payload = stage.liar.continue_story(&mut story, batch);
@@ -43,14 +41,88 @@ async fn blocks_dated_before_their_parent_or_after_the_clock_do_not_come_to_be()
     let early = stage.liar.sign(&story, ahead, batch);
     let payload = PackedProposal::pack(&early).encode();
     stage.liar.propose(payload.into(), None);
-    for actor in HONEST {
-        wait_until("it is refused", PATIENCE, || {
-            let log = stage.network.peer_log(actor);
-            log.contains("ahead of this peer's clock").then_some(())
-        });
-    }
+    stage.both_log("ahead of this peer's clock");
     assert_eq!(stage.outcome().await.finals, [2, 2]);
     stage.the_honest_go_on(0).await;
     assert_eq!(stage.outcome().await.finals, [3, 3]);
     stage.nobody_is_convicted();
+}
+
+/// The first honest peer's clock is two hours ahead.
+async fn with_a_fast_clock() -> (Stage, HostClock) {
+    let (mut stage, clock) = (Stage::set("majority").await, HostClock::new());
+    stage.network.stop_peer(HONEST[0]);
+    clock.set(2 * HOUR / SECOND);
+    stage.network.start_peer_with_clock(HONEST[0], &clock);
+    stage
+        .until_one(0, "it follows", |status| status.leader == ACTOR)
+        .await;
+    (stage, clock)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_with_a_fast_clock_takes_no_term_that_the_other_refuses() {
+    let (mut stage, clock) = with_a_fast_clock().await;
+    let (liar, ahead) = (&stage.liar, now_nano() + HOUR);
+    let refuses = |actor, term: i64| async move {
+        let body = forge::vote_request(term.unsigned_abs(), liar.raft_id).unwrap();
+        let answer = liar.send(actor, liar.raft_id, MessageKind::Vote, body).await;
+        answer.is_err_and(|status| status.message().contains("too far ahead"))
+    };
+    eventually("the first peer has heard the other's clock", PATIENCE, || async {
+        anyhow::ensure!(!refuses(HONEST[0], (ahead - 2 * HOUR) / 1000).await);
+        Ok(())
+    })
+    .await
+    .unwrap();
+    // The bound has been the clock in milliseconds, and is now in microseconds.
+    for term in [ahead / 1_000_000, ahead / 1000] {
+        assert_eq!(
+            refuses(HONEST[0], term).await,
+            refuses(HONEST[1], term).await,
+            "{term}"
+        );
+    }
+
+    let warns = |one: &StatusReply| {
+        one.alarms
+            .iter()
+            .any(|alarm| alarm.contains("synchronise the clocks"))
+    };
+    stage
+        .until("both warn", PATIENCE, |all| all.iter().all(warns))
+        .await;
+    clock.set(0);
+    stage
+        .until("the alarms end", PATIENCE, |all| !all.iter().any(warns))
+        .await;
+    stage.the_honest_go_on(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_operator_accepts_the_time_of_a_block_that_only_a_fast_clock_has_allowed() {
+    let (mut stage, clock) = with_a_fast_clock().await;
+    stage.liar.sign_no_votes();
+    let (batch, ahead) = (stage.batch(0), now_nano() + HOUR);
+    let block = stage.liar.sign(&stage.liar.beginning, ahead, batch);
+    let entries = vec![Some(PackedProposal::pack(&block).encode().into())];
+    stage.liar.append(HONEST[0], entries, true).await;
+    stage
+        .until_one(0, "it is executed", |status| status.applied_height == 1)
+        .await;
+    stage.liar.stop().await;
+    clock.set(0);
+    let named = format!("its time {} is", rfc3339(ahead));
+    wait_until("the other refuses it", PATIENCE, || {
+        stage.network.peer_log(HONEST[1]).contains(&named).then_some(())
+    });
+
+    stage.network.stop_peer(HONEST[1]);
+    let accepting = ["--accept-time", &rfc3339(ahead)];
+    stage.network.try_start_peer(HONEST[1], &accepting).unwrap();
+    stage.the_honest_go_on(1).await;
+    // The ledger has reached that time, so the option is not needed again.
+    stage.network.stop_peer(HONEST[1]);
+    stage.network.start_peer(HONEST[1]);
+    stage.the_honest_go_on(1).await;
 }

@@ -2,10 +2,11 @@
 
 use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::stage::{FULL_PILE, HONEST, Stage};
-use e2l_client::wire::{FetchBlocksRequest, StatusReply};
+use e2l_client::wire::{FetchBlocksRequest, GetBlockReply, StatusReply};
 use e2l_identity::{Identity, Validity};
+use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Canonical, Digest, Endorsement, PackedProposal, SignedVote, Vote};
-use e2l_tests::{PATIENCE, wait_until};
+use e2l_tests::{PATIENCE, eventually, wait_until};
 use time::{Duration, OffsetDateTime};
 
 /// All must endorse. The honest peers execute a first block of this time; returns their endorsement.
@@ -195,4 +196,62 @@ async fn blocks_far_below_the_only_endorsed_one_are_proven_to_a_peer_that_was_aw
     stage.liar.stop().await;
     stage.network.start_peer(HONEST[1]);
     stage.the_honest_order_a_request().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn long_proofs_from_a_liar_are_replaced_by_short_ones() {
+    const BLOCKS: u64 = 100;
+    let mut stage = Stage::set("majority").await;
+    stage.network.stop_peer(HONEST[1]);
+    let mut story = stage.liar.beginning.clone();
+    // One at a time, so that each is endorsed at its own height.
+    for height in 1..=BLOCKS {
+        stage.order(&mut story, 1).await;
+        stage
+            .until_one(0, "it is final", |status| status.final_height == height)
+            .await;
+    }
+    let mut replies = Vec::new();
+    for height in 1..=BLOCKS {
+        replies.push(stage.liar.fetch_block(HONEST[0], height).await);
+    }
+    let proof_of = |reply: &GetBlockReply| FinalHeaderProof::decode(&reply.finality).unwrap();
+    let proofs: Vec<FinalHeaderProof> = replies.iter().map(proof_of).collect();
+    for (place, reply) in replies.iter_mut().enumerate() {
+        let longest = FinalHeaderProof {
+            header: proofs[place].header.clone(),
+            descendants: proofs[place + 1..]
+                .iter()
+                .map(|above| above.header.clone())
+                .collect(),
+            ..proofs.last().unwrap().clone()
+        };
+        reply.finality = longest.encode().into();
+    }
+
+    // The second peer can ask only the liar. The first forgets which votes it has still to announce.
+    stage.liar.raft.shutdown().await;
+    stage.liar.sign_no_votes();
+    stage.liar.show_blocks(replies);
+    stage.network.stop_peer(HONEST[0]);
+    stage.network.start_peer(HONEST[1]);
+    stage
+        .until_one(1, "it has them", |status| status.applied_height == BLOCKS)
+        .await;
+    stage.network.stop_peer(HONEST[1]);
+    for actor in HONEST {
+        stage.network.start_peer(actor);
+    }
+    stage
+        .until_one(1, "they are final", |status| status.final_height == BLOCKS)
+        .await;
+    eventually("the first block has a short proof", PATIENCE, || async {
+        let headers = proof_of(&stage.liar.fetch_block(HONEST[1], 1).await)
+            .descendants
+            .len();
+        anyhow::ensure!(headers <= 64, "{headers} headers");
+        Ok(())
+    })
+    .await
+    .unwrap();
 }

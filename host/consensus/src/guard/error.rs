@@ -40,7 +40,7 @@ pub enum HandleError {
     #[error("the message has {0} entries, at most {MAX_ENTRIES} are accepted")]
     TooMany(usize),
     /// A term far ahead.
-    #[error("term {found} is too far ahead of term {highest}, the highest that this node's clock allows")]
+    #[error("term {found} is too far ahead of term {highest}, the highest that the voters' clocks allow")]
     Term {
         /// Term in the message.
         found: u64,

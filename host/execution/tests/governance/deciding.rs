@@ -28,6 +28,27 @@ fn an_actor_moves_its_peer_alone_a_few_times_a_day() {
 }
 
 #[test]
+fn no_configuration_is_in_force_twice() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        let config = stage.peers[0].config();
+        let first = config.actor("provider").unwrap().peer.clone().unwrap().address;
+        let (mut roots, ids) = (vec![config.root()], config.next_raft_id);
+        // Back to the genesis's configuration, and then back to a later one.
+        for address in ["peer.example:1", &first, "peer.example:1", &first] {
+            let (actor, address) = ("provider".to_owned(), address.to_owned());
+            let proposal = stage.proposal([Change::MovePeer { actor, address }], 40);
+            assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::Valid);
+            let root = stage.peers[0].config().root();
+            assert!(!roots.contains(&root), "after {} moves", roots.len());
+            roots.push(root);
+        }
+        assert_eq!(stage.peers[0].config().next_raft_id, ids + 2);
+    });
+}
+
+#[test]
 fn the_reason_for_a_refusal_is_short_whatever_it_quotes() {
     deep(|| {
         let members = Members::new(Limits::default());

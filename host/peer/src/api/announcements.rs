@@ -5,7 +5,7 @@ use crate::evidence::receive;
 use crate::node::Node;
 use crate::outlook::outlook;
 use crate::standpoint::{compare_standpoint, standpoint};
-use crate::votes_in::take_votes;
+use crate::votes_in::{now_nano, take_votes};
 use e2l_client::blocking;
 use e2l_client::wire::{AnnounceReply, AnnounceRequest};
 use e2l_consensus::RaftNode;
@@ -80,6 +80,7 @@ impl Announcements {
             applied_height: node.newest().header.height,
             final_height: node.with_finality(|finality| finality.final_height()),
             outlook: Some(outlook(node, &self.raft.leadership().borrow())),
+            clock_nano: now_nano(),
             ..AnnounceReply::default()
         };
         // This peer's own announcements tell its votes; here it repeats the newest to one that may lack them.

@@ -11,6 +11,7 @@ use super::me::Me;
 use super::stopping::Stopping;
 use super::{Node, missing};
 use crate::alarms::Alarms;
+use crate::clocks::Clocks;
 use crate::cross_check::Intentions;
 use crate::dispute_book::DisputeBook;
 use crate::engine::Engine;
@@ -34,6 +35,7 @@ use e2l_ledger::{Acknowledgement, Endorsement, Genesis, Signer, Vote};
 use e2l_store::{LedgerStore, StoreError};
 use parking_lot::Mutex;
 use std::sync::Arc;
+use std::time::Instant;
 
 impl Node {
     /// Brings a peer's shared state up from its store.
@@ -80,6 +82,7 @@ impl Node {
             waiters: Waiters::default(),
             heard_votes: HeardVotes::default(),
             heard_peers: HeardPeers::default(),
+            clocks: Clocks::new(Instant::now()),
             callers: Callers::default(),
             standing: ToldStanding::default(),
             missed_proofs: MissedProofs::default(),

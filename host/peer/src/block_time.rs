@@ -1,0 +1,86 @@
+//! Which block times a follower accepts, and the alarm about clocks that differ.
+
+use crate::node::Node;
+use crate::votes_in::now_nano;
+use e2l_ledger::NetworkConfig;
+use e2l_reader::rfc3339;
+use std::time::Instant;
+
+/// Cause of the alarm.
+const CLOCKS_DIFFER: &str = "clocks differ";
+
+/// Checks that the leader with this Raft id has not sent a proposal that is dated too far ahead. `reached_nano` is the latest time that was
+/// accepted before.
+///
+/// # Errors
+/// Whose clocks it is ahead of.
+pub fn check_time(node: &Node, leader: u64, time_nano: i64, reached_nano: i64) -> Result<(), String> {
+    // If the clocks were put back, blocks keep the ledger's time until the clocks have reached it.
+    if time_nano <= reached_nano.max(node.clocks.accepted_nano()) {
+        return Ok(());
+    }
+    let config = node.config();
+    let earliest_clock = time_nano.saturating_sub(drift_nano(&config));
+    if now_nano() < earliest_clock {
+        return Err(format!(
+            "its time {} is more than {} ms ahead of this peer's clock: check both clocks, and see \"A clock was ahead\" in \
+             docs/operations/recovery.md",
+            rfc3339(time_nano),
+            config.limits.clock_drift_ms
+        ));
+    }
+    // The leader accepts this time, whatever it says of its clock.
+    let leader = config
+        .actor_of_raft_id(leader)
+        .map(|(actor, _)| actor.name.as_str());
+    let followers = other_voters(node, &config).filter(|actor| Some(*actor) != leader);
+    let refusing = node.clocks.before(followers, earliest_clock, Instant::now());
+    if 2 * refusing.len() >= config.voters().count() {
+        return Err(format!(
+            "its time {} is ahead of the clocks of {}, so no majority would accept it: check this peer's clock",
+            rfc3339(time_nano),
+            refusing.join(", ")
+        ));
+    }
+    Ok(())
+}
+
+/// The slowest of this peer's clock and the other voters', or the time that the operator has accepted. Nanoseconds since the Unix epoch.
+pub fn slowest_clock_nano(node: &Node) -> i64 {
+    let config = node.config();
+    let others = node
+        .clocks
+        .slowest_nano(other_voters(node, &config), Instant::now());
+    others.min(now_nano()).max(node.clocks.accepted_nano())
+}
+
+/// Raises or ends the alarm that another voter's clock differs from this peer's by more than `clock_drift_ms`.
+pub fn compare_clocks(node: &Node) {
+    let (config, now, own_nano) = (node.config(), Instant::now(), now_nano());
+    let (others, drift) = (|| other_voters(node, &config), drift_nano(&config));
+    let behind = node.clocks.before(others(), own_nano.saturating_sub(drift), now);
+    let ahead = node.clocks.after(others(), own_nano.saturating_add(drift), now);
+    let said = [("ahead of", behind), ("behind", ahead)].into_iter();
+    let said: Vec<String> = said
+        .filter(|(_, actors)| !actors.is_empty())
+        .map(|(relation, actors)| format!("{relation} that of {}", actors.join(" and ")))
+        .collect();
+    if said.is_empty() {
+        return node.alarms.end(CLOCKS_DIFFER);
+    }
+    let alarm = format!(
+        "this peer's clock is more than {} ms {}: synchronise the clocks, or a faulty peer can stop ordering",
+        config.limits.clock_drift_ms,
+        said.join(", and ")
+    );
+    node.alarms.tell(CLOCKS_DIFFER, alarm);
+}
+
+fn other_voters<'a>(node: &'a Node, config: &'a NetworkConfig) -> impl Iterator<Item = &'a str> {
+    let voters = config.voters().map(|(actor, _)| actor.name.as_str());
+    voters.filter(|actor| *actor != node.me.member().actor)
+}
+
+fn drift_nano(config: &NetworkConfig) -> i64 {
+    i64::try_from(config.limits.clock_drift_ms.saturating_mul(1_000_000)).unwrap_or(i64::MAX)
+}
