@@ -45,13 +45,13 @@ pub fn check_time(node: &Node, leader: u64, time_nano: i64, reached_nano: i64) -
     Ok(())
 }
 
-/// The slowest of this peer's clock and the other voters', or the time that the operator has accepted. Nanoseconds since the Unix epoch.
+/// The slowest of this peer's clock and the other voters', in nanoseconds since the Unix epoch.
 pub fn slowest_clock_nano(node: &Node) -> i64 {
     let config = node.config();
     let others = node
         .clocks
         .slowest_nano(other_voters(node, &config), Instant::now());
-    others.min(now_nano()).max(node.clocks.accepted_nano())
+    others.min(now_nano())
 }
 
 /// Raises or ends the alarm that another voter's clock differs from this peer's by more than `clock_drift_ms`.

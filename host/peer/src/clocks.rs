@@ -45,7 +45,7 @@ impl Clocks {
         }
     }
 
-    /// Accepts block times and terms up to this time, whatever the clocks show: `e2l-peer --accept-time`.
+    /// Accepts block times up to this time, whatever the clocks show: `e2l-peer --accept-time`.
     pub fn accept_until(&self, nano: i64) {
         self.accepted_nano.store(nano, Ordering::Release);
     }

@@ -22,16 +22,17 @@ const PACE: Duration = Duration::from_millis(10);
 const REST: Duration = Duration::from_secs(5);
 /// Longest wait for another peer's proof.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// How often all heights are looked at again. The peer that has the short proofs may have been away.
+/// When all heights are first looked at again. The peer that has the short proofs may have been away. The time doubles, because there may be
+/// no shorter proofs at all.
 const AGAIN: Duration = Duration::from_secs(3600);
 
 /// Runs until the process ends.
 pub async fn shorten_proofs(node: Arc<Node>, links: Arc<Links>) {
-    let (mut done, mut began) = (0, Instant::now());
+    let (began, mut again, mut done) = (Instant::now(), AGAIN, 0);
     loop {
         tokio::time::sleep(REST).await;
-        if began.elapsed() >= AGAIN {
-            (done, began) = (0, Instant::now());
+        if began.elapsed() >= again {
+            (again, done) = (again * 2, 0);
         }
         let top = node.with_finality(Finality::final_height);
         let top = top - top % STRIDE as u64;

@@ -64,24 +64,20 @@ async fn with_a_fast_clock() -> (Stage, HostClock) {
 async fn a_peer_with_a_fast_clock_takes_no_term_that_the_other_refuses() {
     let (mut stage, clock) = with_a_fast_clock().await;
     let (liar, ahead) = (&stage.liar, now_nano() + HOUR);
-    let refuses = |actor, term: i64| async move {
+    let ask = |actor, term: i64| {
         let body = forge::vote_request(term.unsigned_abs(), liar.raft_id).unwrap();
-        let answer = liar.send(actor, liar.raft_id, MessageKind::Vote, body).await;
-        answer.is_err_and(|status| status.message().contains("too far ahead"))
+        liar.send(actor, liar.raft_id, MessageKind::Vote, body)
     };
-    eventually("the first peer has heard the other's clock", PATIENCE, || async {
-        anyhow::ensure!(!refuses(HONEST[0], (ahead - 2 * HOUR) / 1000).await);
-        Ok(())
-    })
-    .await
-    .unwrap();
-    // The bound has been the clock in milliseconds, and is now in microseconds.
-    for term in [ahead / 1_000_000, ahead / 1000] {
-        assert_eq!(
-            refuses(HONEST[0], term).await,
-            refuses(HONEST[1], term).await,
-            "{term}"
-        );
+    for actor in HONEST {
+        // The bound counts microseconds. It used to count milliseconds, by each peer's own clock.
+        for term in [(now_nano() - HOUR) / 1000, ahead / 1_000_000] {
+            let accepted = || async { Ok(ask(actor, term).await?) };
+            eventually("the term is accepted", PATIENCE, accepted)
+                .await
+                .unwrap();
+        }
+        let refusal = ask(actor, ahead / 1000).await.unwrap_err();
+        assert!(refusal.message().contains("too far ahead"), "{refusal}");
     }
 
     let warns = |one: &StatusReply| {
