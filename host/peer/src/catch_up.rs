@@ -1,5 +1,6 @@
 //! Brings a peer that is far behind up to a height, by fetching final blocks from others and executing them.
 
+use crate::below_change::proof_by_change;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
 use crate::evidence::check_vote;
@@ -256,14 +257,17 @@ pub(crate) async fn learn_and_prove(
 fn proven_block(node: &Node, reply: &GetBlockReply) -> Result<(Block, FinalHeaderProof), String> {
     let block = Block::decode(&reply.block).map_err(|error| error.to_string())?;
     let proof = FinalHeaderProof::decode(&reply.finality).map_err(|error| error.to_string())?;
-    let proven = proof.verify(&node.anchor).map_err(|error| error.to_string())?;
+    let proof = match proof.verify(&node.anchor) {
+        Ok(_) => proof,
+        Err(error) => proof_by_change(&node.anchor, &proof).ok_or_else(|| error.to_string())?,
+    };
     // `is_complete` skips the calls of refused envelopes, but execution depends on them too.
     let has_refused_calls = || {
         block
             .outcomes()
             .all(|outcome| !outcome.refused || outcome.envelope.is_consistent())
     };
-    if proven.header == block.header && block.is_complete() && has_refused_calls() {
+    if proof.header == block.header && block.is_complete() && has_refused_calls() {
         return Ok((block, proof));
     }
     Err(format!(

@@ -26,6 +26,7 @@ mod alarms;
 mod announcer;
 mod api;
 mod application;
+mod below_change;
 mod block_time;
 mod catch_up;
 mod chain;

@@ -199,8 +199,9 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
     let mut proofs: Vec<_> = new.iter().map(prove).collect::<Result<_, NoProof>>()?;
     let mut changes = asker.reach_all(proofs.clone());
     proofs.retain(|(epoch, _)| !asker.begins(epoch.from));
-    if let Some((_, last)) = proofs.last() {
-        let later = changes_above(later, last);
+    let reach = |proof: &&FinalHeaderProof| proof.descendants.last().unwrap_or(&proof.header).height;
+    if let Some(highest) = proofs.iter().map(|(_, proof)| proof).max_by_key(reach) {
+        let later = changes_above(later, highest);
         changes.extend(asker.reach_all([later, proofs].concat()));
     }
     // Endorsements of a header above do not prove a change to everybody. Others may have those of its own.

@@ -26,6 +26,8 @@ pub struct Inner {
     pub round: Turns<(Member, u64)>,
     /// Number of the lead for which the `forwarded` marks hold.
     forwarding: u64,
+    /// The actor whose envelope began the last message to the leader.
+    pub began_forwarding: String,
     /// Whether batches go before requests into the next block.
     pub batches_first: bool,
 }

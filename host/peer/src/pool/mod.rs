@@ -31,13 +31,16 @@ use turns::Turns;
 /// Most envelopes in one message to the leader.
 pub const MAX_FORWARDED: usize = 4096;
 
+/// Most bytes of a request that is taken although its actor's large ones wait. Approvals and removals are smaller.
+const SMALL_REQUEST: usize = 4096;
+
 /// Bounds of the pool.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct PoolOptions {
     /// Most bytes of envelopes. One sender may hold as many as are free, so that there is always room for
     /// another: alone it fills half, of two each fills a third. All senders of one actor may hold three times as many as are free.
-    /// Requests may take as much again when batches have filled the pool.
+    /// Requests may take as much again, and one actor's large requests an eighth of that.
     pub max_bytes: usize,
     /// Most batches of one collector.
     pub max_batches_per_sender: usize,
@@ -129,7 +132,11 @@ impl Pool {
     }
 
     fn take_batch(&self, inner: &mut Inner, batch: &SignedBatch, pooled: Pooled) -> Result<Taken, Refusal> {
-        let free = self.options.max_bytes.saturating_sub(inner.held);
+        // Requests have room of their own. If they counted here, one actor could fill the pool with both kinds.
+        let free = self
+            .options
+            .max_bytes
+            .saturating_sub(inner.held_by.values().sum());
         let header = &batch.header;
         let Some(queue) = inner.queues.get_mut(&header.sender) else {
             return Err(refusal(
@@ -198,7 +205,11 @@ impl Pool {
             entries.filter(|entry| entry.pooled.envelope.sender().actor == pooled.envelope.sender().actor);
         let (count, bytes) = own.fold((0, 0), |(count, bytes), entry| (count + 1, bytes + entry.held()));
         let full = held + bytes + pooled.held() > self.options.max_bytes;
-        if full || inner.requests.len() + count >= self.options.max_requests {
+        // A component takes seconds to check, so an actor that goes must leave only a few behind.
+        let is_surplus = count > 0
+            && pooled.envelope.size() > SMALL_REQUEST
+            && bytes + pooled.held() > self.options.max_bytes / 8;
+        if full || is_surplus || inner.requests.len() + count >= self.options.max_requests {
             return Err(busy());
         }
         let entry = Entry::new(pooled);
@@ -270,6 +281,8 @@ impl Pool {
         {
             turns.push(&sender.actor, Box::new(queue.to_forward()));
         }
+        // An envelope that the leader does not take may fill a whole message. It must not begin each of them.
+        turns.begin_after(&inner.began_forwarding);
         let mut room = Room::new(Load {
             transactions: MAX_FORWARDED as u64,
             bytes: max_bytes as u64,
@@ -285,10 +298,15 @@ impl Pool {
                 transactions: 1,
                 ..entry.load
             }) {
-                break;
+                turns.pop();
+                continue;
             }
             found.push(entry.pooled.clone());
             turns.serve(entry.cost());
+        }
+        drop(turns);
+        if let Some(first) = found.first() {
+            inner.began_forwarding.clone_from(&first.envelope.sender().actor);
         }
         found
     }

@@ -253,12 +253,17 @@ fn a_block_gets_no_more_requests_of_an_actor_than_are_executed() {
     assert_eq!(cuts, [CALLS_PER_BLOCK, 10 - CALLS_PER_BLOCK]);
 }
 
-/// A request of this number, as large as a block.
+/// A small request of this number.
 fn request(by: &Collector, number: u8) -> Pooled {
+    request_of(1000, by, number)
+}
+
+/// A request whose argument has so many bytes.
+fn request_of(bytes: usize, by: &Collector, number: u8) -> Pooled {
     let call = Call {
         chaincode: "eventdb".into(),
         function: "createEvent".into(),
-        argument: vec![7; 1000],
+        argument: vec![7; bytes],
     };
     let envelope = Envelope::Request(SignedRequest::sign(
         Digest::ZERO,
@@ -484,4 +489,43 @@ fn a_pool_full_of_batches_takes_a_request() {
         number += 1;
     }
     take(&pool, request(&Collector::new("admin"), 0)).unwrap();
+}
+
+#[test]
+fn an_actor_with_batches_and_requests_leaves_room_for_anothers_batches() {
+    let pool = Pool::new(PoolOptions {
+        max_bytes: 200_000,
+        ..PoolOptions::default()
+    });
+    let admin = Collector::of("developer", "admin");
+    for number in 0..100 {
+        let _ = take(&pool, Collector::of("developer", &format!("c{number}")).batch(10));
+    }
+    for number in 0..100 {
+        let _ = take(&pool, request(&admin, number));
+    }
+    assert!(pool.load().1 > 200_000);
+    take(&pool, Collector::of("user", "honest").batch(10)).unwrap();
+}
+
+#[test]
+fn an_actor_has_only_a_few_large_requests_waiting() {
+    let pool = Pool::new(PoolOptions::default());
+    let admin = Collector::new("admin");
+    let taken = (0..10).filter(|number| take(&pool, request_of(2_000_000, &admin, *number)).is_ok());
+    assert_eq!(taken.count(), 4);
+    take(&pool, request(&admin, 99)).unwrap();
+    take(&pool, request_of(2_000_000, &Collector::of("user", "admin"), 0)).unwrap();
+}
+
+#[test]
+fn a_large_request_that_the_leader_does_not_take_keeps_nobody_from_the_leader() {
+    let pool = Pool::new(PoolOptions::default());
+    take(&pool, request_of(50_000, &Collector::of("developer", "admin"), 0)).unwrap();
+    let mut honest = Collector::of("user", "honest");
+    for _ in 0..3 {
+        take(&pool, honest.batch(1)).unwrap();
+    }
+    let lengths = [(); 4].map(|()| pool.to_forward(1, 40_000).len());
+    assert_eq!(lengths, [1, 3, 1, 3]);
 }

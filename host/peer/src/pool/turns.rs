@@ -30,6 +30,13 @@ impl<T> Turns<T> {
         share.senders.push_back(sender);
     }
 
+    /// Of actors that were served alike, lets the first after this name begin.
+    pub fn begin_after(&mut self, actor: &str) {
+        for (_, share) in self.0.iter_mut().filter(|(name, _)| name.as_str() <= actor) {
+            share.served = share.served.saturating_add(1);
+        }
+    }
+
     /// The sender whose turn it is.
     pub fn current(&mut self) -> Option<&mut T> {
         self.least_served()?.senders.front_mut()
