@@ -191,6 +191,7 @@ impl MaliciousPeer {
             stop: Some(stop),
             _directory: directory,
         };
+        // Its first election is the only one.
         peer.others_vote().await;
         peer.raft.initialize().await.unwrap();
         if peer.wins().await {
@@ -200,8 +201,8 @@ impl MaliciousPeer {
         None
     }
 
-    /// It founds the network when all the others vote: its first election is the only one.
-    async fn others_vote(&self) {
+    /// Waits until both honest peers take part in Raft. A peer that has just started refuses Raft messages.
+    pub async fn others_vote(&self) {
         for channel in self.lines.channels.values() {
             let stub = PeeringClient::new(channel.clone());
             eventually("the honest peers vote", PATIENCE, || {

@@ -1,6 +1,6 @@
 //! Blocks and terms that are dated wrongly, and a peer whose clock is ahead.
 
-use super::malicious_peer::{ACTOR, now_nano};
+use super::malicious_peer::now_nano;
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::StatusReply;
 use e2l_consensus::{MessageKind, forge};
@@ -54,9 +54,7 @@ async fn with_a_fast_clock() -> (Stage, HostClock) {
     stage.network.stop_peer(HONEST[0]);
     clock.set(2 * HOUR / SECOND);
     stage.network.start_peer_with_clock(HONEST[0], &clock);
-    stage
-        .until_one(0, "it follows", |status| status.leader == ACTOR)
-        .await;
+    stage.liar.others_vote().await;
     (stage, clock)
 }
 
