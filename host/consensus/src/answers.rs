@@ -11,8 +11,8 @@ use openraft::{LogId, Vote};
 pub(crate) enum FalseAnswer {
     #[error("it says that it has voted in term {found}, which is too far ahead of term {asked}")]
     Term { found: u64, asked: u64 },
-    #[error("it says that it has voted for this node in term {0}, in which this node has not asked it")]
-    NeverAsked(u64),
+    #[error("it says that this node has won term {0}, for which this node has only stood")]
+    NotWon(u64),
     #[error("it refuses this node for a vote that is no later than this node's own")]
     NotLater,
     #[error("it says that it holds an entry that it was not sent")]
@@ -21,44 +21,60 @@ pub(crate) enum FalseAnswer {
     NoConflict,
 }
 
-/// Checks the vote that another node names in its answer. `asked` is this node's vote; `clock_nano` is the slowest of the voters' clocks.
-pub(crate) fn check_vote(asked: &Vote<u64>, found: &Vote<u64>, clock_nano: i64) -> Result<(), FalseAnswer> {
-    let (asked_id, found_id) = (&asked.leader_id, &found.leader_id);
+/// The id of no node. Of two votes in one term, the one for this id is the later.
+const SOMEBODY_ELSE: u64 = u64::MAX;
+
+/// The vote that openraft may take from another node's answer. `asked` is this node's vote; `clock_nano` is the slowest of the voters' clocks.
+///
+/// openraft adopts a later vote, and repeats it in its own answers. So an honest node may name a vote that a liar has made up, even one for
+/// this node. Its term must count, or the two could never elect each other. But it makes nobody a leader.
+pub(crate) fn believed_vote(
+    asked: &Vote<u64>,
+    found: Vote<u64>,
+    clock_nano: i64,
+) -> Result<Vote<u64>, FalseAnswer> {
+    let (asked_id, found_id) = (asked.leader_id, found.leader_id);
     if found_id.term > highest_term(asked_id.term, clock_nano) {
         return Err(FalseAnswer::Term {
             found: found_id.term,
             asked: asked_id.term,
         });
     }
-    // If this node has asked since, this answer comes too late to matter.
-    if found_id.node_id == asked_id.node_id && found > asked {
-        return Err(FalseAnswer::NeverAsked(found_id.term));
+    if found <= *asked {
+        return Ok(found);
     }
-    Ok(())
+    // If this node has won since it asked, this answer comes too late to matter.
+    if found_id == asked_id {
+        return Err(FalseAnswer::NotWon(found_id.term));
+    }
+    match found_id.node_id == asked_id.node_id {
+        true => Ok(Vote::new(found_id.term, SOMEBODY_ELSE)),
+        false => Ok(Vote::new(found_id.term, found_id.node_id)),
+    }
 }
 
-/// The answer to entries or a heartbeat.
-pub(crate) fn check_append(
+/// The answer to entries or a heartbeat, as openraft may take it.
+pub(crate) fn believed_append(
     sent: &AppendEntriesRequest<TypeConfig>,
-    answer: &AppendEntriesResponse<u64>,
+    answer: AppendEntriesResponse<u64>,
     clock_nano: i64,
-) -> Result<(), FalseAnswer> {
+) -> Result<AppendEntriesResponse<u64>, FalseAnswer> {
     match answer {
-        AppendEntriesResponse::Success => Ok(()),
+        AppendEntriesResponse::Success => Ok(answer),
         AppendEntriesResponse::PartialSuccess(reached) => {
             let holds = |id: &LogId<u64>| sent.entries.iter().any(|entry| entry.log_id == *id);
             // With entries, openraft needs a place to go on from.
             let none_is_enough = reached.is_some() || sent.entries.is_empty();
-            if none_is_enough && (*reached == sent.prev_log_id || reached.as_ref().is_some_and(holds)) {
-                return Ok(());
+            if none_is_enough && (reached == sent.prev_log_id || reached.as_ref().is_some_and(holds)) {
+                return Ok(answer);
             }
             Err(FalseAnswer::NotSent)
         }
-        AppendEntriesResponse::HigherVote(found) if *found > sent.vote => {
-            check_vote(&sent.vote, found, clock_nano)
+        AppendEntriesResponse::HigherVote(found) if found > sent.vote => {
+            believed_vote(&sent.vote, found, clock_nano).map(AppendEntriesResponse::HigherVote)
         }
         AppendEntriesResponse::HigherVote(_) => Err(FalseAnswer::NotLater),
-        AppendEntriesResponse::Conflict if sent.prev_log_id.is_some() => Ok(()),
+        AppendEntriesResponse::Conflict if sent.prev_log_id.is_some() => Ok(answer),
         AppendEntriesResponse::Conflict => Err(FalseAnswer::NoConflict),
     }
 }
@@ -90,9 +106,16 @@ mod tests {
         }
     }
 
+    fn check_append(
+        sent: &AppendEntriesRequest<TypeConfig>,
+        answer: AppendEntriesResponse<u64>,
+    ) -> Result<(), FalseAnswer> {
+        believed_append(sent, answer, CLOCK).map(drop)
+    }
+
     #[test]
-    fn a_later_vote_is_near_and_not_for_the_node_that_asks() {
-        let check = |vote| check_append(&sent(), &AppendEntriesResponse::HigherVote(vote), CLOCK);
+    fn a_later_vote_is_near_and_makes_nobody_a_leader() {
+        let check = |vote| check_append(&sent(), AppendEntriesResponse::HigherVote(vote));
         assert_eq!(check(Vote::new(8, OTHER)), Ok(()));
         assert_eq!(check(Vote::new_committed(highest_term(7, CLOCK), OTHER)), Ok(()));
         for term in [highest_term(7, CLOCK) + 1, u64::MAX] {
@@ -102,18 +125,18 @@ mod tests {
             };
             assert_eq!(check(Vote::new(term, OTHER)), Err(far));
         }
-        assert_eq!(
-            check(Vote::new_committed(8, ME)),
-            Err(FalseAnswer::NeverAsked(8)),
-            "it would lead by a vote that it never won"
-        );
+        for (named, taken) in [(ME, SOMEBODY_ELSE), (OTHER, OTHER)] {
+            let later = AppendEntriesResponse::HigherVote(Vote::new_committed(8, named));
+            let taken = AppendEntriesResponse::HigherVote(Vote::new(8, taken));
+            assert_eq!(believed_append(&sent(), later, CLOCK), Ok(taken));
+        }
         assert_eq!(check(Vote::new(6, OTHER)), Err(FalseAnswer::NotLater));
         assert_eq!(check(Vote::new_committed(7, ME)), Err(FalseAnswer::NotLater));
     }
 
     #[test]
     fn an_answer_about_entries_is_about_those_that_were_sent() {
-        let check = |reached| check_append(&sent(), &AppendEntriesResponse::PartialSuccess(reached), CLOCK);
+        let check = |reached| check_append(&sent(), AppendEntriesResponse::PartialSuccess(reached));
         for reached in [id(6, 4), id(7, 5), id(7, 6)] {
             assert_eq!(check(Some(reached)), Ok(()));
         }
@@ -126,16 +149,13 @@ mod tests {
         ] {
             assert_eq!(check(reached), Err(FalseAnswer::NotSent), "{reached:?}");
         }
-        assert_eq!(
-            check_append(&sent(), &AppendEntriesResponse::Conflict, CLOCK),
-            Ok(())
-        );
+        assert_eq!(check_append(&sent(), AppendEntriesResponse::Conflict), Ok(()));
         let heartbeat = AppendEntriesRequest {
             prev_log_id: None,
             entries: Vec::new(),
             ..sent()
         };
-        let check = |answer| check_append(&heartbeat, &answer, CLOCK);
+        let check = |answer| check_append(&heartbeat, answer);
         assert_eq!(
             check(AppendEntriesResponse::Conflict),
             Err(FalseAnswer::NoConflict)
@@ -147,15 +167,12 @@ mod tests {
     #[test]
     fn who_is_asked_for_a_vote_gives_that_or_names_another_near_one() {
         let asked = Vote::new(7, ME);
-        let check = |vote| check_vote(&asked, &vote, CLOCK);
-        assert_eq!(check(asked), Ok(()));
-        assert_eq!(
-            check(Vote::new_committed(6, OTHER)),
-            Ok(()),
-            "it hears its leader"
-        );
-        assert_eq!(check(Vote::new(8, OTHER)), Ok(()));
-        assert_eq!(check(Vote::new(9, ME)), Err(FalseAnswer::NeverAsked(9)));
-        assert!(check(Vote::new(u64::MAX, OTHER)).is_err());
+        let believed = |vote| believed_vote(&asked, vote, CLOCK);
+        for vote in [asked, Vote::new_committed(6, OTHER), Vote::new(8, OTHER)] {
+            assert_eq!(believed(vote), Ok(vote));
+        }
+        assert_eq!(believed(Vote::new(9, ME)), Ok(Vote::new(9, SOMEBODY_ELSE)));
+        assert_eq!(believed(Vote::new_committed(7, ME)), Err(FalseAnswer::NotWon(7)));
+        assert!(believed(Vote::new(u64::MAX, OTHER)).is_err());
     }
 }

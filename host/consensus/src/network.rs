@@ -4,7 +4,7 @@
 //! follower does not take its leader for lost while a large block travels on a slow line, heartbeats go beside every message
 //! that takes longer than a moment.
 
-use crate::answers::{FalseAnswer, check_append, check_vote};
+use crate::answers::{FalseAnswer, believed_append, believed_vote};
 use crate::application::Application;
 use crate::followers::Followers;
 use crate::leadership::Leadership;
@@ -151,8 +151,7 @@ impl Connection {
         request: &AppendEntriesRequest<TypeConfig>,
     ) -> Result<AppendEntriesResponse<u64>, CallError> {
         let answer = self.call(MessageKind::AppendEntries, encode_append(request), patience);
-        let answer = answer.await?;
-        check_append(request, &answer, self.clock_nano())?;
+        let answer = believed_append(request, answer.await?, self.clock_nano())?;
         match &answer {
             AppendEntriesResponse::HigherVote(later) => self.believe(&request.vote, later)?,
             _ => (self.network.followers).follows(self.target, &request.vote, Instant::now()),
@@ -277,8 +276,8 @@ impl RaftNetwork<TypeConfig> for Connection {
     async fn vote(&mut self, rpc: VoteRequest<u64>, _option: RPCOption) -> RpcResult<VoteResponse<u64>> {
         // openraft has written this vote, which is for this node itself.
         self.network.reached.note(&rpc.vote, None);
-        let answer: VoteResponse<u64> = self.call(MessageKind::Vote, encode(&rpc), patience).await?;
-        check_vote(&rpc.vote, &answer.vote, self.clock_nano()).map_err(CallError::from)?;
+        let mut answer: VoteResponse<u64> = self.call(MessageKind::Vote, encode(&rpc), patience).await?;
+        answer.vote = believed_vote(&rpc.vote, answer.vote, self.clock_nano()).map_err(CallError::from)?;
         if answer.vote_granted {
             // With votes that it cannot show it would lead, and nobody would follow.
             let LeaderId { term, node_id } = rpc.vote.leader_id;
@@ -311,8 +310,8 @@ impl RaftNetwork<TypeConfig> for Connection {
         };
         let call = async {
             let answer = self.call(MessageKind::Snapshot, encode(&message), |_| SNAPSHOT_TIMEOUT);
-            let answer: SnapshotResponse<u64> = answer.await?;
-            check_vote(&vote, &answer.vote, self.clock_nano())?;
+            let mut answer: SnapshotResponse<u64> = answer.await?;
+            answer.vote = believed_vote(&vote, answer.vote, self.clock_nano())?;
             self.believe(&vote, &answer.vote)?;
             Ok(answer)
         };

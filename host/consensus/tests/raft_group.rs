@@ -184,6 +184,38 @@ async fn a_follower_that_answers_with_lies_ends_no_ordering() {
     assert!(now.is_leader() && now.term == term, "{now:?}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_made_up_vote_for_one_node_does_not_keep_another_from_electing_it() {
+    const FAR: u64 = 1_000_000;
+    let mut group = Group::found().await;
+    propose_all(&group, 0..1).await;
+    group.agreed(1).await;
+    let fooled = group.leader().await;
+    let others: Vec<u64> = group.ids().into_iter().filter(|id| *id != fooled).collect();
+    let (named, liar) = (others[0], others[1]);
+    // A leader believes a later vote at once if nobody else has followed it lately.
+    group.wires.cut((fooled, named), true);
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    let lie = AppendEntriesResponse::HigherVote(Vote::new(FAR, named));
+    group.wires.lie(liar, Some(encode(&lie).unwrap().into()));
+    support::eventually("it is believed", || async {
+        group.node(fooled).leadership().borrow().term >= FAR
+    })
+    .await;
+    group.wires.cut((fooled, liar), true);
+    group.wires.lie(liar, None);
+    // The named node gets the longer log, so only it can be elected.
+    propose_all(&group, 1..2).await;
+    support::eventually("it has the proposal", || async {
+        group.ledger(named).proposals().len() >= 2
+    })
+    .await;
+
+    group.stop(liar).await;
+    group.wires.cut((fooled, named), false);
+    propose_all(&group, 2..3).await;
+}
+
 /// Nobody would believe its lead, and it would keep the others from leading.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_cannot_show_the_votes_it_got_does_not_lead() {
