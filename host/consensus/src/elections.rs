@@ -5,13 +5,14 @@
 use crate::application::Application;
 use crate::participation::{Participation, SharedParticipation};
 use crate::patience::Patience;
-use crate::rewind::MAX_ABOVE_BLOCK;
+use crate::rewind::{MAX_ABOVE_BLOCK, NOBODY};
 use crate::state_machine::Progress;
 use crate::transport::{MessageKind, Transport};
 use crate::types::{TypeConfig, decode, encode};
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};
-use openraft::{LogId, Raft, ServerState};
+use openraft::raft::VoteRequest;
+use openraft::{LogId, Raft, ServerState, Vote};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -28,6 +29,9 @@ const ANSWERS: Duration = Duration::from_secs(1);
 const ELECTION: u32 = 3;
 /// How long a node does not stand after it has rewound its log: time for a few elections.
 const HOLD_BACK: Duration = Duration::from_secs(3);
+
+/// How long a leader waits for a majority to follow it. Then it asks for another election.
+const UNFOLLOWED: Duration = Duration::from_secs(5);
 
 /// Asks another node whether it would vote for the sender.
 #[derive(Debug, Serialize, Deserialize)]
@@ -142,13 +146,16 @@ pub(crate) struct Candidate {
 impl Candidate {
     /// Runs until ordering stops.
     pub async fn run(self) {
+        let mut stood = Instant::now();
         loop {
             self.elections.due().await;
             let metrics = self.raft.metrics().borrow().clone();
             if metrics.running_state.is_err() {
                 return;
             }
-            if metrics.state == ServerState::Leader {
+            let leads = metrics.state == ServerState::Leader;
+            let unfollowed = metrics.millis_since_quorum_ack.map(Duration::from_millis);
+            if leads && unfollowed.unwrap_or_else(|| stood.elapsed()) < UNFOLLOWED {
                 self.elections.heard_leader();
                 continue;
             }
@@ -167,10 +174,25 @@ impl Candidate {
                 Duration::ZERO
             };
             self.elections.wait(least);
-            if would_win && self.raft.trigger().elect().await.is_err() {
-                return;
+            if would_win {
+                stood = Instant::now();
+                if self.stand(leads.then_some(metrics.current_term)).await.is_none() {
+                    return;
+                }
             }
         }
+    }
+
+    /// Stands for election. Returns `None` if Raft has stopped.
+    ///
+    /// A leader first leaves the term that it has `led`. The others may refuse it there for good, as when the key of one of its votes is revoked.
+    async fn stand(&self, led: Option<u64>) -> Option<()> {
+        if let Some(term) = led {
+            let last = self.raft.data_metrics().borrow().last_log;
+            let later = VoteRequest::new(Vote::new(term.saturating_add(1), NOBODY), last);
+            self.raft.vote(later).await.ok()?;
+        }
+        self.raft.trigger().elect().await.ok()
     }
 
     fn may_stand(&self) -> bool {

@@ -138,10 +138,23 @@ impl Guard {
         Ok(())
     }
 
+    /// Checks that the sender leads by this vote, and is not refused for what it has sent.
+    pub fn check_leader(&self, sender: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
+        self.check_vote(sender, vote)?;
+        self.check_elected(vote)?;
+        self.check_heard(sender, vote.leader_id.term)
+    }
+
     /// A request for a vote.
     pub fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteRequest<u64>, HandleError> {
         let request: VoteRequest<u64> = parse(body)?;
         self.check_vote(sender, &request.vote)?;
+        // Raft would take the sender for its leader.
+        if request.vote.committed {
+            return Err(HandleError::Malformed(
+                "a candidate says that it has won".to_owned(),
+            ));
+        }
         if self.participation() != Participation::Voting {
             return Err(HandleError::Rejoining);
         }
@@ -162,9 +175,7 @@ impl Guard {
     /// A pointer.
     pub fn snapshot(&self, sender: u64, body: &[u8]) -> Result<SnapshotMessage, HandleError> {
         let message: SnapshotMessage = parse(body)?;
-        self.check_vote(sender, &message.vote)?;
-        self.check_elected(&message.vote)?;
-        self.check_heard(sender, message.vote.leader_id.term)?;
+        self.check_leader(sender, &message.vote)?;
         Ok(message)
     }
 
@@ -215,10 +226,8 @@ impl Guard {
     /// Entries or a heartbeat. May block: it reads the log and asks the application.
     pub fn append(&self, sender: u64, body: &[u8]) -> Result<Judged, HandleError> {
         let mut request: AppendEntriesRequest<TypeConfig> = parse(body)?;
-        self.check_vote(sender, &request.vote)?;
-        self.check_elected(&request.vote)?;
+        self.check_leader(sender, &request.vote)?;
         let term = request.vote.leader_id.term;
-        self.check_heard(sender, term)?;
         if self.is_outdated(&request.vote)? {
             // A former leader's log may differ from this one in every honest way. Raft only tells it of the later vote.
             (request.prev_log_id, request.entries, request.leader_commit) = (None, Vec::new(), None);

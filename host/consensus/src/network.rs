@@ -38,9 +38,6 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 /// last.
 const PAUSES: [u64; 5] = [100, 100, 200, 400, 1000];
 
-/// How long an answer to a request for a vote is kept back that names a later vote.
-const OTHERS_FIRST: Duration = Duration::from_millis(300);
-
 /// Longest time that a message of so many bytes may take.
 fn patience(bytes: usize) -> Duration {
     ANSWER + Duration::from_millis(bytes as u64 * 1000 / SLOWEST_LINE)
@@ -66,6 +63,8 @@ pub struct Network {
     pub leadership: watch::Receiver<Leadership>,
     /// How often a leader shows that it is alive.
     pub heartbeat: Duration,
+    /// How long a candidate keeps back an answer that names a later vote. It must get the answer before it stands again.
+    pub others_first: Duration,
     /// Who follows this node when it leads.
     pub followers: Arc<Followers>,
     /// Knows who votes.
@@ -292,7 +291,7 @@ impl RaftNetwork<TypeConfig> for Connection {
         }
         if answer.vote > rpc.vote {
             // openraft ends its candidacy for one such answer, and a liar's may be the first. Those who vote for this node come before it.
-            tokio::time::sleep(OTHERS_FIRST).await;
+            tokio::time::sleep(self.network.others_first).await;
         }
         Ok(answer)
     }

@@ -104,6 +104,7 @@ impl RaftNode {
                 reached: options.reached,
                 leadership: leadership.subscribe(),
                 heartbeat: Duration::from_millis(options.heartbeat_ms),
+                others_first: Duration::from_millis(options.election_timeout_min_ms),
                 followers: Arc::new(Followers::new(options.node_id, lease)),
                 application: application.clone(),
             },

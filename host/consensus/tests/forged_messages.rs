@@ -161,6 +161,12 @@ async fn nobody_asks_for_votes_for_another_or_in_a_far_term() {
     assert!(matches!(error, HandleError::OtherCandidate { .. }), "{error}");
     let error = handle(ask(3, u64::MAX - 1)).await.unwrap_err();
     assert!(matches!(error, HandleError::Term { .. }), "{error}");
+    let has_won = VoteRequest {
+        vote: Vote::new_committed(2, 3),
+        ..ask(3, 2)
+    };
+    let error = handle(has_won).await.unwrap_err();
+    assert!(matches!(error, HandleError::Malformed(_)), "{error}");
     handle(ask(3, 2)).await.unwrap();
 }
 

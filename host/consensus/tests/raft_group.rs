@@ -216,6 +216,24 @@ async fn a_made_up_vote_for_one_node_does_not_keep_another_from_electing_it() {
     propose_all(&group, 2..3).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_whose_election_is_no_longer_accepted_stands_again() {
+    let mut group = Group::found().await;
+    let leader = group.leader().await;
+    let others: Vec<u64> = group.ids().into_iter().filter(|id| *id != leader).collect();
+    group.stop(others[0]).await;
+    propose_all(&group, 0..1).await;
+    group.stop(others[1]).await;
+    // The only other node has the shorter log, and does not accept the votes that the leader shows.
+    *group.ledger(others[0]).supporters.lock() = Some([].into());
+    let term = |group: &Group| group.node(leader).leadership().borrow().term;
+    let refused = term(&group);
+    group.start(others[0]).await;
+    support::eventually("it stands again", || async { term(&group) > refused }).await;
+    *group.ledger(others[0]).supporters.lock() = None;
+    propose_all(&group, 1..2).await;
+}
+
 /// Nobody would believe its lead, and it would keep the others from leading.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_cannot_show_the_votes_it_got_does_not_lead() {

@@ -101,6 +101,10 @@ impl RaftNode {
             true => None,
             false => Some(self.appending.clone().lock_owned().await),
         };
+        // A message begins with its sender's vote.
+        if !is_bare && let Ok((vote, _)) = postcard::take_from_bytes(&body) {
+            self.follow(sender, vote).await?;
+        }
         // The turn goes with the work, which a sender cannot end by hanging up.
         let guard = self.guard.clone();
         let judge = move || guard.append(sender, &body).map(|judged| (judged, turn));
@@ -142,6 +146,7 @@ impl RaftNode {
             tokio::time::sleep(NOT_YET).await;
         }
         let turn = self.appending.clone().lock_owned().await;
+        self.follow(sender, message.vote).await?;
         self.guard.check_snapshot(last, &message.vote)?;
         let instance = self.instance();
         let installed = tokio::spawn(async move {
@@ -151,6 +156,23 @@ impl RaftNode {
             installed.map_err(stopped)
         });
         installed.await.map_err(stopped)?
+    }
+
+    /// Makes Raft follow a later leader before that leader's message is judged. If this node still led, it could commit entries between the
+    /// verdict and the message. The message could then move the commit back, on which openraft panics.
+    async fn follow(&self, sender: u64, vote: Vote<u64>) -> Result<(), HandleError> {
+        let raft = self.raft();
+        if vote <= raft.server_metrics().borrow().vote {
+            return Ok(());
+        }
+        self.guard.check_leader(sender, &vote)?;
+        let heartbeat = AppendEntriesRequest {
+            vote,
+            prev_log_id: None,
+            entries: Vec::new(),
+            leader_commit: None,
+        };
+        raft.append_entries(heartbeat).await.map(drop).map_err(stopped)
     }
 
     /// Whether this node leads and is followed, or has heard a leader lately. One that leads nobody must not keep another from being elected.
