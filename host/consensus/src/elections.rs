@@ -3,6 +3,7 @@
 //! vote for it (Raft's "pre-vote"): that changes nothing anywhere. It stands when a majority would.
 
 use crate::application::Application;
+use crate::electorates::Electorates;
 use crate::participation::{Participation, SharedParticipation};
 use crate::patience::Patience;
 use crate::rewind::{MAX_ABOVE_BLOCK, NOBODY};
@@ -11,6 +12,7 @@ use crate::transport::{MessageKind, Transport};
 use crate::types::{TypeConfig, decode, encode};
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};
+use openraft::error::RaftError;
 use openraft::raft::VoteRequest;
 use openraft::{LogId, Raft, ServerState, Vote};
 use parking_lot::Mutex;
@@ -154,6 +156,16 @@ impl Candidate {
                 return;
             }
             let leads = metrics.state == ServerState::Leader;
+            if leads && !self.can_show_election(metrics.current_term) {
+                tracing::info!(
+                    "the votes that elected this leader do not count any more: it gives up the lead"
+                );
+                self.elections.wait(Duration::ZERO);
+                if self.leave(metrics.current_term).await.is_err() {
+                    return;
+                }
+                continue;
+            }
             let unfollowed = metrics.millis_since_quorum_ack.map(Duration::from_millis);
             if leads && unfollowed.unwrap_or_else(|| stood.elapsed()) < UNFOLLOWED {
                 self.elections.heard_leader();
@@ -176,23 +188,28 @@ impl Candidate {
             self.elections.wait(least);
             if would_win {
                 stood = Instant::now();
-                if self.stand(leads.then_some(metrics.current_term)).await.is_none() {
+                // The others may refuse a leader for its whole term, as when they know that the key of one of its votes is revoked.
+                let has_failed = leads && self.leave(metrics.current_term).await.is_err();
+                if has_failed || self.raft.trigger().elect().await.is_err() {
                     return;
                 }
             }
         }
     }
 
-    /// Stands for election. Returns `None` if Raft has stopped.
-    ///
-    /// A leader first leaves the term that it has `led`. The others may refuse it there for good, as when the key of one of its votes is revoked.
-    async fn stand(&self, led: Option<u64>) -> Option<()> {
-        if let Some(term) = led {
-            let last = self.raft.data_metrics().borrow().last_log;
-            let later = VoteRequest::new(Vote::new(term.saturating_add(1), NOBODY), last);
-            self.raft.vote(later).await.ok()?;
-        }
-        self.raft.trigger().elect().await.ok()
+    /// Whether a follower that starts now would accept this node's election. Voters may have left since, and keys may have been revoked.
+    fn can_show_election(&self, term: u64) -> bool {
+        let electorates = Electorates(self.application.electorates());
+        let supporters = self.application.supporters(self.node_id, term);
+        let from = electorates.of(&self.voters).unwrap_or(0);
+        electorates.have_elected(from, self.node_id, &supporters)
+    }
+
+    /// Gives up the lead of a term. It fails only if Raft has stopped.
+    async fn leave(&self, term: u64) -> Result<(), RaftError<u64>> {
+        let last = self.raft.data_metrics().borrow().last_log;
+        let later = VoteRequest::new(Vote::new(term.saturating_add(1), NOBODY), last);
+        self.raft.vote(later).await.map(drop)
     }
 
     fn may_stand(&self) -> bool {

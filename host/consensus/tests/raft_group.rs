@@ -234,6 +234,20 @@ async fn a_leader_whose_election_is_no_longer_accepted_stands_again() {
     propose_all(&group, 1..2).await;
 }
 
+/// A follower that restarts would refuse it for the rest of its term, while the others keep it in office.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_whose_votes_do_not_count_any_more_gives_up_the_lead() {
+    let group = Group::found().await;
+    let leader = group.leader().await;
+    *group.ledger(leader).supporters.lock() = Some([].into());
+    support::eventually("it gives up", || async {
+        !group.node(leader).leadership().borrow().is_leader()
+    })
+    .await;
+    *group.ledger(leader).supporters.lock() = None;
+    propose_all(&group, 0..1).await;
+}
+
 /// Nobody would believe its lead, and it would keep the others from leading.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_cannot_show_the_votes_it_got_does_not_lead() {

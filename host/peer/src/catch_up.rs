@@ -24,8 +24,8 @@ const PAGE: u32 = 256;
 
 /// Longest wait for one block, unless it is on its way: then another peer is asked for it besides.
 const BLOCK_TIMEOUT: Duration = Duration::from_secs(5);
-/// Longest wait for a page's blocks in all: who sends one now and then must not hold this peer up.
-const PAGE_TIMEOUT: Duration = Duration::from_secs(20);
+/// Longest wait for one peer's blocks in all. Then it is the next peer's turn, so that one that sends slowly cannot hold this peer up.
+const TURN: Duration = Duration::from_secs(20);
 
 /// Fetches and executes final blocks up to `height`, and says where that block was ordered. Asks the other peers in turn for as
 /// long as one of them has more. If this peer's store or engine fails, the peer stops.
@@ -191,14 +191,16 @@ pub(crate) async fn fetch_up_to(
     target: Option<u64>,
 ) -> Result<Result<(), String>, ChainError> {
     let (height, _fetching) = (target.unwrap_or(u64::MAX), links.begin_fetch());
+    let mut patience = TURN;
     while node.newest().header.height < height {
         let from = node.newest().header.height + 1;
+        let asked = Instant::now();
         let mut blocks = match link.fetch_blocks(from, PAGE).await {
             Ok(blocks) => blocks,
             Err(status) => return Ok(Err(status.message().to_owned())),
         };
+        patience = patience.saturating_sub(asked.elapsed());
         let mut taken = 0;
-        let mut patience = PAGE_TIMEOUT;
         loop {
             if patience.is_zero() {
                 return Ok(Err("its blocks come slowly".to_owned()));
@@ -207,6 +209,9 @@ pub(crate) async fn fetch_up_to(
             let next = next_block(node, (links, link), &mut blocks, BLOCK_TIMEOUT.min(patience)).await;
             patience = patience.saturating_sub(began.elapsed());
             let (block, proof, is_overtaken) = match next {
+                Ok(Next::OfPage(block, _)) if block.header.height != from + u64::from(taken) => {
+                    return Ok(Err(format!("it sent block {} out of order", block.header.height)));
+                }
                 Ok(Next::OfPage(block, proof)) => (block, proof, false),
                 Ok(Next::Overtaken(block, proof)) => (block, proof, true),
                 Ok(Next::End) => break,

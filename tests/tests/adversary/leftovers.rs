@@ -4,6 +4,7 @@ use super::malicious_peer::{ACTOR, Story};
 use super::stage::{HONEST, Stage};
 use bytes::Bytes;
 use e2l_client::wire::StatusReply;
+use e2l_consensus::{MessageKind, forge};
 use e2l_ledger::{
     Acknowledgement, Call, Digest, Endorsement, Envelope, Role, SignedRequest, SignedVote, Signer, Vote,
 };
@@ -156,4 +157,20 @@ async fn a_follower_that_gets_only_heartbeats_fetches_the_final_blocks() {
         .await;
     heartbeats.abort();
     stage.the_honest_go_on(1).await;
+}
+
+/// While a fetch runs, a peer does not look for blocks that its leader withholds.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_old_block_that_is_sent_again_and_again_keeps_no_fetch_running() {
+    let mut stage = Stage::set("majority").await;
+    stage.order(&mut stage.liar.beginning.clone(), 1).await;
+    let have_it = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == 1);
+    stage.until("both have it", PATIENCE, have_it).await;
+    let liar = &stage.liar;
+    liar.show_blocks(vec![liar.fetch_block(HONEST[0], 1).await]);
+    let pointer = forge::pointer((liar.term(), liar.raft_id), (1_000_000, [7; 32])).unwrap();
+    let answer = liar.send(HONEST[1], liar.raft_id, MessageKind::Snapshot, pointer);
+    let refusal = tokio::time::timeout(PATIENCE, answer).await.unwrap().unwrap_err();
+    assert!(refusal.message().contains("out of order"), "{refusal}");
+    stage.the_honest_go_on(0).await;
 }
