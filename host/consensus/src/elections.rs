@@ -4,6 +4,7 @@
 
 use crate::application::Application;
 use crate::electorates::Electorates;
+use crate::followers::Followers;
 use crate::participation::{Participation, SharedParticipation};
 use crate::patience::Patience;
 use crate::rewind::{MAX_ABOVE_BLOCK, NOBODY};
@@ -143,6 +144,9 @@ pub(crate) struct Candidate {
     pub transport: Arc<dyn Transport>,
     pub application: Arc<dyn Application>,
     pub progress: Arc<Progress>,
+    pub followers: Arc<Followers>,
+    /// See [`Network::others_first`](crate::network::Network::others_first).
+    pub others_first: Duration,
 }
 
 impl Candidate {
@@ -166,8 +170,9 @@ impl Candidate {
                 }
                 continue;
             }
-            let unfollowed = metrics.millis_since_quorum_ack.map(Duration::from_millis);
-            if leads && unfollowed.unwrap_or_else(|| stood.elapsed()) < UNFOLLOWED {
+            let is_followed =
+                || (self.followers).are_majority(&metrics.vote, &self.voters, UNFOLLOWED, Instant::now());
+            if leads && (stood.elapsed() < UNFOLLOWED || is_followed()) {
                 self.elections.heard_leader();
                 continue;
             }
@@ -181,7 +186,7 @@ impl Candidate {
             let asked = Instant::now();
             let would_win = self.ask().await && !self.elections.hears_leader();
             let least = if would_win {
-                asked.elapsed() * ELECTION
+                asked.elapsed() * ELECTION + self.others_first
             } else {
                 Duration::ZERO
             };
@@ -201,8 +206,9 @@ impl Candidate {
     fn can_show_election(&self, term: u64) -> bool {
         let electorates = Electorates(self.application.electorates());
         let supporters = self.application.supporters(self.node_id, term);
-        let from = electorates.of(&self.voters).unwrap_or(0);
-        electorates.have_elected(from, self.node_id, &supporters)
+        // While a change is not final, Raft's voters may be those of no configuration.
+        let from = electorates.of(&self.voters);
+        from.is_none_or(|from| electorates.have_elected(from, self.node_id, &supporters))
     }
 
     /// Gives up the lead of a term. It fails only if Raft has stopped.

@@ -22,6 +22,13 @@ struct Follower {
     refuses: Option<(Vote<u64>, Instant)>,
 }
 
+impl Follower {
+    fn has_followed(&self, vote: &Vote<u64>, within: Duration, now: Instant) -> bool {
+        self.followed
+            .is_some_and(|(by, when)| by == *vote && now.saturating_duration_since(when) <= within)
+    }
+}
+
 /// What all others have answered to this node as their leader.
 pub(crate) struct Followers {
     node_id: u64,
@@ -68,16 +75,30 @@ impl Followers {
             .unwrap_or_default()
     }
 
+    /// Whether a majority of the `voters`, this node included, has followed this vote `within` that time.
+    pub fn are_majority(
+        &self,
+        vote: &Vote<u64>,
+        voters: &BTreeSet<u64>,
+        within: Duration,
+        now: Instant,
+    ) -> bool {
+        let nodes = self.nodes.lock();
+        let follows = |id: &&u64| {
+            **id == self.node_id
+                || nodes
+                    .get(id)
+                    .is_some_and(|node| node.has_followed(vote, within, now))
+        };
+        2 * voters.iter().filter(follows).count() > voters.len()
+    }
+
     /// Whether a node is believed that it has voted later than this vote, by which this node leads. `voters` are all that vote now.
     pub fn believes(&self, node: u64, vote: &Vote<u64>, voters: &BTreeSet<u64>, now: Instant) -> bool {
         let mut nodes = self.nodes.lock();
-        let lately = |follower: &Follower| {
-            let followed = follower.followed.filter(|(by, _)| by == vote);
-            followed.is_some_and(|(_, when)| now.saturating_duration_since(when) <= self.lease)
-        };
         let others = nodes
             .iter()
-            .filter(|(id, follower)| **id != node && lately(follower));
+            .filter(|(id, follower)| **id != node && follower.has_followed(vote, self.lease, now));
         let follow: BTreeSet<u64> = others.map(|(id, _)| *id).chain([self.node_id]).collect();
         if 2 * voters.intersection(&follow).count() <= voters.len() {
             return true;

@@ -88,6 +88,8 @@ impl Instance {
             transport: node.network.transport.clone(),
             application: node.application.clone(),
             progress: node.progress.clone(),
+            followers: node.network.followers.clone(),
+            others_first: node.network.others_first,
         };
         work.spawn(candidate.run());
         let told = (node.leadership.clone(), node.fatal.clone());

@@ -63,7 +63,7 @@ pub struct Network {
     pub leadership: watch::Receiver<Leadership>,
     /// How often a leader shows that it is alive.
     pub heartbeat: Duration,
-    /// How long a candidate keeps back an answer that names a later vote. It must get the answer before it stands again.
+    /// How long a candidate keeps back an answer that names a later vote. It does not stand again meanwhile.
     pub others_first: Duration,
     /// Who follows this node when it leads.
     pub followers: Arc<Followers>,

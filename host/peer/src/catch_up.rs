@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use tonic::Streaming;
 
 /// Blocks asked for at once.
-const PAGE: u32 = 256;
+pub(crate) const PAGE: u32 = 256;
 
 /// Longest wait for one block, unless it is on its way: then another peer is asked for it besides.
 const BLOCK_TIMEOUT: Duration = Duration::from_secs(5);
@@ -157,23 +157,22 @@ async fn next_block(
     node: &Node,
     (links, link): (&Links, &Arc<Link>),
     blocks: &mut Streaming<GetBlockReply>,
-    limit: Duration,
 ) -> Result<Next, String> {
     let of_page = async {
-        let Some(reply) = link.next_block(blocks, limit).await? else {
+        let Some(reply) = link.next_block(blocks, BLOCK_TIMEOUT).await? else {
             return Ok(Next::End);
         };
         let (block, proof) = learn_and_prove(node, link, &reply).await?;
         Ok(Next::OfPage(block, proof))
     };
     let of_others = async {
-        tokio::time::sleep(BLOCK_TIMEOUT).await;
-        let mut others = links.quickest_first();
-        others.retain(|other| !Arc::ptr_eq(other, link));
-        match fetch_block(node, others, node.newest().header.height + 1).await {
-            Ok((_, block, proof)) => Next::Overtaken(block, proof),
-            // They have nothing better.
-            Err(_) => std::future::pending().await,
+        loop {
+            tokio::time::sleep(BLOCK_TIMEOUT).await;
+            let mut others = links.quickest_first();
+            others.retain(|other| !Arc::ptr_eq(other, link));
+            if let Ok((_, block, proof)) = fetch_block(node, others, node.newest().header.height + 1).await {
+                return Next::Overtaken(block, proof);
+            }
         }
     };
     tokio::select! {
@@ -206,7 +205,7 @@ pub(crate) async fn fetch_up_to(
                 return Ok(Err("its blocks come slowly".to_owned()));
             }
             let began = Instant::now();
-            let next = next_block(node, (links, link), &mut blocks, BLOCK_TIMEOUT.min(patience)).await;
+            let next = next_block(node, (links, link), &mut blocks).await;
             patience = patience.saturating_sub(began.elapsed());
             let (block, proof, is_overtaken) = match next {
                 Ok(Next::OfPage(block, _)) if block.header.height != from + u64::from(taken) => {

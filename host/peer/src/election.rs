@@ -9,15 +9,15 @@ use std::collections::BTreeSet;
 /// Raft ids of the peers that have voted for this leader in this term, or followed it. Another leader shows the votes itself; for its own lead this
 /// peer has kept them. An honest leader shows no vote that is not valid, so reading ends at the first that is not.
 pub fn supporters(node: &Node, leader: u64, term: u64) -> BTreeSet<u64> {
-    let shown = match node.me.raft_id() == Some(leader) {
-        true => node.standing.election(),
-        false => node.standing.shown(leader),
+    let voter = |vote: &Bytes| {
+        let vote = Signed::decode(vote).ok()?;
+        is_vote(node, &vote, leader, term).then_some(vote.statement.raft_id)
     };
-    let votes = shown.iter().map(|vote| Signed::decode(vote).ok());
-    votes
-        .map_while(|vote| vote.filter(|vote| is_vote(node, vote, leader, term)))
-        .map(|vote| vote.statement.raft_id)
-        .collect()
+    if node.me.raft_id() != Some(leader) {
+        return node.standing.shown(leader).iter().map_while(voter).collect();
+    }
+    // A key may have been revoked since it has voted.
+    node.standing.retain_support(term, |vote| voter(vote).is_some())
 }
 
 /// Keeps another peer's answer to a request for its vote, if it has voted for this one.

@@ -87,8 +87,18 @@ async fn fetch_all(node: &Arc<Node>, links: &Links, chain: &ChainThread, answers
         .max()
         .unwrap_or(0);
     for link in links.quickest_first() {
-        if let Err(why) = fetch_up_to(node, (links, &link), chain, Some(highest)).await? {
-            tracing::info!(peer = %link.actor, %why, "no more blocks from this peer");
+        let answer = answers.iter().find(|answer| answer.actor == link.actor);
+        let claimed = answer.map_or(0, |answer| answer.final_height);
+        // One turn may be too short for all that a peer has.
+        loop {
+            let before = node.newest().header.height;
+            let fetched = fetch_up_to(node, (links, &link), chain, Some(highest)).await?;
+            let Err(why) = fetched else { break };
+            let reached = node.newest().header.height;
+            if reached >= claimed || reached == before || link.is_slow() {
+                tracing::info!(peer = %link.actor, %why, "no more blocks from this peer");
+                break;
+            }
         }
     }
     Ok(())

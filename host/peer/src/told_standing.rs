@@ -5,7 +5,7 @@ use e2l_consensus::{Place, Reached};
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Canonical, Digest, RaftStanding, SignedStanding, Signer};
 use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Most bytes of what a leader shows of its election: those of about a hundred votes.
@@ -92,6 +92,16 @@ impl ToldStanding {
                 .entry(voter)
                 .or_insert_with(|| vote.encode().into());
         }
+    }
+
+    /// Drops the votes of this term that are not valid any more, and returns the Raft ids of the remaining voters.
+    pub fn retain_support(&self, term: u64, is_valid: impl Fn(&Bytes) -> bool) -> BTreeSet<u64> {
+        let mut election = self.election.lock();
+        if election.term != term {
+            return BTreeSet::new();
+        }
+        election.supporters.retain(|_, vote| is_valid(vote));
+        election.supporters.keys().copied().collect()
     }
 
     /// Who has voted for this peer in the last term in which anybody has: what it shows when it leads.

@@ -3,7 +3,7 @@
 //! A leader can make blocks final with one follower, and send another nothing but heartbeats. When the leader goes, finality needs that
 //! other follower, and would wait until it has executed them all. So a follower that lags and has nothing to execute asks the other followers.
 
-use crate::catch_up::fetch_up_to;
+use crate::catch_up::{PAGE, fetch_up_to};
 use crate::chain_thread::ChainThread;
 use crate::links::{Link, Links};
 use crate::node::Node;
@@ -22,23 +22,28 @@ pub async fn fetch_withheld(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Lin
     // When the last fetch from an actor has failed, and the pause after it. A liar's failures must not delay fetching from others.
     let mut failed: HashMap<String, (Instant, Duration)> = HashMap::new();
     loop {
-        let claimed = |link: Arc<Link>| (node.with_finality(|finality| finality.claimed(&link.actor)), link);
-        let claims: Vec<_> = links.quickest_first().into_iter().map(claimed).collect();
+        let lags: Vec<Lag> = links
+            .quickest_first()
+            .into_iter()
+            .map(|link| Lag::behind(&node, link))
+            .collect();
         tokio::time::sleep(PATIENCE).await;
-        for (claimed, link) in claims {
+        for lag in lags {
+            let link = &lag.link;
             let failure = failed.get(&link.actor).copied();
             if failure.is_some_and(|(at, pause)| at.elapsed() < pause)
-                || !is_withheld(&node, &raft, &links, (claimed, &link))
+                || !is_withheld(&node, &raft, &links, &lag)
             {
                 continue;
             }
-            match fetch_up_to(&node, (&links, &link), &chain, None).await {
-                Ok(Ok(())) => drop(failed.remove(&link.actor)),
-                Ok(Err(why)) => {
+            let before = node.newest().header.height;
+            match fetch_up_to(&node, (&links, link), &chain, None).await {
+                Ok(Err(why)) if node.newest().header.height < before + u64::from(PAGE) => {
                     tracing::debug!(peer = %link.actor, why, "blocks that the leader has not sent cannot be fetched");
                     let pause = LONGEST.min(failure.map_or(PATIENCE, |(_, pause)| pause) * 2);
                     failed.insert(link.actor.clone(), (Instant::now(), pause));
                 }
+                Ok(_) => drop(failed.remove(&link.actor)),
                 Err(error) => {
                     tracing::error!(%error, "blocks that the leader has not sent cannot be executed");
                     return;
@@ -48,12 +53,35 @@ pub async fn fetch_withheld(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Lin
     }
 }
 
-/// Whether another follower claims a height that this peer has not reached, while this peer has nothing to execute.
-fn is_withheld(node: &Node, raft: &RaftNode, links: &Links, (claimed, link): (u64, &Link)) -> bool {
+/// How far this peer is behind another at some moment.
+struct Lag {
+    link: Arc<Link>,
+    /// The height that the other peer says it has executed.
+    claimed: u64,
+    /// How many of those blocks this peer lacks.
+    blocks: u64,
+}
+
+impl Lag {
+    fn behind(node: &Node, link: Arc<Link>) -> Self {
+        let claimed = node.with_finality(|finality| finality.claimed(&link.actor));
+        let blocks = claimed.saturating_sub(node.newest().header.height);
+        Self {
+            link,
+            claimed,
+            blocks,
+        }
+    }
+}
+
+/// Whether this peer still lacks what another follower had `earlier`, and is not about to get it.
+fn is_withheld(node: &Node, raft: &RaftNode, links: &Links, earlier: &Lag) -> bool {
     let (leadership, newest) = (raft.leadership().borrow().clone(), node.newest().header.height);
     let is_led_by_another = leadership
         .leader
-        .is_some_and(|leader| leader != link.peer.raft_id);
-    let is_busy = links.is_fetching() || node.intentions.is_cleared_at(newest + 1);
-    newest < claimed && is_led_by_another && !leadership.is_leader() && !is_busy
+        .is_some_and(|leader| leader != earlier.link.peer.raft_id);
+    // The leader can keep a fetch running for ever, so only one that gains counts.
+    let gains = links.is_fetching() && Lag::behind(node, earlier.link.clone()).blocks < earlier.blocks;
+    let is_busy = gains || node.intentions.is_cleared_at(newest + 1);
+    newest < earlier.claimed && is_led_by_another && !leadership.is_leader() && !is_busy
 }
