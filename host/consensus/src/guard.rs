@@ -1,6 +1,7 @@
 //! Judges a message before Raft sees it. openraft trusts its leader: it compares log ids only, takes voters
 //! from entries and truncates without asking.
 
+mod decode;
 mod entries;
 mod error;
 
@@ -212,7 +213,8 @@ impl Guard {
         Ok(self.own_vote()?.is_some_and(|own| own > *vote))
     }
 
-    fn own_vote(&self) -> Result<Option<Vote<u64>>, HandleError> {
+    /// The vote that this node has stored.
+    pub fn own_vote(&self) -> Result<Option<Vote<u64>>, HandleError> {
         self.log.vote()?.map(|bytes| parse(&bytes)).transpose()
     }
 
@@ -225,10 +227,11 @@ impl Guard {
 
     /// Entries or a heartbeat. May block: it reads the log and asks the application.
     pub fn append(&self, sender: u64, body: &[u8]) -> Result<Judged, HandleError> {
-        let mut request: AppendEntriesRequest<TypeConfig> = parse(body)?;
+        let mut request = decode::decode_append(body)?;
         self.check_leader(sender, &request.vote)?;
         let term = request.vote.leader_id.term;
-        if self.is_outdated(&request.vote)? {
+        let own = self.own_vote()?;
+        if own > Some(request.vote) {
             // A former leader's log may differ from this one in every honest way. Raft only tells it of the later vote.
             (request.prev_log_id, request.entries, request.leader_commit) = (None, Vec::new(), None);
         }
@@ -253,7 +256,9 @@ impl Guard {
             }
             checked => {
                 checked?;
-                request.leader_commit = self.committed(&request)?;
+                // This node may have led, and committed, while a long message was judged.
+                let is_current = self.own_vote()? == own;
+                request.leader_commit = self.committed(&request)?.filter(|_| is_current);
                 Ok(Judged {
                     request,
                     is_partial: is_cut,

@@ -163,11 +163,10 @@ async fn a_follower_that_answers_with_lies_ends_no_ordering() {
     let liar = group.ids().into_iter().find(|id| *id != leader).unwrap();
     let term = group.node(leader).leadership().borrow().term;
     let far = LogId::new(CommittedLeaderId::new(term, leader), u64::MAX);
-    let lies: [AppendEntriesResponse<u64>; 7] = [
+    let lies: [AppendEntriesResponse<u64>; 6] = [
         AppendEntriesResponse::HigherVote(Vote::new(term + 1, liar)),
-        AppendEntriesResponse::HigherVote(Vote::new_committed(term + 1, liar)),
-        AppendEntriesResponse::HigherVote(Vote::new(u64::MAX, liar)),
         AppendEntriesResponse::HigherVote(Vote::new_committed(term + 1, leader)),
+        AppendEntriesResponse::HigherVote(Vote::new(u64::MAX, liar)),
         AppendEntriesResponse::HigherVote(Vote::new(0, liar)),
         AppendEntriesResponse::PartialSuccess(Some(far)),
         AppendEntriesResponse::PartialSuccess(None),

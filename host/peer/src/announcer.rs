@@ -5,6 +5,7 @@ use crate::link::{Announcements, Link};
 use crate::node::Node;
 use crate::outlook::outlook;
 use crate::standpoint::{compare_standpoint, height_to_compare, standpoint};
+use crate::vote_log::REPEATED;
 use crate::votes_in::take_votes;
 use e2l_client::wire::{AnnounceReply, AnnounceRequest};
 use e2l_consensus::Leadership;
@@ -117,7 +118,9 @@ fn hear(node: &Node, link: &Link, reply: &AnnounceReply) {
     if let Err(error) = compared {
         tracing::warn!(peer = %link.actor, %error, "its chain cannot be compared with this peer's");
     }
-    if let Err(why) = take_votes(node, &link.actor, &reply.certificate, &reply.votes) {
+    // An honest answer has no more. They are verified on a thread that all links share.
+    let votes = reply.votes.get(..REPEATED).unwrap_or(&reply.votes);
+    if let Err(why) = take_votes(node, &link.actor, &reply.certificate, votes) {
         tracing::warn!(peer = %link.actor, %why, "votes in an answer are not acceptable");
     }
     node.heard_peers.on_outlook(&link.actor, reply.outlook);

@@ -18,9 +18,8 @@ const MAX_STATEMENTS: usize = 2;
 /// Pieces in one message.
 pub const MAX_PASSED_ON: usize = 16;
 
-/// A vote contradicts an earlier one of the same peer, stored or in `heard`, if it does: keeps both as evidence. Says
-/// whether the vote itself is to be kept: not one that is, nor a third one. The caller holds [`Node::keeping_votes`] until
-/// it is.
+/// Compares a vote with its signer's earlier ones, stored or in `heard`, and keeps a contradiction as evidence. Returns whether the
+/// vote is to be stored: it is new, and not the third of its kind. The caller holds [`Node::keeping_votes`] until it is stored.
 ///
 /// # Errors
 /// The store cannot be read or written.
@@ -42,18 +41,20 @@ pub fn check_vote(
             && other.vote.height() == vote.vote.height()
             && discriminant(&other.vote) == discriminant(&vote.vote)
     });
-    let mut statements = 0;
-    for (_, other) in alike {
-        if other.vote.digest() == digest {
-            return Ok(false);
-        }
-        statements += 1;
-        if let Some(earlier) = node.endorsers.get(&other.signature.certificate)? {
-            let evidence = Evidence::Votes(signed_vote(other, &earlier), signed_vote(vote, certificate));
-            convict(node, &evidence)?;
-        }
+    let alike: Vec<&SignedVote> = alike.map(|(_, other)| other).collect();
+    if alike.iter().any(|other| other.vote.digest() == digest) || alike.len() >= MAX_STATEMENTS {
+        return Ok(false);
     }
-    Ok(statements < MAX_STATEMENTS)
+    // Verifying evidence takes a millisecond, so it is skipped where the evidence would not be kept.
+    if let Some(other) = alike
+        .first()
+        .filter(|_| node.evidence.has_room(certificate.member()))
+        && let Some(earlier) = node.endorsers.get(&other.signature.certificate)?
+    {
+        let evidence = Evidence::Votes(signed_vote(other, &earlier), signed_vote(vote, certificate));
+        convict(node, &evidence)?;
+    }
+    Ok(true)
 }
 
 /// A vote about a height that somebody passes on is compared with what its signer told this peer. It counts only if

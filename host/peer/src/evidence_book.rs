@@ -53,6 +53,12 @@ fn height_of(evidence: &Evidence) -> Option<u64> {
     }
 }
 
+fn has_room(pieces: &[Piece], guilty: &Member) -> bool {
+    let of_actor = || pieces.iter().filter(|known| known.guilty.actor == guilty.actor);
+    of_actor().count() < MAX_PER_ACTOR
+        && of_actor().filter(|known| known.guilty == *guilty).count() < MAX_PER_MEMBER
+}
+
 /// All pieces.
 #[derive(Default)]
 pub struct EvidenceBook {
@@ -87,12 +93,7 @@ impl EvidenceBook {
         keep: impl FnOnce(&Piece) -> Result<(), StoreError>,
     ) -> Result<bool, StoreError> {
         let mut pieces = self.pieces.lock();
-        let alike =
-            |same: fn(&Piece, &Piece) -> bool| pieces.iter().filter(|known| same(known, &piece)).count();
-        if alike(|known, new| known.name == new.name) > 0
-            || alike(|known, new| known.guilty == new.guilty) >= MAX_PER_MEMBER
-            || alike(|known, new| known.guilty.actor == new.guilty.actor) >= MAX_PER_ACTOR
-        {
+        if pieces.iter().any(|known| known.name == piece.name) || !has_room(&pieces, &piece.guilty) {
             return Ok(false);
         }
         keep(&piece)?;
@@ -105,6 +106,11 @@ impl EvidenceBook {
         }
         pieces.push(piece);
         Ok(true)
+    }
+
+    /// Whether more evidence against this member would be kept.
+    pub fn has_room(&self, guilty: &Member) -> bool {
+        has_room(&self.pieces.lock(), guilty)
     }
 
     /// Whether a peer of this actor has signed two stories.

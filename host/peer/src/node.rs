@@ -98,7 +98,8 @@ pub struct Node {
     pub missed_proofs: MissedProofs,
     /// See [`Node::leave_out`].
     pub left_out: std::sync::OnceLock<std::collections::BTreeSet<String>>,
-    /// Held while a vote is compared with what is kept of its signer, and until it is kept itself.
+    /// Held while a vote is compared with what is kept of its signer, and until it is kept itself. Hold it only for a moment: a peer whose
+    /// threads wait for it answers cross-checks late, and a leader can then fork the ledger.
     pub keeping_votes: Mutex<()>,
     /// What convicts others.
     pub evidence: EvidenceBook,

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 /// Votes kept: a peer that missed more hears the newest, which cover all below.
 const KEPT: usize = 512;
 /// Votes that are repeated: the newest acknowledgement and the newest endorsement.
-const REPEATED: usize = 2;
+pub const REPEATED: usize = 2;
 
 struct Told {
     number: u64,

@@ -10,6 +10,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Most votes in one message.
 const MAX_VOTES: usize = 1024;
+/// Most votes that are stored under one hold of [`Node::keeping_votes`].
+const AT_ONCE: usize = 32;
 
 /// How far above the newest executed height votes are counted. A peer that is further behind hears the newest votes again
 /// when it has come closer: as long as it does not know another's chain to be its own it asks for them.
@@ -82,7 +84,7 @@ fn check_signer(node: &Node, actor: &str, certificate: &Certificate, height: u64
 /// Takes the votes that the peer of `actor` sent.
 ///
 /// # Errors
-/// The first vote that is not acceptable; those before it count.
+/// The first vote that is not acceptable. Some of those before it may count.
 pub fn take_votes(node: &Node, actor: &str, certificate: &Bytes, votes: &[Bytes]) -> Result<(), VotesError> {
     if votes.len() > MAX_VOTES {
         return Err(VotesError::TooMany(votes.len()));
@@ -98,53 +100,79 @@ pub fn take_votes(node: &Node, actor: &str, certificate: &Bytes, votes: &[Bytes]
         Some(known) => known,
         None => Certificate::parse(certificate)?,
     };
-    let mut counted = Vec::with_capacity(news.len());
-    let mut kept: Vec<(String, SignedVote)> = Vec::with_capacity(news.len());
     let horizon = node.newest().header.height.saturating_add(AHEAD);
-    let keeping = node.keeping_votes.lock();
-    for bytes in news {
-        let vote = SignedVote::decode(bytes)?;
-        if *vote.vote.network() != node.network {
-            return Err(VotesError::OtherNetwork(*vote.vote.network()));
+    let mut highest = None;
+    for some in news.chunks(AT_ONCE) {
+        let mut verified = Vec::with_capacity(some.len());
+        for bytes in some {
+            let vote = verify(node, actor, &certificate, bytes)?;
+            if vote.vote.height() <= horizon {
+                want_proof_if_needed(node, &certificate, vote.vote.height());
+                highest = highest.max(Some(vote.vote.height()));
+                verified.push((*bytes, vote));
+            }
         }
-        check_signer(node, actor, &certificate, vote.vote.height())?;
-        node.signatures
-            .verify(&vote.vote.digest(), &vote.signature, &certificate)
-            .map_err(|source| VotesError::Signature {
-                height: vote.vote.height(),
-                source,
-            })?;
-        if vote.vote.height() > horizon {
-            continue;
-        }
-        let height = vote.vote.height();
-        if certificate
-            .check(&node.anchor.config_at(height), now_nano())
-            .is_err()
-        {
-            // It counts, and proves nothing.
-            let first = node.with_finality(|finality| finality.final_height()) + 1;
-            node.missed_proofs.want(first, height);
-        }
-        if !node.endorsers.remember(&certificate)? {
-            return Err(VotesError::TooManyCertificates(actor.to_owned()));
-        }
-        if evidence::check_vote(node, (actor, &vote), &certificate, &kept)? {
-            kept.push((actor.to_owned(), vote.clone()));
-        }
-        counted.push((bytes, vote));
+        count(node, actor, &certificate, verified)?;
     }
-    // Kept before they count: whoever asks for what they make final must find them.
-    node.store.save_votes(&kept)?;
-    let highest = counted.iter().map(|(_, vote)| vote.vote.height()).max();
-    for (bytes, vote) in counted {
-        node.on_vote(actor, &vote);
-        node.heard_votes.remember(actor, bytes);
-    }
-    drop(keeping);
     if let Some(highest) = highest {
         node.missed_proofs.heard(actor, highest);
     }
     node.advance();
+    Ok(())
+}
+
+/// Decodes a vote, and checks that the peer of `actor` has signed it with this certificate.
+fn verify(
+    node: &Node,
+    actor: &str,
+    certificate: &Certificate,
+    bytes: &[u8],
+) -> Result<SignedVote, VotesError> {
+    let vote = SignedVote::decode(bytes)?;
+    if *vote.vote.network() != node.network {
+        return Err(VotesError::OtherNetwork(*vote.vote.network()));
+    }
+    let height = vote.vote.height();
+    check_signer(node, actor, certificate, height)?;
+    node.signatures
+        .verify(&vote.vote.digest(), &vote.signature, certificate)
+        .map_err(|source| VotesError::Signature { height, source })?;
+    Ok(vote)
+}
+
+/// A vote counts even if its certificate was not trusted at its height. But it proves nothing, so the proof must come from another peer.
+fn want_proof_if_needed(node: &Node, certificate: &Certificate, height: u64) {
+    if certificate
+        .check(&node.anchor.config_at(height), now_nano())
+        .is_err()
+    {
+        let first = node.with_finality(|finality| finality.final_height()) + 1;
+        node.missed_proofs.want(first, height);
+    }
+}
+
+/// Stores and counts verified votes.
+fn count(
+    node: &Node,
+    actor: &str,
+    certificate: &Certificate,
+    votes: Vec<(&Bytes, SignedVote)>,
+) -> Result<(), VotesError> {
+    if !votes.is_empty() && !node.endorsers.remember(certificate)? {
+        return Err(VotesError::TooManyCertificates(actor.to_owned()));
+    }
+    let mut kept: Vec<(String, SignedVote)> = Vec::with_capacity(votes.len());
+    let _keeping = node.keeping_votes.lock();
+    for (_, vote) in &votes {
+        if evidence::check_vote(node, (actor, vote), certificate, &kept)? {
+            kept.push((actor.to_owned(), vote.clone()));
+        }
+    }
+    // Kept before they count: whoever asks for what they make final must find them.
+    node.store.save_votes(&kept)?;
+    for (bytes, vote) in votes {
+        node.on_vote(actor, &vote);
+        node.heard_votes.remember(actor, bytes);
+    }
     Ok(())
 }

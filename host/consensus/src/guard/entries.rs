@@ -9,9 +9,6 @@ use openraft::{Entry, EntryPayload, LeaderId, LogId, Vote};
 
 /// Largest proposal, in bytes. It is below [`MAX_BODY`] so that a later leader can send it on in one message.
 const MAX_PROPOSAL: usize = MAX_BODY - (4 << 20);
-/// Most entries in one message, four times what a leader sends. A liar must not be able to fill one node's log much faster than
-/// that node can pass it on.
-pub(super) const MAX_ENTRIES: usize = 256;
 
 impl Guard {
     /// Checks all entries of a message. After [`HandleError::Proposal`], those below the refused one are acceptable.
@@ -20,9 +17,6 @@ impl Guard {
         request: &AppendEntriesRequest<TypeConfig>,
     ) -> Result<(), HandleError> {
         let present = request.vote.leader_id;
-        if request.entries.len() > MAX_ENTRIES {
-            return Err(HandleError::TooMany(request.entries.len()));
-        }
         let mut index = 0;
         if let Some(previous) = &request.prev_log_id {
             self.check_previous(previous, &request.vote)?;
@@ -165,9 +159,6 @@ fn check_order(
     let leader = entry.log_id.leader_id;
     if entry.log_id.index != index {
         return Err("the index before it is missing");
-    }
-    if matches!(entry.payload, EntryPayload::Membership(_)) {
-        return Err("it names voters, and only the ledger does that");
     }
     if proposal(entry).is_some_and(|bytes| bytes.len() > MAX_PROPOSAL) {
         return Err("it is too large to be passed on");

@@ -1,7 +1,7 @@
 //! Why the guard refuses a message.
 
 use super::MAX_BODY;
-use super::entries::MAX_ENTRIES;
+use super::decode::MAX_ENTRIES;
 use crate::application::Refusal;
 use e2l_store::StoreError;
 

@@ -158,11 +158,11 @@ impl RaftNode {
         installed.await.map_err(stopped)?
     }
 
-    /// Makes Raft follow a later leader before that leader's message is judged. If this node still led, it could commit entries between the
-    /// verdict and the message. The message could then move the commit back, on which openraft panics.
+    /// Ends this node's own lead or candidacy before a later leader's message is judged. Otherwise it could commit entries after the verdict.
+    /// The message could then move the commit back, on which openraft panics.
     async fn follow(&self, sender: u64, vote: Vote<u64>) -> Result<(), HandleError> {
-        let raft = self.raft();
-        if vote <= raft.server_metrics().borrow().vote {
+        let own = self.guard.own_vote()?.unwrap_or_default();
+        if own.leader_id.node_id != self.lasting.node_id || vote <= own {
             return Ok(());
         }
         self.guard.check_leader(sender, &vote)?;
@@ -172,7 +172,8 @@ impl RaftNode {
             entries: Vec::new(),
             leader_commit: None,
         };
-        raft.append_entries(heartbeat).await.map(drop).map_err(stopped)
+        let answer = self.raft().append_entries(heartbeat).await;
+        answer.map(drop).map_err(stopped)
     }
 
     /// Whether this node leads and is followed, or has heard a leader lately. One that leads nobody must not keep another from being elected.

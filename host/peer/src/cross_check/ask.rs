@@ -52,9 +52,10 @@ async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Opt
             .collect(),
     };
     let given_up = async {
-        let mut waited = SUSPECT_AFTER;
-        tokio::time::sleep(waited).await;
-        while (waited < LINKED && node.heard_peers.is_linked(&link.actor))
+        // Counted in steps, so that a stall of this peer's own threads is not held against the other.
+        let mut waited = Duration::ZERO;
+        while waited < SUSPECT_AFTER
+            || (waited < LINKED && node.heard_peers.is_linked(&link.actor))
             || dissents(node, link, height, proposals)
         {
             tokio::time::sleep(LOOK).await;

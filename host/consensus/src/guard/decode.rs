@@ -1,0 +1,70 @@
+//! Decodes a leader's message within bounds. openraft's own types would take 70 times the size of a message that is full of empty entries or voters.
+
+use super::HandleError;
+use crate::types::TypeConfig;
+use openraft::raft::AppendEntriesRequest;
+use openraft::{Entry, LogId};
+use serde::Deserialize;
+
+/// Most entries in one message, four times what a leader sends. A liar must not be able to fill one node's log much faster than
+/// that node can pass it on.
+pub(super) const MAX_ENTRIES: usize = 256;
+/// How `EntryPayload::Membership` is numbered in a message.
+const MEMBERSHIP: u32 = 2;
+
+/// Decodes a message with entries, or a heartbeat.
+///
+/// # Errors
+/// It is malformed, has too many entries, or has one that names voters.
+pub(super) fn decode_append(mut body: &[u8]) -> Result<AppendEntriesRequest<TypeConfig>, HandleError> {
+    let (vote, prev_log_id, count) = take(&mut body)?;
+    if count > MAX_ENTRIES {
+        return Err(HandleError::TooMany(count));
+    }
+    let entries = (0..count).map(|_| take_entry(&mut body));
+    Ok(AppendEntriesRequest {
+        vote,
+        prev_log_id,
+        entries: entries.collect::<Result<_, _>>()?,
+        leader_commit: super::parse(body)?,
+    })
+}
+
+fn take_entry(body: &mut &[u8]) -> Result<Entry<TypeConfig>, HandleError> {
+    let (id, kind): (LogId<u64>, u32) = take(&mut { *body })?;
+    if kind == MEMBERSHIP {
+        return Err(HandleError::Order {
+            index: id.index,
+            term: id.leader_id.term,
+            why: "it names voters, and only the ledger does that",
+        });
+    }
+    take(body)
+}
+
+fn take<'a, T: Deserialize<'a>>(body: &mut &'a [u8]) -> Result<T, HandleError> {
+    let taken = postcard::take_from_bytes(body);
+    let (value, rest) = taken.map_err(|error| HandleError::Malformed(error.to_string()))?;
+    *body = rest;
+    Ok(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::types::encode;
+    use openraft::Vote;
+
+    /// These messages end where their bulk would begin, so decoding the bulk first gives another error.
+    #[test]
+    fn a_message_is_refused_before_its_bulk_is_decoded() {
+        let start = (Vote::new_committed(1, 1u64), None::<LogId<u64>>);
+        let many = encode(&(start, 16_000_000usize)).unwrap();
+        assert!(matches!(
+            decode_append(&many),
+            Err(HandleError::TooMany(16_000_000))
+        ));
+        let voters = encode(&(start, 1usize, LogId::<u64>::default(), MEMBERSHIP)).unwrap();
+        assert!(matches!(decode_append(&voters), Err(HandleError::Order { .. })));
+    }
+}
