@@ -20,11 +20,15 @@ pub fn supporters(node: &Node, leader: u64, term: u64) -> BTreeSet<u64> {
     node.standing.retain_support(term, |vote| voter(vote).is_some())
 }
 
-/// Keeps another peer's answer to a request for its vote, if it has voted for this one.
-pub fn hear_vote(node: &Node, standing: &Bytes, certificate: &Bytes) {
+/// Keeps the answer of the peer with the Raft id `asked` to a request for its vote, if it has voted for this one.
+pub fn hear_vote(node: &Node, asked: u64, standing: &Bytes, certificate: &Bytes) {
     let Ok(SignedStanding { standing, signature }) = SignedStanding::decode(standing) else {
         return;
     };
+    // Votes under an actor's former ids could make the election too large to be shown.
+    if standing.raft_id != asked {
+        return;
+    }
     // A vote for a term in which this peer has not stood would hide the true ones.
     let term = node.standing.reached().get().term;
     let vote = Signed {

@@ -169,7 +169,7 @@ impl Transport for Links {
                 Ok(reply) => {
                     self.node.standing.hear(target, &reply.standing);
                     if kind == MessageKind::Vote {
-                        hear_vote(&self.node, &reply.standing, &reply.certificate);
+                        hear_vote(&self.node, target, &reply.standing, &reply.certificate);
                     }
                     Ok(reply.body)
                 }
