@@ -6,7 +6,9 @@ use crate::chain_thread::ChainThread;
 use crate::evidence::check_vote;
 use crate::first_good::first_good;
 use crate::links::{Link, Links};
+use crate::lookahead::check_certificates;
 use crate::node::Node;
+use crate::off_workers::off_workers;
 use crate::soundness::leader_fault;
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::OrderedAt;
@@ -249,17 +251,24 @@ pub(crate) async fn learn_and_prove(
     link: &Link,
     reply: &GetBlockReply,
 ) -> Result<(Block, FinalHeaderProof), String> {
-    if let Ok(proven) = proven_block(node, reply) {
-        return Ok(proven);
-    }
-    learn_changes(node, link, reply).await?;
-    proven_block(node, reply)
+    off_workers(async {
+        let (known, proven) = (node.anchor.count(), proven_block(node, reply));
+        if proven.is_err() {
+            learn_changes(node, link, reply).await?;
+            if node.anchor.count() > known {
+                return proven_block(node, reply);
+            }
+        }
+        proven
+    })
+    .await
 }
 
 /// The block of a reply, if enough actors have endorsed it: one peer's word is not enough to execute, and then to
 /// endorse, what Raft has not told this peer.
 fn proven_block(node: &Node, reply: &GetBlockReply) -> Result<(Block, FinalHeaderProof), String> {
     let block = Block::decode(&reply.block).map_err(|error| error.to_string())?;
+    check_certificates(block.proposal.certificates.len(), block.proposal.envelopes.len())?;
     let proof = FinalHeaderProof::decode(&reply.finality).map_err(|error| error.to_string())?;
     let proof = match proof.verify(&node.anchor) {
         Ok(_) => proof,

@@ -72,6 +72,7 @@ mod mend_log;
 mod metrics;
 mod missed_proofs;
 mod node;
+mod off_workers;
 pub mod offline;
 mod open_ledger;
 mod options;

@@ -22,10 +22,25 @@ const CALL_BYTES: u64 = 512;
 /// # Errors
 /// Why it must wait.
 pub fn check_lookahead(proposal: &PackedProposal, newest: u64) -> Result<(), String> {
+    check_certificates(proposal.certificates.len(), proposal.envelopes.len())?;
     let (height, most) = (proposal.header.height, lookahead(proposal));
     if height > newest.saturating_add(most) {
         return Err(format!(
             "its height {height} is more than {most} above this peer's newest block"
+        ));
+    }
+    Ok(())
+}
+
+/// Checks that a proposal has at most one certificate for each envelope and one for its leader, as every valid one has. Millions of empty ones
+/// would take seconds to hash.
+///
+/// # Errors
+/// It has more.
+pub fn check_certificates(certificates: usize, envelopes: usize) -> Result<(), String> {
+    if certificates > envelopes.saturating_add(1) {
+        return Err(format!(
+            "it brings {certificates} certificates for {envelopes} envelopes"
         ));
     }
     Ok(())

@@ -2,6 +2,7 @@
 
 use crate::links::Links;
 use crate::node::Node;
+use crate::off_workers::off_workers;
 use e2l_client::introduce;
 use e2l_identity::{EndsIn, Expiry, IdentitySource, unix_now, watch_expiry};
 use std::sync::Arc;
@@ -49,7 +50,7 @@ pub async fn tell_expiry(node: Arc<Node>) {
 pub async fn get_introduced(node: Arc<Node>, links: Arc<Links>, tls: Arc<ClientConfig>) {
     loop {
         for link in links.all().into_iter().filter(|link| link.is_untrusted()) {
-            match introduce(link.target(), &tls, &node.anchor).await {
+            match off_workers(introduce(link.target(), &tls, &node.anchor)).await {
                 Ok(true) => {
                     tracing::info!(peer = %link.actor, from = node.anchor.newest_from(), "the configuration has changed meanwhile");
                     node.on_proven_config();

@@ -8,6 +8,7 @@ use crate::catch_up::keep_endorsements;
 use crate::finality::Finality;
 use crate::links::{Link, Links};
 use crate::node::Node;
+use crate::off_workers::off_workers;
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Canonical, Certificate};
 use e2l_store::StoreError;
@@ -38,7 +39,8 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
         let change = unfinal_changes(&node, known).next();
         let change = change.filter(|height| *height <= node.newest().header.height);
         if change.is_some() && final_height() == known && !node.is_disputed() {
-            join_all(links.all().iter().map(|link| learn_from(&node, link, known))).await;
+            let links = links.all();
+            off_workers(join_all(links.iter().map(|link| learn_from(&node, link, known)))).await;
         }
         known = final_height();
         if change.is_some_and(|height| height <= known) {

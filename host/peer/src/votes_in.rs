@@ -158,7 +158,10 @@ fn count(
     certificate: &Certificate,
     votes: Vec<(&Bytes, SignedVote)>,
 ) -> Result<(), VotesError> {
-    if !votes.is_empty() && !node.endorsers.remember(certificate)? {
+    if votes.is_empty() {
+        return Ok(());
+    }
+    if !node.endorsers.remember(certificate)? {
         return Err(VotesError::TooManyCertificates(actor.to_owned()));
     }
     let mut kept: Vec<(String, SignedVote)> = Vec::with_capacity(votes.len());

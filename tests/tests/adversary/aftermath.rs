@@ -199,6 +199,18 @@ async fn is_refused(stage: &mut Stage, words: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_proposal_padded_with_certificates_is_refused_although_the_rest_cannot_be_judged_yet() {
+    let mut stage = Stage::set("majority").await;
+    let mut story = stage.liar.beginning.clone();
+    story.height += 1;
+    let batch = stage.batch(0);
+    let mut padded = PackedProposal::pack(&stage.liar.sign(&story, story.time_nano, batch));
+    padded.certificates.resize(1000, Vec::new());
+    stage.liar.propose(padded.encode().into(), None);
+    is_refused(&mut stage, "1000 certificates for 1 envelopes").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_proposal_far_above_the_newest_block_is_not_taken() {
     let mut stage = Stage::set("majority").await;
     let mut story = stage.liar.beginning.clone();

@@ -255,3 +255,23 @@ async fn long_proofs_from_a_liar_are_replaced_by_short_ones() {
     .await
     .unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_false_endorsement_far_ahead_hides_no_true_one_that_another_peer_has() {
+    // A peer asks the others what is final when `max_unfinal_blocks` wait.
+    const BLOCKS: u64 = 8;
+    let mut stage = Stage::set_with(&["--finality", "all", "--limit", "max_unfinal_blocks=8"]).await;
+    stage.liar.sign_no_votes();
+    let far = Vote::Endorsement(Endorsement {
+        network: stage.members.digest(),
+        height: 900,
+        header: Digest([7; 32]),
+    });
+    tell(&stage, HONEST[1], &stage.liar.identity, &far).await;
+    stage.order(&mut stage.liar.beginning.clone(), BLOCKS).await;
+    let endorsement = endorsement_of(&stage, HONEST[0], BLOCKS);
+    tell(&stage, HONEST[0], &stage.liar.identity, &endorsement).await;
+    stage.liar.stop().await;
+    let are_final = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == BLOCKS);
+    stage.until("they are final at both", PATIENCE, are_final).await;
+}

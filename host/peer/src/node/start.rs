@@ -37,6 +37,9 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Instant;
 
+/// How many of the newest blocks are searched for stored endorsements.
+const SEARCHED: usize = 8192;
+
 impl Node {
     /// Brings a peer's shared state up from its store.
     ///
@@ -134,6 +137,24 @@ impl Node {
             }
         }
         self.advance();
+        self.count_matching_endorsements();
+    }
+
+    /// Counts the stored endorsements of this peer's newest unfinal blocks. A liar's newest vote may be a false one that hides them.
+    fn count_matching_endorsements(&self) {
+        let heights = (1..=self.newest().header.height).rev().take(SEARCHED);
+        for height in heights.take_while(|height| *height > self.with_finality(Finality::final_height)) {
+            // What cannot be read is damage, and is repaired elsewhere.
+            let (Some(own), Ok(votes)) = (self.own_at(height), self.store.votes(height)) else {
+                continue;
+            };
+            for (actor, vote) in votes {
+                if matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == own.header) {
+                    self.on_vote(&actor, &vote);
+                }
+            }
+            self.advance();
+        }
     }
 
     /// Whether a stored vote acknowledges another proposal for a height that is final here. Its dispute is on record, or its signer had
