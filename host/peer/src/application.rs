@@ -11,7 +11,7 @@ use crate::evidence::check_proposals;
 use crate::finality::Finality;
 use crate::links::Links;
 use crate::node::{Executed, Node};
-use crate::proposal_budget::{Account, ProposalBudgets};
+use crate::proposal_budget::{Charge, Progress, ProposalBudgets};
 use crate::proposal_cache::Kept;
 use crate::unfinal::{FullPile, check_pile};
 use e2l_consensus::{
@@ -27,7 +27,7 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Instant;
 
 /// Why a proposal must not be appended.
@@ -86,6 +86,8 @@ pub struct LedgerApplication {
     /// Those of the configurations that are known.
     electorates: Mutex<Arc<[Electorate]>>,
     budgets: ProposalBudgets,
+    /// Index of the last entry that was applied since the start.
+    applied_index: AtomicU64,
     full_pile: FullPile,
 }
 
@@ -99,6 +101,7 @@ impl LedgerApplication {
             latest_nano: AtomicI64::new(i64::MIN),
             electorates: Mutex::new(Arc::new([])),
             budgets: ProposalBudgets::default(),
+            applied_index: AtomicU64::new(0),
             full_pile: FullPile::default(),
         }
     }
@@ -125,56 +128,35 @@ impl LedgerApplication {
             let judged = self.judge_under(leader, &config, entry, &packed);
             // A block that was executed meanwhile may have changed the rules, also so that nothing is wrong any more.
             if judged.is_ok() || Arc::ptr_eq(&config, &self.node.config()) {
-                return match judged
-                    .and_then(|()| self.check_room(leader, &packed.header, entry.payload.len()))
-                {
-                    Err(_) if entry.is_inherited => self.leave_to_chain(leader, entry, &packed.header),
-                    checked => checked,
-                };
+                if judged.is_err() && entry.is_inherited {
+                    // The leader may have taken it before it could judge it, and cannot drop it. Refusing would end every term of that leader.
+                    // The chain checks all rules again, except for the time.
+                    self.check_time(leader, packed.header.time_nano)?;
+                } else {
+                    judged?;
+                }
+                return self.check_room(leader, entry);
             }
         }
     }
 
-    /// Takes a bad proposal that a leader has inherited. The leader may have taken it before it could judge it, and cannot drop it: refusing
-    /// would end every term of that leader. The chain checks all rules again, except for the time.
-    fn leave_to_chain(
-        &self,
-        leader: u64,
-        entry: &Incoming<'_>,
-        header: &ProposalHeader,
-    ) -> Result<(), Objection> {
-        self.check_time(leader, header.time_nano)?;
-        if self.budgets.has_room(
-            self.node.newest().header.height,
-            Account::PassedOnBy(leader),
-            entry.payload.len(),
-            Instant::now(),
-        ) {
+    /// Checks that the leader's budget has room for an entry, and counts it.
+    fn check_room(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
+        let charge = Charge {
+            index: entry.index,
+            bytes: entry.payload.len(),
+            is_inherited: entry.is_inherited,
+        };
+        let progress = Progress {
+            block: self.node.newest().ordered.index,
+            applied: self.applied_index.load(Ordering::Acquire),
+        };
+        if self.budgets.has_room(leader, charge, progress, Instant::now()) {
             return Ok(());
         }
         Err(early(
-            "its sender has passed on too many bad proposals".to_owned(),
+            "its leader has sent much, and no block came of it yet".to_owned(),
         ))
-    }
-
-    /// Whether there is room for a proposal.
-    fn check_room(&self, leader: u64, header: &ProposalHeader, bytes: usize) -> Result<(), Objection> {
-        let (newest, signer) = (self.node.newest().header.height, &header.leader);
-        let mut epochs = self.node.anchor.epochs().into_iter();
-        let is_own = epochs.any(|epoch| {
-            let peer = epoch.config.peer_of(signer);
-            peer.is_some_and(|(_, peer)| peer.raft_id == leader)
-        });
-        let account = match is_own {
-            true => Account::Own(signer.clone()),
-            false => Account::SignedBy(signer.clone()),
-        };
-        if self.budgets.has_room(newest, account, bytes, Instant::now()) {
-            return Ok(());
-        }
-        Err(early(format!(
-            "{signer} has proposed much, and no block came of it yet"
-        )))
     }
 
     fn judge_under(
@@ -318,9 +300,12 @@ impl Application for LedgerApplication {
         upcoming: Vec<Committed>,
     ) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
         async {
-            execute((&self.node, &self.links, &self.chain), entries, upcoming)
-                .await
-                .map_err(|error| ApplicationError::new(&error))
+            let last = entries.last().map(|entry| entry.ordered.index);
+            let applied = execute((&self.node, &self.links, &self.chain), entries, upcoming).await;
+            if let (Ok(Applied::All), Some(last)) = (&applied, last) {
+                self.applied_index.store(last, Ordering::Release);
+            }
+            applied.map_err(|error| ApplicationError::new(&error))
         }
         .boxed()
     }

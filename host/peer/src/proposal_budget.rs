@@ -1,73 +1,85 @@
-//! Limits on proposals that a peer appends before it knows whether a block comes of them.
+//! Limits the proposals that a peer appends before it knows whether a block comes of them.
 //!
-//! A malicious leader could fill the peer's Raft log with void ones.
-//! Each signer therefore has a budget of bytes, which every new block resets.
-//! A full budget is also reset after a while: an honest leader may have taken more than one budget between two blocks.
+//! A malicious leader could fill the peer's Raft log with void ones, which Raft later reads into memory all at once. So each leader has a budget of
+//! bytes. An entry counts until a block comes of it or of a later entry. If none does, it counts until it is applied and a pause has passed.
 
-use e2l_ledger::Member;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// Most bytes that a leader may send of its own proposals before another block is executed here.
+/// A leader's budget when it sends a proposal of its own term, in bytes.
 const FIRST_HAND: usize = 64 << 20;
-/// Most bytes that later leaders may send of them. It is more than an honest one can have taken first hand, or its log would not get through.
+/// Its budget when it passes on earlier ones. An honest leader whose log does not get through even so rewinds that log.
 const SECOND_HAND: usize = 2 * FIRST_HAND;
-/// How long nothing more is taken once a budget is used up.
+/// How long void entries go on counting once a budget is used up.
 const FULL_FOR: Duration = Duration::from_secs(20);
 
-/// Whom bytes are counted against.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub enum Account {
-    /// A leader's own proposals.
-    Own(Member),
-    /// A signer's proposals that later leaders send.
-    SignedBy(Member),
-    /// Bad proposals that the leader with this Raft id has inherited.
-    PassedOnBy(u64),
+/// An entry that a leader wants to append.
+#[derive(Clone, Copy)]
+pub struct Charge {
+    /// Its index in the Raft log.
+    pub index: u64,
+    /// The size of its proposal.
+    pub bytes: usize,
+    /// Whether it is of an earlier term.
+    pub is_inherited: bool,
 }
 
-/// Bytes that were appended since the newest block, by account.
-#[derive(Default)]
-pub struct ProposalBudgets(Mutex<Counted>);
-
-#[derive(Default)]
-struct Counted {
-    /// The newest height.
-    newest: u64,
-    budgets: BTreeMap<Account, Budget>,
+/// How far this peer has come in the Raft log.
+#[derive(Clone, Copy)]
+pub struct Progress {
+    /// Index of the newest block's entry.
+    pub block: u64,
+    /// Index of the last entry that was executed or found void.
+    pub applied: u64,
 }
+
+/// The budgets of all leaders, by Raft id.
+#[derive(Default)]
+pub struct ProposalBudgets(Mutex<BTreeMap<u64, Budget>>);
 
 #[derive(Default)]
 struct Budget {
-    taken: usize,
+    /// Bytes by index.
+    entries: BTreeMap<u64, usize>,
     full_since: Option<Instant>,
 }
 
+impl Budget {
+    fn release_up_to(&mut self, index: u64) {
+        self.entries = self.entries.split_off(&index.saturating_add(1));
+    }
+}
+
 impl ProposalBudgets {
-    /// Whether an account has room for so many more bytes. If so they are counted.
-    pub fn has_room(&self, newest: u64, account: Account, bytes: usize, now: Instant) -> bool {
-        let mut counted = self.0.lock();
-        if counted.newest != newest {
-            *counted = Counted {
-                newest,
-                budgets: BTreeMap::new(),
-            };
+    /// Whether a leader's budget has room for an entry. If so, the entry is counted.
+    pub fn has_room(&self, leader: u64, entry: Charge, progress: Progress, now: Instant) -> bool {
+        let mut budgets = self.0.lock();
+        let budget = budgets.entry(leader).or_default();
+        budget.release_up_to(progress.block);
+        if budget
+            .full_since
+            .take_if(|since| now >= *since + FULL_FOR)
+            .is_some()
+        {
+            budget.release_up_to(progress.applied);
         }
-        let limit = match account {
-            Account::Own(_) => FIRST_HAND,
-            Account::SignedBy(_) | Account::PassedOnBy(_) => SECOND_HAND,
+        // An entry that is sent again counts once. The smaller one may not have replaced the larger in the log.
+        let bytes = entry
+            .bytes
+            .max(budget.entries.get(&entry.index).copied().unwrap_or(0));
+        let others = budget.entries.iter().filter(|(index, _)| **index != entry.index);
+        let others: usize = others.map(|(_, bytes)| bytes).sum();
+        let limit = if entry.is_inherited {
+            SECOND_HAND
+        } else {
+            FIRST_HAND
         };
-        let budget = counted.budgets.entry(account).or_default();
-        if budget.full_since.is_some_and(|since| now >= since + FULL_FOR) {
-            *budget = Budget::default();
-        }
-        // One proposal always goes.
-        if budget.taken > 0 && budget.taken.saturating_add(bytes) > limit {
+        if others + bytes > limit {
             budget.full_since.get_or_insert(now);
             return false;
         }
-        budget.taken += bytes;
+        budget.entries.insert(entry.index, bytes);
         true
     }
 }
@@ -76,27 +88,56 @@ impl ProposalBudgets {
 mod tests {
     use super::*;
 
+    const LIAR: u64 = 1;
+
+    fn large(index: u64) -> Charge {
+        Charge {
+            index,
+            bytes: FIRST_HAND - 1,
+            is_inherited: false,
+        }
+    }
+
+    fn at(block: u64, applied: u64) -> Progress {
+        Progress { block, applied }
+    }
+
     #[test]
-    fn one_signer_fills_no_log_and_a_new_block_gives_room_again() {
-        let (taken, liar) = (ProposalBudgets::default(), Member::peer("a", "peer"));
-        let (other, now) = (Member::peer("b", "peer"), Instant::now());
+    fn a_void_entry_counts_for_as_long_as_it_waits_in_the_log() {
+        let (budgets, now) = (ProposalBudgets::default(), Instant::now());
+        assert!(budgets.has_room(LIAR, large(20), at(5, 5), now));
         assert!(
-            taken.has_room(5, Account::Own(liar.clone()), FIRST_HAND * 2, now),
-            "one always goes"
-        );
-        assert!(!taken.has_room(5, Account::Own(liar.clone()), 1, now));
-        assert!(
-            taken.has_room(5, Account::Own(other), FIRST_HAND, now),
-            "others are not held to it"
+            budgets.has_room(LIAR, large(20), at(5, 5), now),
+            "it is sent again"
         );
         assert!(
-            taken.has_room(5, Account::SignedBy(liar.clone()), FIRST_HAND * 2, now),
-            "the next leader gets its log through"
+            !budgets.has_room(LIAR, large(21), at(6, 6), now),
+            "a block below it"
         );
         assert!(
-            taken.has_room(5, Account::Own(liar.clone()), FIRST_HAND, now + FULL_FOR),
-            "not for ever"
+            !budgets.has_room(LIAR, large(21), at(6, 6), now + FULL_FOR),
+            "time alone"
         );
-        assert!(taken.has_room(6, Account::Own(liar.clone()), 1, now));
+        assert!(
+            !budgets.has_room(LIAR, large(21), at(6, 20), now + FULL_FOR),
+            "applied, and no pause"
+        );
+        assert!(budgets.has_room(LIAR, large(21), at(6, 20), now + 2 * FULL_FOR));
+        assert!(
+            budgets.has_room(LIAR, large(22), at(21, 21), now + 2 * FULL_FOR),
+            "a block came of it"
+        );
+    }
+
+    #[test]
+    fn the_next_leader_has_its_own_budget_and_more_for_what_it_has_inherited() {
+        let (budgets, now) = (ProposalBudgets::default(), Instant::now());
+        assert!(budgets.has_room(LIAR, large(6), at(5, 5), now));
+        let inherited = |index| Charge {
+            is_inherited: true,
+            ..large(index)
+        };
+        let taken = [6, 7, 8].map(|index| budgets.has_room(2, inherited(index), at(5, 5), now));
+        assert_eq!(taken, [true, true, false]);
     }
 }
