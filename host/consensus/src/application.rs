@@ -48,6 +48,10 @@ pub struct Incoming<'a> {
     pub payload: &'a Bytes,
     /// Whether the sender passes it on from an earlier leader.
     pub is_inherited: bool,
+    /// Index of the last entry that this node has applied.
+    pub applied: u64,
+    /// Index of the last entry of this node's log before the message.
+    pub last: u64,
 }
 
 /// A proposal must not be appended.

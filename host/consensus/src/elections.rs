@@ -206,9 +206,9 @@ impl Candidate {
     fn can_show_election(&self, term: u64) -> bool {
         let electorates = Electorates(self.application.electorates());
         let supporters = self.application.supporters(self.node_id, term);
-        // While a change is not final, Raft's voters may be those of no configuration.
-        let from = electorates.of(&self.voters);
-        from.is_none_or(|from| electorates.have_elected(from, self.node_id, &supporters))
+        // While a change is not final, Raft's voters may be those of no configuration. A follower then accepts a majority of any.
+        let from = electorates.of(&self.voters).unwrap_or(0);
+        self.voters.len() == 1 || electorates.have_elected(from, self.node_id, &supporters)
     }
 
     /// Gives up the lead of a term. It fails only if Raft has stopped.

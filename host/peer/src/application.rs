@@ -27,7 +27,7 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Instant;
 
 /// Why a proposal must not be appended.
@@ -86,8 +86,6 @@ pub struct LedgerApplication {
     /// Those of the configurations that are known.
     electorates: Mutex<Arc<[Electorate]>>,
     budgets: ProposalBudgets,
-    /// Index of the last entry that was applied since the start.
-    applied_index: AtomicU64,
     full_pile: FullPile,
 }
 
@@ -101,7 +99,6 @@ impl LedgerApplication {
             latest_nano: AtomicI64::new(i64::MIN),
             electorates: Mutex::new(Arc::new([])),
             budgets: ProposalBudgets::default(),
-            applied_index: AtomicU64::new(0),
             full_pile: FullPile::default(),
         }
     }
@@ -149,7 +146,7 @@ impl LedgerApplication {
         };
         let progress = Progress {
             block: self.node.newest().ordered.index,
-            applied: self.applied_index.load(Ordering::Acquire),
+            applied: entry.applied,
         };
         if self.budgets.has_room(leader, charge, progress, Instant::now()) {
             return Ok(());
@@ -300,12 +297,9 @@ impl Application for LedgerApplication {
         upcoming: Vec<Committed>,
     ) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
         async {
-            let last = entries.last().map(|entry| entry.ordered.index);
-            let applied = execute((&self.node, &self.links, &self.chain), entries, upcoming).await;
-            if let (Ok(Applied::All), Some(last)) = (&applied, last) {
-                self.applied_index.store(last, Ordering::Release);
-            }
-            applied.map_err(|error| ApplicationError::new(&error))
+            execute((&self.node, &self.links, &self.chain), entries, upcoming)
+                .await
+                .map_err(|error| ApplicationError::new(&error))
         }
         .boxed()
     }
@@ -345,6 +339,9 @@ impl Application for LedgerApplication {
     }
 
     fn validate(&self, leader: u64, entries: &[Incoming<'_>]) -> Result<(), Refusal> {
+        if let Some(first) = entries.first() {
+            self.budgets.release_above(first.last);
+        }
         for entry in entries {
             self.judge(leader, entry).map_err(|objection| Refusal {
                 index: entry.index,

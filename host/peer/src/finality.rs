@@ -155,10 +155,15 @@ impl Finality {
             Vote::Endorsement(vote) => (&mut witness.endorsed_ahead, vote.height, vote.header),
         };
         ahead.insert(height, digest);
-        while ahead.len() > AHEAD {
-            ahead.pop_first();
-        }
+        // Matched first: a liar's votes for future heights must not push out one that counts now.
         self.match_votes(actor);
+        if let Some(witness) = self.witnesses.get_mut(actor) {
+            for ahead in [&mut witness.acknowledged_ahead, &mut witness.endorsed_ahead] {
+                while ahead.len() > AHEAD {
+                    ahead.pop_first();
+                }
+            }
+        }
         if own.is_some() {
             self.own.remove(&vote.height());
         }

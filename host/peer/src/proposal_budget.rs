@@ -1,15 +1,15 @@
 //! Limits the proposals that a peer appends before it knows whether a block comes of them.
 //!
 //! A malicious leader could fill the peer's Raft log with void ones, which Raft later reads into memory all at once. So each leader has a budget of
-//! bytes. An entry counts until a block comes of it or of a later entry. If none does, it counts until it is applied and a pause has passed.
+//! bytes. An entry counts until it is applied and a block has come of it or of a later entry. If none comes, a pause must pass instead.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// A leader's budget when it sends a proposal of its own term, in bytes.
+/// A leader's budget for proposals of its own term, in bytes.
 const FIRST_HAND: usize = 64 << 20;
-/// Its budget when it passes on earlier ones. An honest leader whose log does not get through even so rewinds that log.
+/// Its budget for earlier ones that it passes on. An honest leader whose log does not get through even so rewinds that log.
 const SECOND_HAND: usize = 2 * FIRST_HAND;
 /// How long void entries go on counting once a budget is used up.
 const FULL_FOR: Duration = Duration::from_secs(20);
@@ -34,9 +34,9 @@ pub struct Progress {
     pub applied: u64,
 }
 
-/// The budgets of all leaders, by Raft id.
+/// The budgets of all leaders, by Raft id and by whether the entries are inherited.
 #[derive(Default)]
-pub struct ProposalBudgets(Mutex<BTreeMap<u64, Budget>>);
+pub struct ProposalBudgets(Mutex<BTreeMap<(u64, bool), Budget>>);
 
 #[derive(Default)]
 struct Budget {
@@ -52,11 +52,19 @@ impl Budget {
 }
 
 impl ProposalBudgets {
+    /// The log ends at this index. Entries above it were cut off, or never appended.
+    pub fn release_above(&self, last: u64) {
+        for budget in self.0.lock().values_mut() {
+            budget.entries.split_off(&last.saturating_add(1));
+        }
+    }
+
     /// Whether a leader's budget has room for an entry. If so, the entry is counted.
     pub fn has_room(&self, leader: u64, entry: Charge, progress: Progress, now: Instant) -> bool {
         let mut budgets = self.0.lock();
-        let budget = budgets.entry(leader).or_default();
-        budget.release_up_to(progress.block);
+        let budget = budgets.entry((leader, entry.is_inherited)).or_default();
+        // Fetched blocks can be far ahead of the log.
+        budget.release_up_to(progress.block.min(progress.applied));
         if budget
             .full_since
             .take_if(|since| now >= *since + FULL_FOR)
@@ -139,5 +147,15 @@ mod tests {
         };
         let taken = [6, 7, 8].map(|index| budgets.has_room(2, inherited(index), at(5, 5), now));
         assert_eq!(taken, [true, true, false]);
+        assert!(budgets.has_room(2, large(8), at(5, 5), now));
+    }
+
+    #[test]
+    fn a_fetched_block_gives_no_room_and_a_shorter_log_does() {
+        let (budgets, now) = (ProposalBudgets::default(), Instant::now());
+        assert!(budgets.has_room(LIAR, large(7), at(100, 5), now));
+        assert!(!budgets.has_room(LIAR, large(6), at(100, 5), now));
+        budgets.release_above(5);
+        assert!(budgets.has_room(LIAR, large(6), at(100, 5), now));
     }
 }

@@ -1,7 +1,7 @@
 //! Restores a ledger from the other peers: their proven blocks are executed again, from the genesis or from where a
 //! rolled-back ledger ends.
 
-use crate::catch_up::fetch_up_to;
+use crate::catch_up::{PAGE, fetch_up_to};
 use crate::chain_thread::ChainThread;
 use crate::incident::Incident;
 use crate::links::Links;
@@ -86,22 +86,23 @@ async fn fetch_all(node: &Arc<Node>, links: &Links, chain: &ChainThread, answers
         .map(|answer| answer.final_height)
         .max()
         .unwrap_or(0);
-    for link in links.quickest_first() {
-        let answer = answers.iter().find(|answer| answer.actor == link.actor);
-        let claimed = answer.map_or(0, |answer| answer.final_height);
-        // One turn may be too short for all that a peer has.
-        loop {
+    loop {
+        let mut has_more = false;
+        for link in links.quickest_first() {
             let before = node.newest().header.height;
-            let fetched = fetch_up_to(node, (links, &link), chain, Some(highest)).await?;
-            let Err(why) = fetched else { break };
-            let reached = node.newest().header.height;
-            if reached >= claimed || reached == before || link.is_slow() {
-                tracing::info!(peer = %link.actor, %why, "no more blocks from this peer");
-                break;
+            if let Err(why) = fetch_up_to(node, (links, &link), chain, Some(highest)).await? {
+                tracing::info!(peer = %link.actor, %why, "no more blocks from this peer for now");
+                let reached = node.newest().header.height;
+                let answer = answers.iter().find(|answer| answer.actor == link.actor);
+                // One turn may be too short for all that a peer has. A peer that sends only a few blocks earns no further round.
+                has_more |= reached >= before + u64::from(PAGE)
+                    && answer.is_some_and(|answer| reached < answer.final_height);
             }
         }
+        if !has_more {
+            return Ok(());
+        }
     }
-    Ok(())
 }
 
 /// Whether so many of those who answered have made no more final than is here; the first of them, if there must be any.

@@ -130,6 +130,7 @@ impl Guard {
     }
 
     fn check_fresh(&self, leader: LeaderId<u64>, fresh: &[&Entry<TypeConfig>]) -> Result<(), HandleError> {
+        let (applied, last) = (self.applied(), self.log.last_index().unwrap_or(0));
         let mut proposals = Vec::new();
         for entry in fresh {
             match &entry.payload {
@@ -139,6 +140,8 @@ impl Guard {
                     index: entry.log_id.index,
                     payload: &payload.0,
                     is_inherited: entry.log_id.leader_id != leader,
+                    applied,
+                    last,
                 }),
             }
         }

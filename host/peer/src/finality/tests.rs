@@ -426,3 +426,14 @@ fn a_signer_that_comes_back_in_time_gets_the_whole_time_again() {
     }
     assert!(finality.announces_rival("two", 1, &proposal(1)));
 }
+
+#[test]
+fn false_endorsements_of_all_future_heights_push_out_no_true_one() {
+    let mut finality = three(Policy::All);
+    execute(&mut finality, 1..=1);
+    for height in 0..AHEAD as u64 {
+        finality.voted("two", &endorsed(2 + height, Digest::ZERO), None);
+    }
+    finality.voted("two", &endorsed(1, header(1)), None);
+    assert_eq!(finality.witnesses["two"].endorsed, 1);
+}
