@@ -18,7 +18,7 @@ use e2l_identity::{Identity, StaticTrust, server_config};
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{
     Block, Canonical, Digest, Envelope, GenesisFile, Limits, PackedEnvelope, PackedProposal, ProposalHeader,
-    RaftStanding, Role, SignedProposal, SignedStanding, SignedVote, Signer,
+    RaftStanding, Role, SignedProposal, SignedStanding, SignedVote, Signer, Vote,
 };
 use e2l_tests::{Members, PATIENCE, announce, eventually};
 use futures::FutureExt;
@@ -83,10 +83,15 @@ impl Lies {
     /// Whatever a peer has signed, this one signs for it, and for it alone.
     fn answer(&self, actor: &str, announced: AnnounceRequest, signer: &Identity) -> AnnounceReply {
         let mute = self.mute.load(Ordering::SeqCst);
-        let votes = announced.votes.iter().filter(|_| !mute).map(|vote| {
-            let heard = SignedVote::decode(vote).unwrap();
-            SignedVote::sign(heard.vote, signer).encode().into()
-        });
+        let heard = announced.votes.iter().filter(|_| !mute);
+        let heard = heard.map(|vote| SignedVote::decode(vote).unwrap().vote);
+        // A peer takes two votes of an answer. The highest of each kind cover all below.
+        let (acknowledgements, endorsements): (Vec<Vote>, _) =
+            heard.partition(|vote| matches!(vote, Vote::Acknowledgement(_)));
+        let votes = [acknowledgements, endorsements]
+            .into_iter()
+            .filter_map(|votes| votes.into_iter().max_by_key(Vote::height))
+            .map(|vote| SignedVote::sign(vote, signer).encode().into());
         let reply = AnnounceReply {
             applied_height: announced.applied_height,
             final_height: announced.final_height,
