@@ -5,8 +5,8 @@
 
 /// Terms up to this one are accepted whatever the clocks say. Honest elections never get further.
 const HONEST: u64 = 1 << 32;
-/// How far a term may always be above a node's own, so that elections go on when a clock is put back. A liar gains so many terms with each
-/// write to disk, and the clocks gain more meanwhile.
+/// How far a term may always be above a node's own, so that elections go on when a clock is put back. A liar can raise a term by this much for
+/// each write to disk. The clock's bound grows faster than that.
 const STEP: u64 = 16;
 
 /// The highest term that a node in term `own` accepts. `clock_nano` is from

@@ -118,7 +118,7 @@ fn hear(node: &Node, link: &Link, reply: &AnnounceReply) {
     if let Err(error) = compared {
         tracing::warn!(peer = %link.actor, %error, "its chain cannot be compared with this peer's");
     }
-    // An honest answer has no more. They are verified on a thread that all links share.
+    // An honest answer has at most `REPEATED` votes. Verifying more would occupy a thread that all links share.
     let votes = reply.votes.get(..REPEATED).unwrap_or(&reply.votes);
     if let Err(why) = take_votes(node, &link.actor, &reply.certificate, votes) {
         tracing::warn!(peer = %link.actor, %why, "votes in an answer are not acceptable");

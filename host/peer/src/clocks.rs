@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
-/// How long a reading counts. A liar's last one must lapse.
+/// How long a reading of a clock counts. A false reading must expire after the liar has gone.
 const FRESH: Duration = Duration::from_secs(10);
 
 /// Another peer's clock showed `nano` at some moment between `asked` and `answered`.

@@ -155,7 +155,7 @@ impl Finality {
             Vote::Endorsement(vote) => (&mut witness.endorsed_ahead, vote.height, vote.header),
         };
         ahead.insert(height, digest);
-        // Matched first: a liar's votes for future heights must not push out one that counts now.
+        // Match before trimming. Otherwise a liar's votes for future heights could push out a vote that counts now.
         self.match_votes(actor);
         if let Some(witness) = self.witnesses.get_mut(actor) {
             for ahead in [&mut witness.acknowledged_ahead, &mut witness.endorsed_ahead] {

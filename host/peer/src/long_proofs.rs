@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
-/// How many descendants a proof has that is kept. The longest take 2 MB.
+/// A proof is cached if its number of descendants is in this range. The longest takes 2 MB.
 const LONG: RangeInclusive<usize> = 8..=8192;
 /// Proofs that are kept, for so many readers at different heights.
 const KEPT: usize = 16;

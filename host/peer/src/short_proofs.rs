@@ -14,7 +14,7 @@ use futures::future::join_all;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Every so many heights are looked at. A proof with more headers than this is long.
+/// The distance between the heights that are checked. A proof with more headers than this is long.
 const STRIDE: usize = 32;
 /// Pause after each of these heights.
 const PACE: Duration = Duration::from_millis(10);

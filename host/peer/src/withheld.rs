@@ -80,7 +80,7 @@ fn is_withheld(node: &Node, raft: &RaftNode, links: &Links, earlier: &Lag) -> bo
     let is_led_by_another = leadership
         .leader
         .is_some_and(|leader| leader != earlier.link.peer.raft_id);
-    // The leader can keep a fetch running for ever, so only one that gains counts.
+    // The leader can keep a fetch running for ever. So a running fetch counts only while the lag shrinks.
     let gains = links.is_fetching() && Lag::behind(node, earlier.link.clone()).blocks < earlier.blocks;
     let is_busy = gains || node.intentions.is_cleared_at(newest + 1);
     newest < earlier.claimed && is_led_by_another && !leadership.is_leader() && !is_busy

@@ -38,7 +38,7 @@ where
         for bytes in ask(known).await? {
             let change = ConfigChange::decode(&bytes).map_err(Unproven::from)?;
             // Every change below `known` is known. Somebody who once was a quorum alone could sign another one there.
-            // And a liar could repeat one change thousands of times, each of which would take a millisecond.
+            // Known changes are skipped too. Verifying one takes a millisecond, and a liar could send it thousands of times.
             let height = change.finality.header.height;
             if height >= known && !anchor.begins(height.saturating_add(1)) {
                 anchor.learn(&change).map_err(Unproven::from)?;

@@ -189,11 +189,7 @@ async fn a_leader_that_piles_up_unendorsed_blocks_is_removed_and_they_are_proven
 }
 
 async fn is_refused(stage: &mut Stage, words: &str) {
-    for actor in HONEST {
-        wait_until("it is refused", PATIENCE, || {
-            stage.network.peer_log(actor).contains(words).then_some(())
-        });
-    }
+    stage.both_log(words);
     stage.the_honest_go_on(1).await;
     assert_eq!(stage.outcome().await.finals, [1, 1]);
 }

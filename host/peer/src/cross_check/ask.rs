@@ -52,7 +52,7 @@ async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Opt
             .collect(),
     };
     let given_up = async {
-        // Counted in steps, so that a stall of this peer's own threads is not held against the other.
+        // The wait is counted in steps. If this peer's own threads stall, that time does not count against the other peer.
         let mut waited = Duration::ZERO;
         while waited < SUSPECT_AFTER
             || (waited < LINKED && node.heard_peers.is_linked(&link.actor))

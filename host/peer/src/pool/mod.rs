@@ -31,7 +31,7 @@ use turns::Turns;
 /// Most envelopes in one message to the leader.
 pub const MAX_FORWARDED: usize = 4096;
 
-/// Most bytes of a request that is taken although its actor's large ones wait. Approvals and removals are smaller.
+/// Requests up to this size, in bytes, are exempt from an actor's limit on large requests. Approvals and removals are smaller.
 const SMALL_REQUEST: usize = 4096;
 
 /// Bounds of the pool.
@@ -281,7 +281,7 @@ impl Pool {
         {
             turns.push(&sender.actor, Box::new(queue.to_forward()));
         }
-        // An envelope that the leader does not take may fill a whole message. It must not begin each of them.
+        // Actors take turns to go first. Otherwise one large envelope that the leader refuses could fill every message.
         turns.begin_after(&inner.began_forwarding);
         let mut room = Room::new(Load {
             transactions: MAX_FORWARDED as u64,

@@ -30,7 +30,7 @@ impl<T> Turns<T> {
         share.senders.push_back(sender);
     }
 
-    /// Of actors that were served alike, lets the first after this name begin.
+    /// Breaks ties between actors in favour of those whose names sort after this one.
     pub fn begin_after(&mut self, actor: &str) {
         for (_, share) in self.0.iter_mut().filter(|(name, _)| name.as_str() <= actor) {
             share.served = share.served.saturating_add(1);
