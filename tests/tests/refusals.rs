@@ -2,7 +2,8 @@
 //! says who and why. A peer that calls final what it has told nobody is not believed.
 
 use e2l_client::wire::refusal::Reason;
-use e2l_tests::{LyingPeer, Members, Network, RefusingPeer, wait_until};
+use e2l_tests::{CollectorProcess, LyingPeer, Members, Network, RefusingPeer, wait_until};
+use serde_json::Value;
 use std::process::ExitStatus;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,6 +14,12 @@ fn run(network: &Network, count: u64) -> ExitStatus {
     let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
     let ended = || collector.try_wait().expect("its state");
     wait_until("the collector ends", Duration::from_secs(120), ended)
+}
+
+/// How many events the collector has taken since its last start.
+fn taken(network: &Network) -> Option<u64> {
+    let stats = std::fs::read(network.collector_home(1).join("stats.json")).ok()?;
+    serde_json::from_slice::<Value>(&stats).ok()?["taken"].as_u64()
 }
 
 #[test]
@@ -70,10 +77,20 @@ fn peers_that_refuse_together_stop_it_and_are_named() {
     let members = Members::of(&network).unwrap();
     // A spool, so that the next start needs no peer to begin one.
     assert!(run(&network, 10).success(), "{}", network.collector_log(1));
+    // Events wait in the spool before anybody refuses. A refused collector may end before it has taken one.
+    for actor in Network::actors() {
+        network.stop_peer(actor);
+    }
+    network.configure_synthetic(1, 0.0, 7);
+    let waiting = CollectorProcess::synthetic(&network, 1);
+    wait_until("the events are in the spool", Duration::from_secs(60), || {
+        (taken(&network)? == 7).then_some(())
+    });
+    waiting.stop(&network);
+
     let mut refusing = Vec::new();
     let reasons = [Reason::Forbidden, Reason::Unauthentic, Reason::Malformed];
     for (actor, reason) in Network::actors().into_iter().zip(reasons) {
-        network.stop_peer(actor);
         refusing.push(RefusingPeer::start(&members, actor, reason).unwrap());
     }
     let ended = run(&network, 10);
@@ -89,14 +106,13 @@ fn peers_that_refuse_together_stop_it_and_are_named() {
         assert!(named, "{actor} and {} are not in: {error}", reason.as_str_name());
     }
 
-    // The spool was kept: with the peers back, its events reach the ledger.
+    // The spool was kept: with the peers back, every event that was taken reaches the ledger.
+    let while_refused = taken(&network).unwrap();
     drop(refusing);
     for actor in Network::actors() {
         network.start_peer(actor);
     }
     network.wait_for_leader();
     assert!(run(&network, 10).success(), "{}", network.collector_log(1));
-    wait_until("this peer has the events, too", Duration::from_secs(30), || {
-        (network.view("provider")?.transactions > 20).then_some(())
-    });
+    network.wait_for_agreement(10 + 7 + while_refused + 10);
 }
