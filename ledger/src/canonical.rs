@@ -1,7 +1,12 @@
 //! The one encoding of everything that is hashed or signed: a version byte, then Borsh.
 
 use crate::hash::{Digest, Domain};
+use borsh::io::{self, Read};
 use borsh::{BorshDeserialize, BorshSerialize};
+
+/// Most fields of one object. An empty list takes 4 bytes when encoded and 24 in memory, so a bound on bytes does not bound what decoding
+/// costs. The largest valid object is a block of 100,000 transactions, which has about 1.3 million fields.
+const MAX_FIELDS: usize = 1 << 21;
 
 /// Why bytes are not the canonical encoding of an object.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -22,7 +27,7 @@ pub enum DecodeError {
         /// Version this code reads.
         known: u8,
     },
-    /// Truncated, with trailing bytes, or with a value out of range.
+    /// Truncated, with trailing bytes, with a value out of range, or with too many fields.
     #[error("{what}: not the canonical encoding: {why}")]
     Malformed {
         /// Kind of object.
@@ -55,12 +60,12 @@ pub trait Canonical: BorshSerialize + BorshDeserialize + Sized {
     /// Reads the canonical encoding; every byte must belong to it.
     ///
     /// # Errors
-    /// Another version, truncation, trailing bytes, values out of range.
+    /// Another version, truncation, trailing bytes, values out of range, more than about two million fields.
     fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         match bytes.split_first() {
             None => Err(DecodeError::Empty { what: Self::WHAT }),
             Some((&version, rest)) if version == Self::VERSION => {
-                borsh::from_slice(rest).map_err(|error| DecodeError::Malformed {
+                read_all(rest).map_err(|error| DecodeError::Malformed {
                     what: Self::WHAT,
                     why: error.to_string(),
                 })
@@ -79,6 +84,52 @@ pub trait Canonical: BorshSerialize + BorshDeserialize + Sized {
         hasher.bytes(&[Self::VERSION]);
         write_infallible(self, &mut hasher);
         hasher.finish()
+    }
+}
+
+/// Decodes an object that takes all of `bytes`.
+fn read_all<T: BorshDeserialize>(bytes: &[u8]) -> io::Result<T> {
+    let mut fields = Fields {
+        bytes,
+        left: MAX_FIELDS,
+    };
+    let object = T::deserialize_reader(&mut fields)?;
+    if !fields.bytes.is_empty() {
+        return Err(io::Error::other("Not all bytes read"));
+    }
+    Ok(object)
+}
+
+/// Bytes that can be read [`MAX_FIELDS`] times. Borsh reads once for each number, length, digest and string.
+struct Fields<'a> {
+    bytes: &'a [u8],
+    left: usize,
+}
+
+impl Fields<'_> {
+    #[inline]
+    fn count_one(&mut self) -> io::Result<()> {
+        self.left = self.left.checked_sub(1).ok_or_else(too_many_fields)?;
+        Ok(())
+    }
+}
+
+#[cold]
+fn too_many_fields() -> io::Error {
+    io::Error::other(format!("it has more than {MAX_FIELDS} fields"))
+}
+
+impl Read for Fields<'_> {
+    #[inline]
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.count_one()?;
+        self.bytes.read(buffer)
+    }
+
+    #[inline]
+    fn read_exact(&mut self, buffer: &mut [u8]) -> io::Result<()> {
+        self.count_one()?;
+        self.bytes.read_exact(buffer)
     }
 }
 

@@ -62,6 +62,22 @@ fn request(argument: Vec<u8>) -> Envelope {
     })
 }
 
+/// Of a proposal with one envelope. Its roots are not true.
+fn proposal_header() -> ProposalHeader {
+    ProposalHeader {
+        network: Digest::ZERO,
+        leader: member(),
+        term: 1,
+        raft_index: 1,
+        height: 1,
+        previous: Digest::ZERO,
+        time_nano: 0,
+        certificates_root: Digest::ZERO,
+        envelopes_root: Digest::ZERO,
+        envelopes: 1,
+    }
+}
+
 /// Events of one collector have much in common.
 fn events(number: usize) -> Vec<Call> {
     let text = |number| {
@@ -372,23 +388,57 @@ fn neither_a_name_nor_a_certificate_makes_a_block_too_large_to_send() {
             request.header.sender.name = "x".repeat(name);
         }
         let proposal = SignedProposal {
-            header: ProposalHeader {
-                network: Digest::ZERO,
-                leader: member(),
-                term: 1,
-                raft_index: 1,
-                height: 1,
-                previous: Digest::ZERO,
-                time_nano: 0,
-                certificates_root: Digest::ZERO,
-                envelopes_root: Digest::ZERO,
-                envelopes: 1,
-            },
+            header: proposal_header(),
             certificates: vec![vec![0; certificate]; count],
             envelopes: std::iter::repeat_n(Arc::new(envelope), count).collect(),
             signature: signature(),
         };
         let error = proposal.check(&Digest::ZERO, &Limits::default()).unwrap_err();
         assert!(error.to_string().contains(words), "{error}");
+    }
+}
+
+/// A block with these envelopes, each with a certificate and a result for every call. Its digests are not true.
+fn block_of(envelopes: Vec<Arc<Envelope>>) -> Block {
+    let result = TransactionResult {
+        id: Digest::ZERO,
+        code: ValidationCode::Valid,
+        fuel: 1,
+        output: vec![1],
+    };
+    let proposal = SignedProposal {
+        header: proposal_header(),
+        certificates: vec![vec![1]; envelopes.len() + 1],
+        envelopes,
+        signature: signature(),
+    };
+    // A header has only digests and numbers.
+    let header = borsh::BorshDeserialize::deserialize(&mut &[0; 1024][..]).unwrap();
+    Block {
+        header,
+        results: vec![result; proposal.transactions()],
+        proposal,
+    }
+}
+
+#[test]
+fn a_block_beyond_the_highest_limits_is_still_decoded() {
+    // The limits allow 100,000 transactions, and 6,144 envelopes in 3 MiB.
+    let envelope = Arc::new(batch(vec![call(vec![1]); 17]));
+    let block = block_of(vec![envelope; 6144]);
+    assert!(Block::decode(&block.encode()).unwrap() == block);
+}
+
+#[test]
+fn decoding_stops_early_in_a_list_without_end() {
+    let mut block = block_of(Vec::new());
+    block.proposal.certificates = vec![Vec::new(); 3_000_000];
+    let refusals = [
+        Block::decode(&block.encode()).err(),
+        PackedProposal::decode(&PackedProposal::pack(&block.proposal).encode()).err(),
+    ];
+    for refusal in refusals {
+        let why = refusal.expect("it is refused").to_string();
+        assert!(why.contains("more than 2097152 fields"), "{why}");
     }
 }
