@@ -21,7 +21,7 @@ use e2l_store::RaftLog;
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use openraft::{Entry, LeaderId, LogId, Vote};
 use parking_lot::Mutex;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
@@ -42,6 +42,8 @@ pub struct Guard {
     electorate: AtomicU64,
     /// The last leader that has shown who voted for it.
     elected: Mutex<Option<LeaderId<u64>>>,
+    /// By Raft id: locked while blocks are fetched for a pointer of that leader.
+    fetching: Mutex<BTreeMap<u64, Arc<tokio::sync::Mutex<()>>>>,
 }
 
 /// Entries for Raft, and how many of the message's were left out.
@@ -72,6 +74,7 @@ impl Guard {
             participation: node.participation.clone(),
             electorate: AtomicU64::new(0),
             elected: Mutex::default(),
+            fetching: Mutex::default(),
         }
     }
 
@@ -181,12 +184,16 @@ impl Guard {
     }
 
     /// Brings the ledger to the block that a pointer names, and returns the id of its entry.
+    ///
+    /// One sender's pointers take turns, because each fetch may hold a large answer in memory. Another sender's pointer does not wait for them.
     pub async fn point(&self, message: &SnapshotMessage) -> Result<LogId<u64>, HandleError> {
+        let sender = message.vote.leader_id;
+        let fetching = self.fetching.lock().entry(sender.node_id).or_default().clone();
+        let _turn = fetching.lock().await;
         let (height, header) = (message.pointer.height, message.pointer.header);
         let checked = self.application.catch_up(height, header).await;
         let last = log_id(&checked.map_err(|why| HandleError::Pointer { height, why })?);
         // Otherwise this node's log would end in a later term than its vote, and its next own entries would go back in term.
-        let sender = message.vote.leader_id;
         if last.leader_id != sender && last.leader_id.term >= sender.term {
             let why = format!(
                 "that block was ordered by {}, after the sender's election",

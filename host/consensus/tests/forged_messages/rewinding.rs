@@ -219,6 +219,17 @@ async fn a_pointer_cuts_off_nothing_that_its_sender_has_sent() {
 }
 
 #[tokio::test]
+async fn pointers_of_one_sender_take_turns_and_hold_up_no_other_sender() {
+    let follower = Follower::new().await;
+    let pointers = (0..16).map(|_| follower.point(1, MemoryLedger::ENDLESS));
+    let mut pointers = std::pin::pin!(futures::future::join_all(pointers));
+    assert!(futures::poll!(&mut pointers).is_pending());
+    let fetches = &follower.ledger.endless_fetches;
+    assert_eq!(fetches.load(std::sync::atomic::Ordering::SeqCst), 1);
+    follower.point(3, 1).await.unwrap();
+}
+
+#[tokio::test]
 async fn entries_without_a_block_are_bounded_and_given_up_before_an_election() {
     let follower = Follower::new().await;
     let mut answer = AppendEntriesResponse::Success;

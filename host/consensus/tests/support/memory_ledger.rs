@@ -28,6 +28,8 @@ pub struct MemoryLedger {
     pub later: Mutex<Option<Electorate>>,
     /// Largest term in which a proposal was judged.
     pub judged_term: AtomicU64,
+    /// How many fetches of height [`ENDLESS`](Self::ENDLESS) have begun.
+    pub endless_fetches: AtomicUsize,
 }
 
 #[derive(Default, Clone)]
@@ -39,6 +41,9 @@ struct State {
 }
 
 impl MemoryLedger {
+    /// A fetch of this height never ends.
+    pub const ENDLESS: u64 = 1 << 30;
+
     pub fn new(voters: &[u64]) -> Arc<Self> {
         Arc::new(Self {
             voters: voters.to_vec(),
@@ -159,6 +164,10 @@ impl Application for MemoryLedger {
     }
 
     fn catch_up(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
+        if height == Self::ENDLESS {
+            self.endless_fetches.fetch_add(1, Ordering::SeqCst);
+            return futures::future::pending().boxed();
+        }
         let (longest, wanted) = (self.longest(), usize::try_from(height).unwrap());
         if header != [7; 32] || !(1..=longest.ordered.len()).contains(&wanted) {
             return futures::future::ready(Err("nobody proves it".to_owned())).boxed();
