@@ -17,9 +17,8 @@ const RECEIPT_PAUSE: Duration = Duration::from_millis(200);
 /// # Errors
 /// A peer refuses it, none answers, or none proves it.
 pub async fn request(session: &Session, call: Call) -> CliResult<VerifiedTransaction> {
-    // Half of the longest life that is allowed now: the ledger may grow while the request travels.
-    let life = session.current_config().await?.limits.request_lifetime_blocks / 2;
-    let expires_at = session.status().await?.final_height + life.max(1);
+    let config = session.current_config().await?;
+    let expires_at = config.limits.request_expiry(session.status().await?.final_height);
     let nonce: [u8; 16] = rand::random();
     let request = SignedRequest::sign(session.network(), nonce, expires_at, call, session.signer());
     let tx_id = request.header.transaction_id();

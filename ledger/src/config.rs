@@ -288,6 +288,12 @@ impl Limits {
         self.request_lifetime_blocks.max(PROPOSAL_LIFETIME_BLOCKS)
     }
 
+    /// The last height to give a request that is signed at `height`. It is half of the longest lifetime ahead: the peer that judges the
+    /// request may be behind.
+    pub fn request_expiry(&self, height: u64) -> u64 {
+        height.saturating_add(self.request_lifetime_blocks / 2)
+    }
+
     /// Most bytes of the argument of a call to this chaincode: a proposal brings its components.
     pub fn argument_bytes(&self, chaincode: &str) -> u64 {
         if chaincode == GOVERNANCE {

@@ -343,8 +343,7 @@ impl<'a> BlockRun<'a> {
             return Ok(());
         }
         if call.chaincode == GOVERNANCE {
-            let certificate = calls.envelope.signature().certificate;
-            return self.govern(&calls.provenance, certificate, call, argument.0);
+            return self.govern(&calls.provenance, &calls.envelope, call, argument.0);
         }
         let (code, fuel, output) = match self.run(calls, argument, call)? {
             Some(Outcome::Accepted { output, fuel }) => {
@@ -389,7 +388,7 @@ impl<'a> BlockRun<'a> {
     fn govern(
         &mut self,
         caller: &Provenance,
-        certificate: Digest,
+        envelope: &Envelope,
         call: &Call,
         argument: SharedArgument,
     ) -> Result<(), ExecutionError> {
@@ -401,7 +400,7 @@ impl<'a> BlockRun<'a> {
             chaincodes: self.chaincodes,
             config: self.config,
             caller,
-            certificate,
+            envelope,
         };
         let (code, output) = match governance.call(call)? {
             Ok(called) => {

@@ -10,8 +10,8 @@ use e2l_ledger::governance::{
     may_decide,
 };
 use e2l_ledger::{
-    Call, Canonical, Certificate, Digest, Domain, EngineProfile, InForce, Member, Policy, Provenance,
-    Refused, Role, StateKey, ValidationCode,
+    Call, Canonical, Certificate, Digest, Domain, EngineProfile, Envelope, InForce, Member, Policy,
+    Provenance, Refused, Role, StateKey, ValidationCode,
 };
 use e2l_runtime::{AdmissionError, check_contract};
 use std::collections::BTreeSet;
@@ -28,8 +28,8 @@ pub(crate) struct Governance<'a> {
     /// Under which the block is executed.
     pub(crate) config: &'a InForce,
     pub(crate) caller: &'a Provenance,
-    /// Digest of the certificate that the call is signed with.
-    pub(crate) certificate: Digest,
+    /// What the caller has signed.
+    pub(crate) envelope: &'a Envelope,
 }
 
 /// What a call came to.
@@ -189,6 +189,9 @@ impl Governance<'_> {
             );
         }
         self.leave_out_void_votes(&mut record)?;
+        if approves && record.is_open(self.caller.height) {
+            judge!(self.check_newer_than_rejection(&record));
+        }
         let alone = self.may_decide_alone(&record.proposal)?;
         let verdict = judge!(record.vote(self.vote(approves), self.config, alone));
         // Nobody should approve what can no longer be made.
@@ -199,10 +202,31 @@ impl Governance<'_> {
         self.take_down(id, record, verdict)
     }
 
+    /// An approval replaces its actor's rejection only if it was signed afterwards. Otherwise a leader could keep an approval back, and order
+    /// it after the rejection. A request's last height shows at which height it was signed.
+    fn check_newer_than_rejection(&self, record: &ProposalRecord) -> Result<(), Refused> {
+        let earlier = record.votes.get(&self.caller.sender.actor);
+        let (Some(rejection), Envelope::Request(request)) =
+            (earlier.filter(|vote| !vote.approves), self.envelope)
+        else {
+            return Ok(());
+        };
+        if request.header.expires_at >= self.config.limits.request_expiry(rejection.height) {
+            return Ok(());
+        }
+        Err(refuse(
+            ValidationCode::AlreadyDecided,
+            format!(
+                "{} has rejected the proposal at height {}, and this approval was signed before that: approve again to replace the rejection",
+                rejection.member, rejection.height
+            ),
+        ))
+    }
+
     /// An actor that gets other authorities must not lose its say by a mistake: they have issued the certificate, too, that it
     /// approves them with.
     fn check_own_authorities(&self, proposal: &GovernanceProposal, next: &InForce) -> Judged<()> {
-        let own = self.certificate(&self.certificate)?;
+        let own = self.own_certificate()?;
         let actor = &self.caller.sender.actor;
         let issued = own.is_some_and(|own| own.check_issued(next).is_ok());
         if issued || !proposal.needs_consent_of(actor) {
@@ -231,8 +255,13 @@ impl Governance<'_> {
 
     /// Whether a proposal revokes the key that this call is signed with.
     fn is_revoked_by(&self, proposal: &GovernanceProposal) -> Result<bool, ExecutionError> {
-        let own = self.certificate(&self.certificate)?;
+        let own = self.own_certificate()?;
         Ok(own.is_some_and(|own| proposal.revokes(&own.key_digest())))
+    }
+
+    /// The certificate that this call is signed with.
+    fn own_certificate(&self) -> Result<Option<Certificate>, ExecutionError> {
+        self.certificate(&self.envelope.signature().certificate)
     }
 
     /// A certificate that is on the ledger.
@@ -367,7 +396,7 @@ impl Governance<'_> {
     fn vote(&self, approves: bool) -> GovernanceVote {
         GovernanceVote {
             member: (*self.caller.sender).clone(),
-            certificate: self.certificate,
+            certificate: self.envelope.signature().certificate,
             transaction: self.caller.transaction,
             height: self.caller.height,
             approves,

@@ -13,8 +13,7 @@ pub fn own_request(node: &Node, function: &str, argument: Vec<u8>) -> Bytes {
         function: function.to_owned(),
         argument,
     };
-    let life = node.config().limits.request_lifetime_blocks / 2;
-    let expires_at = node.newest().header.height.saturating_add(life.max(1));
+    let expires_at = node.config().limits.request_expiry(node.newest().header.height);
     // A nonce needs to be another one each time, not a secret.
     let mut nonce = [0; 16];
     let unique = Domain::Value.hash(&now_nano().to_be_bytes());

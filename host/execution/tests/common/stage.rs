@@ -39,7 +39,7 @@ impl<'a> Stage<'a> {
 
     pub fn signed(&mut self, admin: &Identity, call: Call) -> Envelope {
         self.nonce += 1;
-        let expires_at = self.height() + 50;
+        let expires_at = self.peers[0].config().limits.request_expiry(self.height());
         self.orderer.request_by(admin, self.nonce, expires_at, call)
     }
 

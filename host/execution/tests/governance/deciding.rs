@@ -275,6 +275,33 @@ fn an_actor_takes_its_vote_back_before_it_is_decided() {
 }
 
 #[test]
+fn an_approval_that_was_kept_back_does_not_replace_a_later_rejection() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        let majority = Change::Policies {
+            finality: Policy::Majority,
+            lifecycle: Policy::Majority,
+        };
+        decide(&mut stage, vec![majority], Vec::new());
+        let [developer, _] = &members.others;
+        let proposal = stage.proposal([limits(|limits| limits.block_max_transactions = 7)], 40);
+        let id = proposal.id();
+        assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::Valid);
+        let kept_back = stage.signed(developer, approve(id));
+        assert_eq!(stage.call(developer, reject(id)).0, ValidationCode::Valid);
+
+        let (code, why) = stage.block(vec![kept_back]).remove(0);
+        assert_eq!(code, ValidationCode::AlreadyDecided, "{why}");
+        assert_eq!(stage.record(&id).outcome, ProposalStatus::Open);
+
+        assert_eq!(stage.call(developer, approve(id)).0, ValidationCode::Valid);
+        let from_height = stage.height() + 1;
+        assert_eq!(stage.record(&id).outcome, ProposalStatus::Active { from_height });
+    });
+}
+
+#[test]
 fn the_name_of_an_actor_that_was_removed_is_nobody_elses() {
     deep(|| {
         let members = Members::new(Limits::default());
