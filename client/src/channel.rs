@@ -5,9 +5,10 @@ use crate::error::ClientError;
 use crate::hearing::{Hearing, behind};
 use crate::remedy::tcp_reason;
 use crate::status_details::Channel;
+use crate::threads::Threads;
 use crate::tls_reason::{tls_kind, tls_reason};
 use crate::transport::{Trouble, WatchedStream};
-use e2l_identity::Trust;
+use e2l_identity::{Trust, URGENT_ALPN};
 use e2l_ledger::{Certificate, Member};
 use futures::FutureExt;
 use hyper_util::rt::TokioIo;
@@ -16,6 +17,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::net::TcpStream;
+use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::ClientConfig;
@@ -49,6 +51,8 @@ pub struct Target {
     answer: Duration,
     /// After how much silence a connection is given up.
     silence: Option<Duration>,
+    /// Where its connections run; `None` for the runtime of the caller.
+    runtime: Option<Handle>,
 }
 
 impl Target {
@@ -80,6 +84,7 @@ impl Target {
             received: Arc::default(),
             answer: FROZEN,
             silence: None,
+            runtime: None,
         })
     }
 
@@ -102,6 +107,15 @@ impl Target {
         self.answer = behind(CONNECTION_WINDOW);
         self.silence = Some(KEEP_ALIVE + FROZEN_OR_BUSY);
         self.received = Arc::default();
+        self
+    }
+
+    /// For a peer's calls that no other call may delay. The other side serves them on a thread of their own. On this side
+    /// [`connect_lazy`] runs the connection on `threads`, and calls fail once those are dropped.
+    pub fn for_urgent_calls(mut self, threads: &Threads) -> Self {
+        let protocols = &mut Arc::make_mut(&mut self.tls).alpn_protocols;
+        protocols.insert(0, URGENT_ALPN.to_vec());
+        self.runtime = Some(threads.handle().clone());
         self
     }
 
@@ -251,6 +265,8 @@ pub async fn connect(target: &Target) -> Result<Channel, ClientError> {
 /// # Errors
 /// [`ClientError::Address`].
 pub fn connect_lazy(target: &Target) -> Result<Channel, ClientError> {
+    // A channel starts a task on the current runtime, and that task opens all its connections.
+    let _entered = target.runtime.as_ref().map(Handle::enter);
     let connecting = target.clone();
     let connector = tower::service_fn(move |_: Uri| connecting.clone().open());
     Ok(Channel(target.endpoint()?.connect_with_connector_lazy(connector)))

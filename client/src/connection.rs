@@ -3,6 +3,8 @@
 use crate::admission::Admitted;
 use crate::caller::Caller;
 use crate::hearing::Hearing;
+use crate::share::Share;
+use e2l_identity::URGENT_ALPN;
 use futures::future::BoxFuture;
 use std::io;
 use std::os::fd::AsFd;
@@ -52,6 +54,16 @@ impl TlsConnection {
     /// Who is at the other end.
     pub fn caller(&self) -> &Caller {
         &self.caller
+    }
+
+    /// Whether a peer has opened it [for urgent calls](crate::Target::for_urgent_calls).
+    pub(crate) fn is_urgent(&self) -> bool {
+        self.caller.is_peer() && self.inner.get_ref().1.alpn_protocol() == Some(URGENT_ALPN)
+    }
+
+    /// Makes its calls count against this share, in place of the caller's own.
+    pub(crate) fn set_share(&mut self, share: Share) {
+        self.caller.share = share;
     }
 
     /// Has the current runtime watch the socket, in place of the one that accepted it. That saves a change of threads for each message.

@@ -5,6 +5,8 @@ use crate::channel::{CONNECTION_WINDOW, STREAM_WINDOW};
 use crate::connection::TlsConnection;
 use crate::hearing::behind;
 use crate::incoming::TlsIncoming;
+use crate::share::{Quota, Share};
+use crate::threads::Threads;
 use crate::wire::ledger_server::{Ledger, LedgerServer};
 use crate::wire::peering_server::{Peering, PeeringServer};
 use axum::middleware::from_fn;
@@ -13,7 +15,6 @@ use futures::future::join_all;
 use std::collections::hash_map::{Entry, HashMap};
 use std::io;
 use std::time::Duration;
-use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -70,7 +71,9 @@ fn server((stream, connection): Windows) -> Server {
 /// to end; streams without an end, such as followed events, are cut off.
 ///
 /// Each actor's connections are served by threads of their own. However many an actor opens, and whatever it sends, the others' calls
-/// do not wait in a queue with them. A peer that answered late would be taken for absent.
+/// do not wait in a queue with them. A peer that answered late would be taken for absent. The
+/// [urgent calls](crate::Target::for_urgent_calls) of an actor's peer have another thread and another quota: its ordinary calls may
+/// wait for a lock that a third actor's calls hold.
 ///
 /// # Errors
 /// The system gives no threads; accepting itself does not fail.
@@ -81,12 +84,13 @@ pub async fn serve(
     grace: Duration,
 ) -> io::Result<()> {
     let routes = Routes::from(routes.into_axum_router().layer(from_fn(bounded)));
-    let mut actors: HashMap<String, ActorServer> = HashMap::new();
+    let mut actors: HashMap<(String, bool), ActorServer> = HashMap::new();
     let sorting = async {
         while let Some(Ok(connection)) = incoming.next().await {
-            let server = match actors.entry(connection.caller().actor().to_owned()) {
+            let is_urgent = connection.is_urgent();
+            let server = match actors.entry((connection.caller().actor().to_owned(), is_urgent)) {
                 Entry::Occupied(known) => known.into_mut(),
-                Entry::Vacant(new) => new.insert(ActorServer::start(&routes)?),
+                Entry::Vacant(new) => new.insert(ActorServer::start(&routes, is_urgent)?),
             };
             server.take(connection);
         }
@@ -102,10 +106,11 @@ pub async fn serve(
     Ok(())
 }
 
-/// Serves the connections of one actor, on a runtime of its own. Dropping it closes them.
+/// Serves one actor's ordinary connections, or its urgent ones, on threads of their own. Dropping it closes them.
 struct ActorServer {
-    /// `None` only while it is dropped.
-    runtime: Option<Runtime>,
+    _threads: Threads,
+    /// What all its connections share if they are urgent.
+    urgent_share: Option<Share>,
     peers: mpsc::UnboundedSender<TlsConnection>,
     others: mpsc::UnboundedSender<TlsConnection>,
     stopping: watch::Sender<bool>,
@@ -113,21 +118,22 @@ struct ActorServer {
 }
 
 impl ActorServer {
-    fn start(routes: &Routes) -> io::Result<Self> {
-        let runtime = Builder::new_multi_thread()
-            .thread_name("serve-actor")
-            .enable_all()
-            .build()?;
+    fn start(routes: &Routes, is_urgent: bool) -> io::Result<Self> {
+        let threads = match is_urgent {
+            true => Threads::one("serve-urgent")?,
+            false => Threads::per_core("serve-actor")?,
+        };
         let (stopping, mut servers) = (watch::Sender::new(false), JoinSet::new());
         let [peers, others] = [OF_PEERS, OF_OTHERS].map(|windows| {
             // The number of connections is bounded where they are accepted.
             let (sender, connections) = mpsc::unbounded_channel();
             let served = serve_those(routes.clone(), windows, connections, stopping.subscribe());
-            servers.spawn_on(served, runtime.handle());
+            servers.spawn_on(served, threads.handle());
             sender
         });
         Ok(Self {
-            runtime: Some(runtime),
+            _threads: threads,
+            urgent_share: is_urgent.then(|| Share::new(Quota::of_member(), Quota::of_member())),
             peers,
             others,
             stopping,
@@ -135,7 +141,10 @@ impl ActorServer {
         })
     }
 
-    fn take(&self, connection: TlsConnection) {
+    fn take(&self, mut connection: TlsConnection) {
+        if let Some(share) = &self.urgent_share {
+            connection.set_share(share.clone());
+        }
         let to = match connection.caller().is_peer() {
             true => &self.peers,
             false => &self.others,
@@ -148,15 +157,6 @@ impl ActorServer {
     async fn stop(&mut self) {
         self.stopping.send_replace(true);
         while self.servers.join_next().await.is_some() {}
-    }
-}
-
-impl Drop for ActorServer {
-    fn drop(&mut self) {
-        // A runtime that is simply dropped waits for its threads, and an asynchronous task must not wait.
-        if let Some(runtime) = self.runtime.take() {
-            runtime.shutdown_background();
-        }
     }
 }
 

@@ -3,7 +3,7 @@
 
 use crate::support;
 
-use e2l_client::{IncomingLimits, LedgerClient, Target, connect, wire};
+use e2l_client::{IncomingLimits, LedgerClient, Target, Threads, connect, connect_lazy, wire};
 use futures::future::join_all;
 use h2::client::{ResponseFuture, SendRequest};
 use prost::Message;
@@ -314,4 +314,38 @@ async fn an_actor_that_occupies_its_threads_delays_no_other_actor() {
     let answer = client(&network, &[&peer]).status().await;
     peer.behaviour.is_stuck.store(false, Ordering::SeqCst);
     answer.unwrap();
+}
+
+#[tokio::test]
+async fn an_urgent_call_waits_neither_for_the_threads_nor_for_the_quota_of_its_caller() {
+    let network = Network::new(&["provider", "developer"]);
+    let peer = TestPeer::start(&network, "provider");
+    peer.behaviour.is_stuck.store(true, Ordering::SeqCst);
+    let tls = network.client("developer", "peer", "peer");
+    for _ in 0..32 {
+        let stuck = LedgerClient::new(vec![peer.address()], &tls, options()).unwrap();
+        tokio::spawn(async move { stuck.status().await });
+    }
+    while peer.behaviour.calls.load(Ordering::SeqCst) == 0 {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    // The other calls are on their way.
+    tokio::time::sleep(Duration::from_millis(500)).await;
+
+    let threads = Threads::one("urgent").unwrap();
+    let target = Target::new(&peer.socket.to_string(), tls).unwrap();
+    let channel = connect_lazy(&target.for_urgent_calls(&threads)).unwrap();
+    let (answered, answer) = std::sync::mpsc::channel();
+    std::thread::spawn(move || {
+        let mut stub = wire::ledger_client::LedgerClient::new(channel);
+        let query = wire::QueryRequest {
+            function: "echo".to_owned(),
+            ..Default::default()
+        };
+        answered.send(futures::executor::block_on(stub.query(query)))
+    });
+    // This blocks the caller's only worker as well.
+    let answer = answer.recv_timeout(Duration::from_secs(30));
+    peer.behaviour.is_stuck.store(false, Ordering::SeqCst);
+    answer.expect("an answer in time").unwrap();
 }

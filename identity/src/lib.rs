@@ -33,6 +33,6 @@ pub use network::{ActorPlan, ChaincodePlan, JoinPlan, NetworkPlan, create_networ
 pub use presented::Presented;
 pub use refusal::CertificateRefused;
 pub use source::{IdentityOrigin, IdentitySource};
-pub use tls::{client_config, introduction_config, server_config};
+pub use tls::{URGENT_ALPN, client_config, introduction_config, server_config};
 pub use trust::{ExpectedPeer, StaticTrust, Trust};
 pub use workload::{Wanted, WorkloadApi, WorkloadOptions};

@@ -10,7 +10,7 @@ use e2l_client::wire::{
     FetchProposalRequest, ForwardReply, ForwardRequest, GetBlockReply, RaftReply, RaftRequest, StandingReply,
     StandingRequest, SubmitRequest,
 };
-use e2l_client::{Channel, ClientError, MAX_MESSAGE_BYTES, Target, connect_lazy};
+use e2l_client::{Channel, ClientError, MAX_MESSAGE_BYTES, Target, Threads, connect_lazy};
 use e2l_ledger::{ActorConfig, PeerConfig, StateKey};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -43,10 +43,12 @@ fn patience(bytes: usize) -> Duration {
     CALL_TIMEOUT + Duration::from_millis((bytes / (SLOWEST_LINE / 1000)) as u64)
 }
 
-/// Two connections to one peer. On a slow line a block or a contract takes seconds: elections, heartbeats and votes must not
+/// Three connections to one peer. On a slow line a block or a contract takes seconds: elections, heartbeats and votes must not
 /// wait behind it.
 #[derive(Clone)]
 pub struct Lines {
+    /// For cross-checks alone. A late answer to one can fork the ledger.
+    urgent: Channel,
     /// For what is small and must come soon.
     quick: Channel,
     /// For everything else.
@@ -54,8 +56,9 @@ pub struct Lines {
 }
 
 impl Lines {
-    fn to(quick: &Target, bulk: &Target) -> Result<Self, ClientError> {
+    fn to(urgent: &Target, quick: &Target, bulk: &Target) -> Result<Self, ClientError> {
         Ok(Self {
+            urgent: connect_lazy(urgent)?,
             quick: connect_lazy(quick)?,
             bulk: connect_lazy(bulk)?,
         })
@@ -69,6 +72,8 @@ pub struct Link {
     /// Its peer.
     pub peer: PeerConfig,
     target: Target,
+    /// The same, for cross-checks.
+    urgent: Target,
     /// The same, for what is large.
     bulk: Target,
     lines: watch::Sender<Lines>,
@@ -77,17 +82,24 @@ pub struct Link {
 }
 
 impl Link {
-    /// To an actor's peer; connects when it is first used.
+    /// To an actor's peer; connects when it is first used. The connection for cross-checks runs on `threads`.
     ///
     /// # Errors
-    /// Its address is none.
-    pub fn to(actor: &ActorConfig, peer: &PeerConfig, target: Target) -> Result<Self, ClientError> {
+    /// Its address is not valid.
+    pub fn to(
+        actor: &ActorConfig,
+        peer: &PeerConfig,
+        target: Target,
+        threads: &Threads,
+    ) -> Result<Self, ClientError> {
+        let urgent = target.clone().for_urgent_calls(threads);
         let bulk = target.clone().for_large_messages();
         Ok(Self {
             actor: actor.name.clone(),
             peer: peer.clone(),
-            lines: watch::Sender::new(Lines::to(&target, &bulk)?),
+            lines: watch::Sender::new(Lines::to(&urgent, &target, &bulk)?),
             target,
+            urgent,
             bulk,
             slow: Mutex::default(),
         })
@@ -122,7 +134,7 @@ impl Link {
     /// have to execute the block from which on it trusts it. Calls under way end on the old ones.
     pub async fn renew(self: Arc<Self>) {
         for _ in 0..RENEWAL_TRIES {
-            let Ok(lines) = Lines::to(&self.target, &self.bulk) else {
+            let Ok(lines) = Lines::to(&self.urgent, &self.target, &self.bulk) else {
                 return;
             };
             let answer = within(CALL_TIMEOUT, peering(&lines.quick).standing(StandingRequest {})).await;
@@ -139,6 +151,10 @@ impl Link {
         }
         // It is away: when it is back, whatever connects shows the new certificate.
         tracing::debug!(peer = %self.actor, "the old connection stays until it breaks");
+    }
+
+    fn urgent(&self) -> PeeringClient<Channel> {
+        peering(&self.lines.borrow().urgent)
     }
 
     fn quick(&self) -> PeeringClient<Channel> {
@@ -318,7 +334,7 @@ impl Link {
         request: CrossCheckRequest,
         limit: Duration,
     ) -> Result<CrossCheckReply, Status> {
-        within(limit, self.quick().cross_check(request)).await
+        within(limit, self.urgent().cross_check(request)).await
     }
 
     /// Asks what the peer was told about a height, and says what this one was told.

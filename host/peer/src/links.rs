@@ -6,7 +6,7 @@ use crate::election::hear_vote;
 use crate::node::Node;
 use bytes::Bytes;
 use e2l_client::wire::RaftRequest;
-use e2l_client::{ClientError, Target};
+use e2l_client::{ClientError, Target, Threads};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, Transport, TransportError};
 use e2l_ledger::{ActorConfig, Member, PeerConfig};
 use futures::FutureExt;
@@ -27,6 +27,8 @@ pub struct Links {
     node: Arc<Node>,
     tls: Arc<ClientConfig>,
     peers: RwLock<Peers>,
+    /// Runs the connections for cross-checks, and nothing else.
+    urgent: Threads,
 }
 
 #[derive(Default)]
@@ -39,15 +41,19 @@ struct Peers {
 
 impl Links {
     /// Prepares a link to every other voting peer of the configuration; each connects when it is first used.
-    pub fn new(node: &Arc<Node>, tls: &Arc<ClientConfig>) -> Arc<Self> {
+    ///
+    /// # Errors
+    /// The system gives no thread.
+    pub fn new(node: &Arc<Node>, tls: &Arc<ClientConfig>) -> std::io::Result<Arc<Self>> {
         let links = Self {
             node: node.clone(),
             tls: tls.clone(),
             peers: RwLock::default(),
             fetches: Arc::default(),
+            urgent: Threads::one("ask-urgent")?,
         };
         links.follow_configuration();
-        Arc::new(links)
+        Ok(Arc::new(links))
     }
 
     /// Links to the peers that vote, and to those whose votes are still needed, no others. Those that stay where they are
@@ -94,7 +100,7 @@ impl Links {
         let target = Target::new(&peer.address, self.tls.clone())?
             .expecting(member)
             .following(self.node.clone());
-        Ok(Arc::new(Link::to(actor, peer, target)?))
+        Ok(Arc::new(Link::to(actor, peer, target, &self.urgent)?))
     }
 
     /// The link to a Raft id.

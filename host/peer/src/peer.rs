@@ -6,7 +6,7 @@ use crate::chain::Chain;
 use crate::chain_query::QueryThreads;
 use crate::chain_thread::ChainThread;
 use crate::components::ComponentDirectory;
-use crate::cross_check::recall_silent;
+use crate::cross_check::{keep_connected, recall_silent};
 use crate::divergence::report_divergence;
 use crate::forwarder::forward;
 use crate::join::join;
@@ -134,7 +134,7 @@ impl Peer {
 
         let trust: Arc<dyn e2l_identity::Trust> = node.clone();
         let tls = client_config(&identity, trust.clone(), ExpectedPeer::Any)?;
-        let links = Links::new(&node, &tls);
+        let links = Links::new(&node, &tls)?;
         let introduction = introduction_config(&identity, identity.network())?;
         node.run(get_introduced(node.clone(), links.clone(), introduction));
         // What is restored is endorsed again.
@@ -309,6 +309,7 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(watch_silence(node.clone()));
     node.run(prove_missed(node.clone(), links.clone()));
     node.run(shorten_proofs(node.clone(), links.clone()));
+    node.run(keep_connected(links.clone()));
     node.run(recall_silent(node.clone(), links.clone()));
     node.run(learn_finality(node.clone(), links.clone()));
     node.run(finalize_changes(node.clone(), links.clone()));

@@ -21,6 +21,8 @@ const DISSENTING: Duration = Duration::from_secs(15);
 const LOOK: Duration = Duration::from_millis(100);
 /// How often a peer that did not answer is tried again.
 const RECALL: Duration = Duration::from_millis(250);
+/// How often an empty question keeps the connection for cross-checks open.
+const RECONNECT: Duration = Duration::from_secs(1);
 
 /// Asks these peers at once, and returns the rivals that they name. Without `proposals` it asks what they have executed at that
 /// height. A peer that did not answer last time is left out, unless it has signed another proposal.
@@ -89,5 +91,18 @@ pub async fn recall_silent(node: Arc<Node>, links: Arc<Links>) {
             .iter()
             .filter(|link| node.intentions.is_silent(link.peer.raft_id));
         join_all(silent.map(|link| ask(&node, link, 0, &[]))).await;
+    }
+}
+
+/// Keeps the connections for cross-checks open, so that no question has to wait for a handshake. A leader and its followers may not ask
+/// each other for days. Runs until the process ends.
+pub async fn keep_connected(links: Arc<Links>) {
+    loop {
+        let links = links.all();
+        let questions = links
+            .iter()
+            .map(|link| link.cross_check(CrossCheckRequest::default(), RECONNECT));
+        // Only `ask` decides who is silent.
+        tokio::join!(join_all(questions), tokio::time::sleep(RECONNECT));
     }
 }
