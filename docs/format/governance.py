@@ -390,9 +390,11 @@ def may_prepare(proposal, config, height, prepared):
 class Caller:
     """Who calls, and where."""
 
-    def __init__(self, sender, transaction, height, certificate, time=0):
+    def __init__(self, sender, transaction, height, certificate, time=0, expires=None):
         ((self.actor, self.role, self.name), self.member_bytes) = sender
         self.transaction, self.height, self.certificate, self.time = transaction, height, certificate, time
+        # The last height of its request; None in a batch.
+        self.expires = expires
 
 
 class Governance:
@@ -504,6 +506,10 @@ class Governance:
         own = self.certificates[caller.certificate].key_digest.hex()
         require(approves or not any(own in keys for keys in record.proposal.of(REVOKES)), ROLE)
         record.votes = {actor: vote for actor, vote in record.votes.items() if self.stands(vote, epoch.config)}
+        earlier = record.votes.get(caller.actor)
+        if approves and record.is_open(caller.height) and earlier and not earlier[1]:
+            (rejected_at,) = struct.unpack("<Q", earlier[0][-8:])
+            require(caller.expires >= rejected_at + epoch.config["limits"]["request_lifetime_blocks"] // 2, REJECTED)
         verdict = record.vote(caller, approves, epoch, self.may_decide_alone(record.proposal, caller))
         if approves:
             self.check_own_authorities(record.proposal, caller, self.apply(record.proposal, epoch.config, caller.height + 1))

@@ -539,7 +539,7 @@ class Audit:
                     "<QQI", statement["incarnation"], statement["sequence"], number)
                 identity = digest("transaction id", statement["network"] + statement["sender"][1] + place)
                 hold(results[index][0] == identity, f"transaction {index}: its result is another's")
-                self.call(call, statement["sender"], results[index], index, signature[0])
+                self.call(call, statement["sender"], results[index], index, signature[0], statement.get("expires"))
                 index += 1
             failed = sum(code not in (VALID, WITNESS) for _, code, *_ in results[first:index])
             if kind == 0 and failed:
@@ -550,11 +550,11 @@ class Audit:
         hold(index == len(results), f"transaction {index}: it is the result of nothing")
         return refused_bytes
 
-    def call(self, call, sender, result, index, certificate):
+    def call(self, call, sender, result, index, certificate, expires):
         identity, code, _, output = result
         name, function, argument = call
         if name == governance.NAME:
-            return self.govern(function, argument, (sender, certificate), result, index)
+            return self.govern(function, argument, (sender, certificate, expires), result, index)
         definition = governance.named(self.config["chaincodes"], name)
         hold((code == NOT_ACTIVE) == (definition is None),
              f"transaction {index}: whether chaincode {name} is active is another matter")
@@ -581,12 +581,12 @@ class Audit:
             space.keep()
 
     def govern(self, function, argument, signer, result, index):
-        (sender, certificate), (identity, code, fuel, output) = signer, result
+        (sender, certificate, expires), (identity, code, fuel, output) = signer, result
         # What is no contract peers find by compiling it. Then it is refused, and all the rest must be right all the same.
         if governance.NOT_A_COMPONENT <= code <= governance.NOT_A_CONTRACT:
             hold(function == "propose" and fuel == 0, f"transaction {index}: it brings no component")
             return
-        caller = governance.Caller(sender, identity, self.height, certificate, self.time)
+        caller = governance.Caller(sender, identity, self.height, certificate, self.time, expires)
         before = len(self.governance.approved)
         try:
             expected, said = VALID, self.governance.call(caller, function, argument, self.epoch).encode()

@@ -215,7 +215,7 @@ impl Governance<'_> {
             return Ok(());
         }
         Err(refuse(
-            ValidationCode::AlreadyDecided,
+            ValidationCode::ContractRejected,
             format!(
                 "{} has rejected the proposal at height {}, and this approval was signed before that: approve again to replace the rejection",
                 rejection.member, rejection.height

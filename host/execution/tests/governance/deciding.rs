@@ -292,7 +292,8 @@ fn an_approval_that_was_kept_back_does_not_replace_a_later_rejection() {
         assert_eq!(stage.call(developer, reject(id)).0, ValidationCode::Valid);
 
         let (code, why) = stage.block(vec![kept_back]).remove(0);
-        assert_eq!(code, ValidationCode::AlreadyDecided, "{why}");
+        assert_eq!(code, ValidationCode::ContractRejected, "{why}");
+        assert!(why.contains("approve again"), "{why}");
         assert_eq!(stage.record(&id).outcome, ProposalStatus::Open);
 
         assert_eq!(stage.call(developer, approve(id)).0, ValidationCode::Valid);
