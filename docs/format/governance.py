@@ -302,7 +302,7 @@ class Record:
         verdict = self.verdict(epoch, alone)
         if verdict and not approves:
             verdict = None
-        require(not earlier or earlier[1] is not approves or verdict is not None, ALREADY_DECIDED)
+        require(not (earlier and earlier[1] and approves) or verdict is not None, ALREADY_DECIDED)
         return verdict
 
     def said(self, actors, approves):

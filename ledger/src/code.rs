@@ -94,7 +94,7 @@ codes! {
     NotAContract = 123, "NOT_A_CONTRACT", "implement the world event2ledger:ledger/contract of wit/ledger.wit";
     /// There is no such proposal.
     UnknownProposal = 124, "UNKNOWN_PROPOSAL", "name a proposal that `e2l proposal list` shows";
-    /// The actor has said the same of the proposal before.
+    /// The actor has approved the proposal before.
     AlreadyDecided = 125, "ALREADY_DECIDED", "nothing to do: its decision counts already";
     /// The proposal's last height has passed.
     ProposalExpired = 126, "PROPOSAL_EXPIRED", "propose it anew, with a later last height";

@@ -99,7 +99,8 @@ impl ProposalRecord {
     /// whose certificates are not trusted any more must be taken out first. For `alone` see [`verdict`](Self::verdict).
     ///
     /// # Errors
-    /// It is closed or has expired, the actor has no say, or has said the same before and nothing comes of it.
+    /// It is closed or has expired, the actor has no say, or has approved it before and nothing comes of it. A rejection may be
+    /// repeated: its new height takes back the approvals that were signed since the first one.
     pub fn vote(&mut self, vote: Vote, config: &NetworkConfig, alone: bool) -> Result<Verdict, Refused> {
         let undecided = matches!(self.outcome, ProposalStatus::Open | ProposalStatus::Expired);
         if !undecided {
@@ -128,13 +129,11 @@ impl ProposalRecord {
             verdict => verdict,
         };
         match earlier {
-            Some(earlier) if earlier.approves == approves && verdict == Verdict::Undecided => Err(Refused {
+            Some(earlier) if earlier.approves && approves && verdict == Verdict::Undecided => Err(Refused {
                 code: ValidationCode::AlreadyDecided,
                 reason: format!(
-                    "{} has {} the proposal for `{actor}` at height {}",
-                    earlier.member,
-                    if approves { "approved" } else { "rejected" },
-                    earlier.height
+                    "{} has approved the proposal for `{actor}` at height {}",
+                    earlier.member, earlier.height
                 ),
             }),
             _ => Ok(verdict),

@@ -288,13 +288,15 @@ fn an_approval_that_was_kept_back_does_not_replace_a_later_rejection() {
         let proposal = stage.proposal([limits(|limits| limits.block_max_transactions = 7)], 40);
         let id = proposal.id();
         assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::Valid);
-        let kept_back = stage.signed(developer, approve(id));
-        assert_eq!(stage.call(developer, reject(id)).0, ValidationCode::Valid);
-
-        let (code, why) = stage.block(vec![kept_back]).remove(0);
-        assert_eq!(code, ValidationCode::ContractRejected, "{why}");
-        assert!(why.contains("approve again"), "{why}");
-        assert_eq!(stage.record(&id).outcome, ProposalStatus::Open);
+        // The second time the actor has rejected before, too.
+        for _ in 0..2 {
+            let kept_back = stage.signed(developer, approve(id));
+            assert_eq!(stage.call(developer, reject(id)).0, ValidationCode::Valid);
+            let (code, why) = stage.block(vec![kept_back]).remove(0);
+            assert_eq!(code, ValidationCode::ContractRejected, "{why}");
+            assert!(why.contains("approve again"), "{why}");
+            assert_eq!(stage.record(&id).outcome, ProposalStatus::Open);
+        }
 
         assert_eq!(stage.call(developer, approve(id)).0, ValidationCode::Valid);
         let from_height = stage.height() + 1;
