@@ -3,7 +3,7 @@
 use crate::caller::Caller;
 use crate::outlet::Outlet;
 use crate::serve::MAX_MESSAGE_BYTES;
-use crate::share::{PLACE, Place, Share, Taken};
+use crate::share::{PLACE, Place};
 use crate::status::{refusal, refusal_status};
 use crate::wire::refusal::Reason;
 use axum::body::{Body, Bytes, HttpBody};
@@ -21,6 +21,12 @@ use tonic::codegen::StdError;
 
 /// Calls whose answer is a stream.
 const STREAMS: [&str; 4] = ["/Submit", "/Events", "/Announce", "/FetchBlocks"];
+/// KiB of a call's buffer that count against no quota, so that short messages are never refused.
+const FREE_KIB: usize = 16;
+/// A buffer counts in steps of so many KiB.
+const STEP_KIB: usize = 16;
+/// A stream whose buffer has more KiB is ended when buffers are scarce.
+const LARGE_KIB: usize = 64;
 
 /// Longest message of a call, bytes. A question stays in memory as long as it is answered, so only calls that bring data may be long.
 fn longest_message(path: &str) -> usize {
@@ -49,7 +55,7 @@ pub(crate) async fn bounded(request: Request, next: Next) -> Response {
         return refusal_status(&refusal(Reason::Busy, message)).into_http();
     };
     let longest = longest_message(request.uri().path());
-    let request = request.map(|body| Body::new(Question::new(body, share, longest)));
+    let request = request.map(|body| Body::new(Question::new(body, place.clone(), longest)));
     let response = PLACE.scope(place.clone(), next.run(request)).await;
     response.map(|body| Body::new(Answer::new(body, place, outlet)))
 }
@@ -63,9 +69,9 @@ struct Framing {
 }
 
 impl Framing {
-    /// Goes on over a piece; returns the length of a message that begins in it and does not end there.
-    fn pass(&mut self, mut piece: &[u8]) -> Option<usize> {
-        let mut begun = None;
+    /// Goes on over a piece. Returns the length of the longest message that begins in it, or 0.
+    fn pass(&mut self, mut piece: &[u8]) -> usize {
+        let mut longest = 0;
         while !piece.is_empty() {
             let passed = if self.left > 0 {
                 let passed = self.left.min(piece.len());
@@ -81,55 +87,64 @@ impl Framing {
                     let [_, length @ ..] = self.head;
                     self.left = u32::from_be_bytes(length) as usize;
                     self.known = 0;
-                    begun = Some(self.left);
+                    longest = longest.max(self.left);
                 }
                 passed
             };
             piece = &piece[passed..];
         }
-        begun.filter(|_| self.left > 0)
+        longest
+    }
+
+    fn is_between_messages(&self) -> bool {
+        self.left == 0 && self.known == 0
     }
 }
 
-/// What a caller sends. A message takes memory from its first byte on, and its caller may never send the last.
+/// What a caller sends. The gRPC library reserves a buffer for a message at its first byte, and never shrinks the buffer of a call. So a
+/// call's longest message counts against its caller's quota until the call has ended.
 struct Question {
     body: Body,
-    share: Share,
+    place: Place,
     /// Most bytes of one message.
     longest: usize,
     framing: Framing,
-    coming: Option<Taken>,
+    /// Size of the buffer that the call may have.
+    buffer_kib: usize,
 }
 
 impl Question {
-    fn new(body: Body, share: Share, longest: usize) -> Self {
+    fn new(body: Body, place: Place, longest: usize) -> Self {
         Self {
             body,
-            share,
+            place,
             longest,
             framing: Framing::default(),
-            coming: None,
+            buffer_kib: FREE_KIB,
         }
     }
 
     fn pass(&mut self, piece: &[u8]) -> Result<(), Status> {
-        let begun = self.framing.pass(piece);
-        if begun.is_some() || self.framing.left == 0 {
-            self.coming = None;
-        }
-        let Some(bytes) = begun else { return Ok(()) };
+        let bytes = self.framing.pass(piece);
         if bytes > self.longest {
             return Err(Status::out_of_range(format!(
                 "the message is too large: it has {bytes} bytes, the limit is: {} bytes",
                 self.longest
             )));
         }
-        self.coming = self.share.message(bytes);
-        if self.coming.is_none() {
-            let message = "too many bytes of unfinished messages of its caller wait here: send fewer at once";
+        let needed_kib = bytes.max(piece.len()).div_ceil(STEP_KIB << 10) * STEP_KIB;
+        if needed_kib > self.buffer_kib && !self.place.grow_buffer(needed_kib - self.buffer_kib) {
+            let message = "its caller's open calls hold too many bytes of messages here: send fewer at once";
             return Err(refusal_status(&refusal(Reason::Busy, message)));
         }
+        self.buffer_kib = self.buffer_kib.max(needed_kib);
         Ok(())
+    }
+
+    /// Whether no more messages are read, so that the call ends and frees its buffer. Otherwise streams that have each had one long
+    /// message could keep all room for ever. What was read is still answered, and the caller opens another stream.
+    fn must_make_room(&self) -> bool {
+        self.buffer_kib > LARGE_KIB && self.framing.is_between_messages() && self.place.are_buffers_scarce()
     }
 }
 
@@ -141,6 +156,9 @@ impl HttpBody for Question {
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, StdError>>> {
+        if self.must_make_room() {
+            return Poll::Ready(None);
+        }
         let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
         if let Some(Ok(frame)) = &frame
             && let Some(data) = frame.data_ref()
@@ -230,10 +248,10 @@ mod tests {
         let all = [message(3), message(0), message(200)].concat();
         for size in 1..=all.len() {
             let mut framing = Framing::default();
-            let begun: Vec<usize> = all.chunks(size).filter_map(|piece| framing.pass(piece)).collect();
-            assert_eq!((framing.left, framing.known), (0, 0));
-            // Whole ones in one piece need no room of their own.
-            assert!(size >= all.len() || begun.contains(&200), "{size}: {begun:?}");
+            let lengths = all.chunks(size).map(|piece| framing.pass(piece));
+            let begun: Vec<usize> = lengths.filter(|length| *length > 0).collect();
+            assert!(framing.is_between_messages());
+            assert!(begun.contains(&200), "{size}: {begun:?}");
             assert!(size > 1 || begun == [3, 200], "{begun:?}");
         }
     }

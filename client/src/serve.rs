@@ -133,7 +133,7 @@ impl ActorServer {
         });
         Ok(Self {
             _threads: threads,
-            urgent_share: is_urgent.then(|| Share::new(Quota::of_member(), Quota::of_member())),
+            urgent_share: is_urgent.then(|| Share::new(Quota::of_urgent(), Quota::of_urgent())),
             peers,
             others,
             stopping,

@@ -1,7 +1,7 @@
 //! What callers may take of a server at once: no member exhausts the others, and no actor by issuing itself more members.
 
 use e2l_ledger::{Member, Role};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::{JoinError, JoinHandle};
 
@@ -40,6 +40,9 @@ impl Group {
     }
 }
 
+/// What all members of a group may keep in the buffers of their calls, MiB.
+const GROUP_BUFFERS_MIB: usize = 256;
+
 /// What one member, or one group, may take at once.
 #[derive(Debug)]
 pub(crate) struct Quota {
@@ -49,22 +52,28 @@ pub(crate) struct Quota {
     streams: Arc<Semaphore>,
     /// Threads that read the disk, or compute.
     threads: Arc<Semaphore>,
-    /// KiB of messages that have begun to come.
-    coming: Arc<Semaphore>,
+    /// KiB of buffers for the messages of calls.
+    buffers: Arc<Semaphore>,
 }
 
 impl Quota {
-    fn new(calls: usize, streams: usize, threads: usize, coming_mib: usize) -> Arc<Self> {
+    fn new(calls: usize, streams: usize, threads: usize, buffers_mib: usize) -> Arc<Self> {
         Arc::new(Self {
             calls: Arc::new(Semaphore::new(calls)),
             streams: Arc::new(Semaphore::new(streams)),
             threads: Arc::new(Semaphore::new(threads)),
-            coming: Arc::new(Semaphore::new(coming_mib << 10)),
+            buffers: Arc::new(Semaphore::new(buffers_mib << 10)),
         })
     }
 
     pub(crate) fn of_member() -> Arc<Self> {
-        Self::new(16, 64, 2, 64)
+        // The longest message fits beside a few others.
+        Self::new(16, 64, 2, 80)
+    }
+
+    /// Of an actor's urgent connections. They carry only short calls with one answer.
+    pub(crate) fn of_urgent() -> Arc<Self> {
+        Self::new(16, 0, 2, 0)
     }
 
     pub(crate) fn of_group(kind: Kind) -> Arc<Self> {
@@ -73,7 +82,7 @@ impl Quota {
             Kind::Collector => 4096,
             Kind::Peer | Kind::Reader => 128,
         };
-        Self::new(64, streams, 4, 256)
+        Self::new(64, streams, 4, GROUP_BUFFERS_MIB)
     }
 }
 
@@ -88,7 +97,7 @@ pub(crate) struct Share {
 type Kept = fn(&Quota) -> &Arc<Semaphore>;
 
 /// Taken of both quotas; dropping it gives it back.
-pub(crate) type Taken = [Option<OwnedSemaphorePermit>; 2];
+type Taken = [Option<OwnedSemaphorePermit>; 2];
 
 impl Share {
     pub(crate) fn new(member: Arc<Quota>, group: Arc<Quota>) -> Self {
@@ -122,13 +131,6 @@ impl Share {
         let taken = self.take_now(|quota| &quota.streams, 1)?;
         Some(Place::new(self, taken))
     }
-
-    /// Room for a message of so many bytes, if there is any now: what waits for it would fill the connection, and keep those from
-    /// coming that make room.
-    pub(crate) fn message(&self, bytes: usize) -> Option<Taken> {
-        let kib = u32::try_from(bytes.div_ceil(1 << 10)).unwrap_or(u32::MAX);
-        self.take_now(|quota| &quota.coming, kib)
-    }
 }
 
 tokio::task_local! {
@@ -145,12 +147,37 @@ pub(crate) struct Place(Arc<Held>);
 struct Held {
     share: Share,
     _taken: Taken,
+    buffer: Mutex<Vec<Taken>>,
 }
 
 impl Place {
     fn new(share: &Share, taken: Taken) -> Self {
         let share = share.clone();
-        Self(Arc::new(Held { share, _taken: taken }))
+        Self(Arc::new(Held {
+            share,
+            _taken: taken,
+            buffer: Mutex::default(),
+        }))
+    }
+
+    /// Takes so many more KiB for the call's buffer, until the call has ended. Returns false if they are not free now: a message that
+    /// waited for room would fill the connection, and hold up the messages that make room.
+    pub(crate) fn grow_buffer(&self, kib: usize) -> bool {
+        let kib = u32::try_from(kib).unwrap_or(u32::MAX);
+        let Some(taken) = self.0.share.take_now(|quota| &quota.buffers, kib) else {
+            return false;
+        };
+        self.0
+            .buffer
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push(taken);
+        true
+    }
+
+    /// Whether the caller's group has taken more than half of its room for buffers.
+    pub(crate) fn are_buffers_scarce(&self) -> bool {
+        self.0.share.group.buffers.available_permits() < (GROUP_BUFFERS_MIB << 10) / 2
     }
 
     /// That of the call which this task works for, if it works for one. Work that a caller who goes does not end must hold it until

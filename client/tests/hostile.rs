@@ -3,7 +3,10 @@
 
 use crate::support;
 
-use e2l_client::{IncomingLimits, LedgerClient, Target, Threads, connect, connect_lazy, wire};
+use e2l_client::{
+    ClientError, IncomingLimits, LedgerClient, SubmitReceiver, SubmitSender, Target, Threads, connect,
+    connect_lazy, wire,
+};
 use futures::future::join_all;
 use h2::client::{ResponseFuture, SendRequest};
 use prost::Message;
@@ -241,7 +244,7 @@ async fn messages_that_never_end_are_refused_when_they_would_take_too_much() {
             .unwrap();
         sender = sender.ready().await.unwrap();
         let (response, mut body) = sender.send_request(request, false).unwrap();
-        let length = (20_u32 << 20).to_be_bytes();
+        let length = (25_u32 << 20).to_be_bytes();
         let frame = [&[0], &length[..], &[7]].concat();
         body.send_data(frame.into(), false).unwrap();
         let mut answer = response.await.unwrap().into_body();
@@ -249,13 +252,51 @@ async fn messages_that_never_end_are_refused_when_they_would_take_too_much() {
             begun.push((body, answer));
             continue;
         }
-        // Three times 20 MiB are under way, and 64 is the most.
+        // Three times 25 MiB are under way, and 80 is the most.
         let trailers = answer.trailers().await.unwrap().unwrap();
         assert_eq!(trailers["grpc-status"], "8", "{trailers:?}");
     }
     // What is given up makes room.
     drop(begun);
     client(&network, &[&peer]).status().await.unwrap();
+}
+
+/// Opens a stream as this member of the provider, and sends one message of 25 MiB. Returns both ends of the stream once that is answered.
+async fn send_long_message(
+    (network, peer): (&Network, &TestPeer),
+    member: &str,
+) -> Result<(SubmitSender, SubmitReceiver), ClientError> {
+    let tls = network.client("provider", "collector", member);
+    let client = LedgerClient::new(vec![peer.address()], &tls, options())?;
+    let (sender, mut receiver) = client.submit_stream(8).await?.split();
+    sender.send(1, vec![7; 25 << 20].into()).await?;
+    receiver.recv().await?.expect("an answer");
+    Ok((sender, receiver))
+}
+
+#[tokio::test]
+async fn a_long_message_counts_for_as_long_as_its_stream_keeps_the_buffer() {
+    let network = Network::new(&["provider"]);
+    let peer = TestPeer::start(&network, "provider");
+    let send = |member| send_long_message((&network, &peer), member);
+    let mut open = Vec::new();
+    for _ in 0..3 {
+        open.push(send("greedy").await.unwrap());
+    }
+    let refused = send("greedy").await.err().expect("a member has 80 MiB");
+    assert!(refused.to_string().contains("too many bytes"), "{refused}");
+}
+
+#[tokio::test]
+async fn streams_that_have_had_long_messages_do_not_keep_the_room_of_their_actor() {
+    let network = Network::new(&["provider"]);
+    let peer = TestPeer::start(&network, "provider");
+    // An actor's collectors have 256 MiB.
+    let mut open = Vec::new();
+    for number in 0..12 {
+        let member = format!("host-{number}");
+        open.push(send_long_message((&network, &peer), &member).await.unwrap());
+    }
 }
 
 /// Answers every call of one connection with details that are no Base64, in the headers or in the trailers.
