@@ -8,6 +8,7 @@ use crate::followers::Followers;
 use crate::participation::{Participation, SharedParticipation};
 use crate::patience::Patience;
 use crate::rewind::{MAX_ABOVE_BLOCK, NOBODY};
+use crate::stall::Stall;
 use crate::state_machine::Progress;
 use crate::transport::{MessageKind, Transport};
 use crate::types::{TypeConfig, decode, encode};
@@ -35,6 +36,8 @@ const HOLD_BACK: Duration = Duration::from_secs(3);
 
 /// How long a leader waits for a majority to follow it. Then it asks for another election.
 const UNFOLLOWED: Duration = Duration::from_secs(5);
+/// How long nothing may become final while a follower refuses its leader. Then the leader gives up the lead.
+const STALLED: Duration = Duration::from_secs(10);
 
 /// Asks another node whether it would vote for the sender.
 #[derive(Debug, Serialize, Deserialize)]
@@ -152,7 +155,7 @@ pub(crate) struct Candidate {
 impl Candidate {
     /// Runs until ordering stops.
     pub async fn run(self) {
-        let mut stood = Instant::now();
+        let (mut stood, mut stall) = (Instant::now(), Stall::default());
         loop {
             self.elections.due().await;
             let metrics = self.raft.metrics().borrow().clone();
@@ -160,10 +163,8 @@ impl Candidate {
                 return;
             }
             let leads = metrics.state == ServerState::Leader;
-            if leads && !self.can_show_election(metrics.current_term) {
-                tracing::info!(
-                    "the votes that elected this leader do not count any more: it gives up the lead"
-                );
+            if leads && let Some(why) = self.reason_to_resign(&metrics.vote, &mut stall) {
+                tracing::info!("{why}: it gives up the lead");
                 self.elections.wait(Duration::ZERO);
                 if self.leave(metrics.current_term).await.is_err() {
                     return;
@@ -200,6 +201,19 @@ impl Candidate {
                 }
             }
         }
+    }
+
+    /// Why another election is needed although a majority may follow this leader.
+    fn reason_to_resign(&self, vote: &Vote<u64>, stall: &mut Stall) -> Option<&'static str> {
+        let (term, now) = (vote.leader_id.term, Instant::now());
+        if !self.can_show_election(term) {
+            return Some("the votes that elected this leader do not count any more");
+        }
+        // A follower may be unable to verify one of the votes. That matters only if finality needs this follower.
+        let final_height = self.application.snapshot_point().map_or(0, |point| point.height);
+        let stalled = stall.note(term, final_height, self.application.newest_block().height, now);
+        (stalled >= STALLED && self.followers.is_shunned(vote, STALLED, now))
+            .then_some("nothing becomes final, and a follower refuses every message of this leader")
     }
 
     /// Whether a follower that starts now would accept this node's election. Voters may have left since, and keys may have been revoked.

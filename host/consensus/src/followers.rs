@@ -20,13 +20,19 @@ struct Follower {
     dissents: Option<Instant>,
     /// Since when it takes none of the entries that it is sent, and by which vote they are sent.
     refuses: Option<(Vote<u64>, Instant)>,
+    /// When it last refused a message, and by which vote that was sent.
+    refused: Option<(Vote<u64>, Instant)>,
 }
 
 impl Follower {
     fn has_followed(&self, vote: &Vote<u64>, within: Duration, now: Instant) -> bool {
-        self.followed
-            .is_some_and(|(by, when)| by == *vote && now.saturating_duration_since(when) <= within)
+        is_recent(self.followed, vote, within, now)
     }
+}
+
+/// Whether an answer was to this vote, and came `within` that time.
+fn is_recent(answer: Option<(Vote<u64>, Instant)>, vote: &Vote<u64>, within: Duration, now: Instant) -> bool {
+    answer.is_some_and(|(by, when)| by == *vote && now.saturating_duration_since(when) <= within)
 }
 
 /// What all others have answered to this node as their leader.
@@ -60,6 +66,19 @@ impl Followers {
         let mut nodes = self.nodes.lock();
         let refuses = &mut nodes.entry(node).or_default().refuses;
         *refuses = has_refused.then(|| refuses.filter(|(by, _)| by == vote).unwrap_or((*vote, now)));
+    }
+
+    /// Notes that a node has refused a message of any kind that was sent by this vote.
+    pub fn has_refused(&self, node: u64, vote: &Vote<u64>, now: Instant) {
+        self.nodes.lock().entry(node).or_default().refused = Some((*vote, now));
+    }
+
+    /// Whether some node has refused messages of this vote `within` that time, and taken none.
+    pub fn is_shunned(&self, vote: &Vote<u64>, within: Duration, now: Instant) -> bool {
+        let nodes = self.nodes.lock();
+        nodes
+            .values()
+            .any(|node| is_recent(node.refused, vote, within, now) && !node.has_followed(vote, within, now))
     }
 
     /// The longest time for which a node has refused all entries that it was sent by this vote.

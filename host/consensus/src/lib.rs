@@ -36,6 +36,7 @@ mod recent_entries;
 mod refused_leaders;
 mod rewind;
 mod runtime;
+mod stall;
 mod state_machine;
 mod tasks;
 mod terms;

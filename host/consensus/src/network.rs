@@ -254,6 +254,9 @@ impl RaftNetwork<TypeConfig> for Connection {
         rpc.entries.truncate(self.window.entries());
         let answer = self.append_beside_heartbeats(&rpc).await;
         self.refused = matches!(answer, Err(CallError::Transport(TransportError::Refused(_))));
+        if self.refused {
+            (self.network.followers).has_refused(self.target, &rpc.vote, Instant::now());
+        }
         let Some(last) = rpc.entries.last() else {
             return Ok(answer?);
         };

@@ -233,6 +233,23 @@ async fn a_leader_whose_election_is_no_longer_accepted_stands_again() {
     propose_all(&group, 1..2).await;
 }
 
+/// One of the votes may be signed with a certificate that this follower cannot know before the next block is final.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_one_follower_refuses_gives_up_the_lead_if_nothing_becomes_final() {
+    let mut group = Group::found().await;
+    let leader = group.leader().await;
+    let doubter = group.ids().into_iter().find(|id| *id != leader).unwrap();
+    group.stop(doubter).await;
+    *group.ledger(doubter).supporters.lock() = Some([].into());
+    group.start(doubter).await;
+    let lacks_endorsements = &group.ledger(leader).lacks_endorsements;
+    lacks_endorsements.store(true, std::sync::atomic::Ordering::SeqCst);
+    propose_all(&group, 0..1).await;
+    let term = || group.node(leader).leadership().borrow().term;
+    let refused = term();
+    support::eventually("another election", || async { term() > refused }).await;
+}
+
 /// A follower that restarts would refuse it for the rest of its term, while the others keep it in office.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_whose_votes_do_not_count_any_more_gives_up_the_lead() {

@@ -9,7 +9,7 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 /// A ledger whose every height is final at once. It outlives its node, as a disk does.
 #[derive(Default)]
@@ -28,6 +28,8 @@ pub struct MemoryLedger {
     pub later: Mutex<Option<Electorate>>,
     /// Largest term in which a proposal was judged.
     pub judged_term: AtomicU64,
+    /// While this is set, no block is final.
+    pub lacks_endorsements: AtomicBool,
     /// How many fetches of height [`ENDLESS`](Self::ENDLESS) have begun.
     pub endless_fetches: AtomicUsize,
 }
@@ -106,6 +108,9 @@ impl Application for MemoryLedger {
     }
 
     fn snapshot_point(&self) -> Option<SnapshotPoint> {
+        if self.lacks_endorsements.load(Ordering::SeqCst) {
+            return None;
+        }
         let last = decode::<Marker>(&self.applied().unwrap()?)
             .unwrap()
             .last
