@@ -10,7 +10,7 @@ mod intentions;
 mod rival;
 
 pub use answer::answer;
-pub use ask::{ask_all, keep_connected, recall_silent};
+pub use ask::{ask_all, stay_in_touch};
 pub use intentions::Intentions;
 pub use rival::Rival;
 

@@ -29,6 +29,8 @@ const HARDLY_ANYTHING: u64 = 8 << 10;
 const SLOW_FOR: Duration = Duration::from_secs(600);
 /// Messages between Raft nodes up to this size go with those that must not wait.
 const SMALL_MESSAGE: usize = 16 << 10;
+/// Longest answer to a cross-check, bytes. It holds one header and one certificate.
+const MAX_RIVAL: usize = 64 << 10;
 
 /// Longest wait until what was submitted is final.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -137,7 +139,11 @@ impl Link {
             let Ok(lines) = Lines::to(&self.urgent, &self.target, &self.bulk) else {
                 return;
             };
-            let answer = within(CALL_TIMEOUT, peering(&lines.quick).standing(StandingRequest {})).await;
+            let (mut quick, mut urgent) = (peering(&lines.quick), cross_checks(&lines.urgent));
+            let answer = tokio::try_join!(
+                within(CALL_TIMEOUT, quick.standing(StandingRequest {})),
+                within(CALL_TIMEOUT, urgent.cross_check(CrossCheckRequest::default())),
+            );
             match answer {
                 Ok(_) => {
                     self.lines.send_replace(lines);
@@ -154,7 +160,7 @@ impl Link {
     }
 
     fn urgent(&self) -> PeeringClient<Channel> {
-        peering(&self.lines.borrow().urgent)
+        cross_checks(&self.lines.borrow().urgent)
     }
 
     fn quick(&self) -> PeeringClient<Channel> {
@@ -175,6 +181,10 @@ fn peering(channel: &Channel) -> PeeringClient<Channel> {
     PeeringClient::new(channel.clone())
         .max_decoding_message_size(MAX_MESSAGE_BYTES)
         .max_encoding_message_size(MAX_MESSAGE_BYTES)
+}
+
+fn cross_checks(channel: &Channel) -> PeeringClient<Channel> {
+    peering(channel).max_decoding_message_size(MAX_RIVAL)
 }
 
 impl Link {

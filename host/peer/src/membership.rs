@@ -2,12 +2,14 @@
 
 use crate::announcer::announce;
 use crate::chain_thread::ChainThread;
+use crate::cross_check::stay_in_touch;
 use crate::finality::Finality;
 use crate::inquiry::inquire;
 use crate::join::{fetch_new, no_peer_since, observe};
 use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::take_part::take_part;
+use crate::unfinal::learn_finality;
 use e2l_consensus::{Leadership, RaftNode};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,19 +28,23 @@ const FAREWELL: Duration = Duration::from_secs(30);
 /// How long a peer knows no leader before it asks the others for what became final without it.
 const LEADERLESS: Duration = Duration::from_secs(2);
 
-/// The tasks that one link has.
+/// The tasks that one link has. A peer that answers slowly holds up only its own.
 struct Company {
     link: Arc<Link>,
-    tasks: [AbortHandle; 2],
+    tasks: [AbortHandle; 4],
 }
 
 impl Company {
     fn begin(node: &Arc<Node>, link: Arc<Link>, leadership: watch::Receiver<Leadership>) -> Self {
-        let announcing = node.run(announce(node.clone(), link.clone(), leadership));
-        let inquiring = node.run(inquire(node.clone(), link.clone()));
+        let tasks = [
+            node.run(announce(node.clone(), link.clone(), leadership)),
+            node.run(inquire(node.clone(), link.clone())),
+            node.run(stay_in_touch(node.clone(), link.clone())),
+            node.run(learn_finality(node.clone(), link.clone())),
+        ];
         Self {
             link,
-            tasks: [announcing.abort_handle(), inquiring.abort_handle()],
+            tasks: tasks.map(|task| task.abort_handle()),
         }
     }
 }

@@ -5,11 +5,11 @@
 
 use crate::catch_up::{fetch_block, keep_endorsements};
 use crate::finality::Finality;
-use crate::links::Links;
+use crate::links::Link;
 use crate::lookahead::check_lookahead;
 use crate::node::Node;
-use crate::standing::ask_all;
 use e2l_ledger::PackedProposal;
+use e2l_ledger::proof::FinalHeaderProof;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 /// How many blocks an honest leader may order beyond `max_unfinal_blocks`, so that the actors can change the network.
 pub(crate) const SURPLUS: u64 = 320;
-/// Pause before the others are asked again what is final.
+/// Pause before a peer is asked again what is final.
 const PAUSE: Duration = Duration::from_secs(2);
 
 /// How long a leader is not blamed for a full pile. A follower that catches up executes blocks before it has heard their endorsements.
@@ -82,9 +82,9 @@ fn peers_of_actor(node: &Node, raft_id: u64) -> BTreeSet<u64> {
         .collect()
 }
 
-/// Asks the other peers for endorsements while many blocks wait to be final here. An actor may give its endorsements to the
+/// Asks another peer for endorsements while many blocks wait to be final here. An actor may give its endorsements to the
 /// leader alone, and this peer would then refuse an honest leader. Runs until the process ends.
-pub async fn learn_finality(node: Arc<Node>, links: Arc<Links>) {
+pub async fn learn_finality(node: Arc<Node>, link: Arc<Link>) {
     loop {
         let known = node.with_finality(Finality::final_height);
         tokio::time::sleep(PAUSE).await;
@@ -95,22 +95,34 @@ pub async fn learn_finality(node: Arc<Node>, links: Arc<Links>) {
         {
             continue;
         }
-        for answer in ask_all(&node, &links).await {
-            let height = answer.final_height.min(newest);
-            if height <= node.with_finality(Finality::final_height) {
-                continue;
-            }
-            let mut from = links.all();
-            from.retain(|link| link.actor == answer.actor);
-            let Ok((_, _, proof)) = fetch_block(&node, from, height).await else {
-                continue;
-            };
-            // The heights below need proofs of their own.
-            node.missed_proofs.want(known + 1, height);
-            match keep_endorsements(&node, &proof) {
-                Ok(()) => node.count_stored_endorsements(),
-                Err(error) => tracing::error!(%error, "endorsements cannot be kept"),
-            }
+        let Ok(standing) = link.standing().await else {
+            continue;
+        };
+        let Some(proof) = proof_between(&node, &link, known, standing.final_height.min(newest)).await else {
+            continue;
+        };
+        // The heights below need proofs of their own.
+        node.missed_proofs.want(known + 1, proof.header.height);
+        match keep_endorsements(&node, &proof) {
+            Ok(()) => node.count_stored_endorsements(),
+            Err(error) => tracing::error!(%error, "endorsements cannot be kept"),
         }
     }
+}
+
+/// A peer's proof of a height above `known` and up to `height`. A peer cannot always prove its final height: an endorsement counts for
+/// all heights below it, but a proof needs all endorsements of one block. So lower heights are tried, too.
+async fn proof_between(
+    node: &Node,
+    link: &Arc<Link>,
+    known: u64,
+    mut height: u64,
+) -> Option<FinalHeaderProof> {
+    while height > known {
+        if let Ok((_, _, proof)) = fetch_block(node, vec![link.clone()], height).await {
+            return Some(proof);
+        }
+        height = known.midpoint(height);
+    }
+    None
 }

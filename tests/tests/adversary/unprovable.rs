@@ -275,3 +275,27 @@ async fn a_false_endorsement_far_ahead_hides_no_true_one_that_another_peer_has()
     let are_final = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == BLOCKS);
     stage.until("they are final at both", PATIENCE, are_final).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_learns_what_is_final_from_one_that_cannot_prove_its_final_height() {
+    const BLOCKS: u64 = 8;
+    let mut stage = Stage::set_with(&["--finality", "all", "--limit", "max_unfinal_blocks=8"]).await;
+    stage.liar.sign_no_votes();
+    stage.liar.stall();
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, 3).await;
+    let third = endorsement_of(&stage, HONEST[0], 3);
+    stage.order(&mut story, BLOCKS - 3).await;
+    let have_them = |all: &[StatusReply; 2]| all.iter().all(|one| one.applied_height == BLOCKS);
+    stage.until("both have them", PATIENCE, have_them).await;
+    stage.liar.be_silent_to(HONEST[1]);
+    stage.order(&mut story, 1).await;
+    // No block above the third has all three endorsements.
+    for endorsement in [third, endorsement_of(&stage, HONEST[0], BLOCKS + 1)] {
+        tell(&stage, HONEST[0], &stage.liar.identity, &endorsement).await;
+    }
+    let has_learned = |all: &[StatusReply; 2]| all[0].final_height == BLOCKS && all[1].final_height > 0;
+    stage
+        .until("the other has learned of final blocks", PATIENCE, has_learned)
+        .await;
+}

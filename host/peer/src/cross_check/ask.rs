@@ -4,14 +4,14 @@
 
 use super::Rival;
 use crate::finality::SUSPECT_AFTER;
-use crate::links::{Link, Links};
+use crate::links::Link;
 use crate::node::Node;
 use bytes::Bytes;
 use e2l_client::wire::CrossCheckRequest;
 use e2l_ledger::Digest;
 use futures::future::join_all;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Longest wait for a peer whose link is up. For any other it is [`SUSPECT_AFTER`].
 const LINKED: Duration = Duration::from_secs(3);
@@ -67,8 +67,12 @@ async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Opt
     let answered = async {
         loop {
             match link.cross_check(request.clone(), DISSENTING).await {
-                // It has signed another proposal, and may merely be restarting.
-                Err(_) if dissents(node, link, height, proposals) => tokio::time::sleep(LOOK).await,
+                // Only this connection may have failed. A peer that has signed another proposal may merely be restarting.
+                Err(_)
+                    if node.heard_peers.is_linked(&link.actor) || dissents(node, link, height, proposals) =>
+                {
+                    tokio::time::sleep(LOOK).await
+                }
                 reply => return reply.ok(),
             }
         }
@@ -82,27 +86,18 @@ async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Opt
     Rival::of(link, &reply?)
 }
 
-/// Finds out when a silent peer answers again, so that no block has to wait for that. Runs until the process ends.
-pub async fn recall_silent(node: Arc<Node>, links: Arc<Links>) {
+/// Asks one peer empty questions until the process ends. So no block has to wait for a handshake, or to find out that a silent peer
+/// answers again.
+pub async fn stay_in_touch(node: Arc<Node>, link: Arc<Link>) {
+    let mut next = Instant::now();
     loop {
+        if node.intentions.is_silent(link.peer.raft_id) {
+            ask(&node, &link, 0, &[]).await;
+        } else if next <= Instant::now() {
+            next = Instant::now() + RECONNECT;
+            // A failure here does not make the peer silent: a block would then skip it without any wait.
+            let _ = link.cross_check(CrossCheckRequest::default(), RECONNECT).await;
+        }
         tokio::time::sleep(RECALL).await;
-        let links = links.all();
-        let silent = links
-            .iter()
-            .filter(|link| node.intentions.is_silent(link.peer.raft_id));
-        join_all(silent.map(|link| ask(&node, link, 0, &[]))).await;
-    }
-}
-
-/// Keeps the connections for cross-checks open, so that no question has to wait for a handshake. A leader and its followers may not ask
-/// each other for days. Runs until the process ends.
-pub async fn keep_connected(links: Arc<Links>) {
-    loop {
-        let links = links.all();
-        let questions = links
-            .iter()
-            .map(|link| link.cross_check(CrossCheckRequest::default(), RECONNECT));
-        // Only `ask` decides who is silent.
-        tokio::join!(join_all(questions), tokio::time::sleep(RECONNECT));
     }
 }
