@@ -383,7 +383,7 @@ async fn an_urgent_call_waits_neither_for_the_threads_nor_for_the_quota_of_its_c
             function: "echo".to_owned(),
             ..Default::default()
         };
-        answered.send(futures::executor::block_on(stub.query(query)))
+        drop(answered.send(futures::executor::block_on(stub.query(query))));
     });
     // This blocks the caller's only worker as well.
     let answer = answer.recv_timeout(Duration::from_secs(30));

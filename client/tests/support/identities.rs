@@ -88,12 +88,13 @@ impl Network {
                 .build()
                 .unwrap();
         let (chain, key) = self.issue(actor, "peer", "peer");
-        let config = ServerConfig::builder_with_provider(provider)
+        let mut config = ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&TLS13])
             .unwrap()
             .with_client_cert_verifier(verifier)
             .with_single_cert(chain, key)
             .unwrap();
+        config.alpn_protocols = vec![e2l_identity::URGENT_ALPN.to_vec()];
         Arc::new(config)
     }
 }
