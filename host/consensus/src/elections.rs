@@ -16,7 +16,7 @@ use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};
 use openraft::error::RaftError;
 use openraft::raft::VoteRequest;
-use openraft::{LogId, Raft, ServerState, Vote};
+use openraft::{EmptyNode, LogId, Raft, RaftMetrics, ServerState, Vote};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -163,7 +163,7 @@ impl Candidate {
                 return;
             }
             let leads = metrics.state == ServerState::Leader;
-            if leads && let Some(why) = self.reason_to_resign(&metrics.vote, &mut stall) {
+            if leads && let Some(why) = self.reason_to_resign(&metrics, &mut stall) {
                 tracing::info!("{why}: it gives up the lead");
                 self.elections.wait(Duration::ZERO);
                 if self.leave(metrics.current_term).await.is_err() {
@@ -204,16 +204,32 @@ impl Candidate {
     }
 
     /// Why another election is needed although a majority may follow this leader.
-    fn reason_to_resign(&self, vote: &Vote<u64>, stall: &mut Stall) -> Option<&'static str> {
-        let (term, now) = (vote.leader_id.term, Instant::now());
+    fn reason_to_resign(
+        &self,
+        metrics: &RaftMetrics<u64, EmptyNode>,
+        stall: &mut Stall,
+    ) -> Option<&'static str> {
+        let (term, now) = (metrics.current_term, Instant::now());
         if !self.can_show_election(term) {
             return Some("the votes that elected this leader do not count any more");
         }
         // A follower may be unable to verify one of the votes. That matters only if finality needs this follower.
         let final_height = self.application.snapshot_point().map_or(0, |point| point.height);
         let stalled = stall.note(term, final_height, self.application.newest_block().height, now);
-        (stalled >= STALLED && self.followers.is_shunned(vote, STALLED, now))
-            .then_some("nothing becomes final, and a follower refuses every message of this leader")
+        (stalled >= STALLED
+            && self.followers.is_shunned(&metrics.vote, STALLED, now)
+            && !self.is_sending(metrics, now))
+        .then_some("nothing becomes final, and a follower refuses every message of this leader")
+    }
+
+    /// Whether a node that follows this leader still lacks entries. Finality may wait for that node, and an election would make a long
+    /// transfer begin again.
+    fn is_sending(&self, metrics: &RaftMetrics<u64, EmptyNode>, now: Instant) -> bool {
+        let mut nodes = metrics.replication.iter().flatten();
+        nodes.any(|(node, matched)| {
+            matched.map(|id| id.index) < metrics.last_log_index
+                && self.followers.has_followed(*node, &metrics.vote, STALLED, now)
+        })
     }
 
     /// Whether a follower that starts now would accept this node's election. Voters may have left since, and keys may have been revoked.

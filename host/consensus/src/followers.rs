@@ -20,19 +20,15 @@ struct Follower {
     dissents: Option<Instant>,
     /// Since when it takes none of the entries that it is sent, and by which vote they are sent.
     refuses: Option<(Vote<u64>, Instant)>,
-    /// When it last refused a message, and by which vote that was sent.
-    refused: Option<(Vote<u64>, Instant)>,
+    /// Since when it takes no message at all, not even a heartbeat, and by which vote they are sent.
+    shuns: Option<(Vote<u64>, Instant)>,
 }
 
 impl Follower {
     fn has_followed(&self, vote: &Vote<u64>, within: Duration, now: Instant) -> bool {
-        is_recent(self.followed, vote, within, now)
+        self.followed
+            .is_some_and(|(by, when)| by == *vote && now.saturating_duration_since(when) <= within)
     }
-}
-
-/// Whether an answer was to this vote, and came `within` that time.
-fn is_recent(answer: Option<(Vote<u64>, Instant)>, vote: &Vote<u64>, within: Duration, now: Instant) -> bool {
-    answer.is_some_and(|(by, when)| by == *vote && now.saturating_duration_since(when) <= within)
 }
 
 /// What all others have answered to this node as their leader.
@@ -59,6 +55,7 @@ impl Followers {
         let follower = nodes.entry(node).or_default();
         follower.followed = Some((*vote, now));
         follower.dissents = None;
+        follower.shuns = None;
     }
 
     /// Notes whether a node has refused the entries that it was sent by this vote.
@@ -70,15 +67,24 @@ impl Followers {
 
     /// Notes that a node has refused a message of any kind that was sent by this vote.
     pub fn has_refused(&self, node: u64, vote: &Vote<u64>, now: Instant) {
-        self.nodes.lock().entry(node).or_default().refused = Some((*vote, now));
+        let mut nodes = self.nodes.lock();
+        let shuns = &mut nodes.entry(node).or_default().shuns;
+        *shuns = shuns.filter(|(by, _)| by == vote).or(Some((*vote, now)));
     }
 
-    /// Whether some node has refused messages of this vote `within` that time, and taken none.
-    pub fn is_shunned(&self, vote: &Vote<u64>, within: Duration, now: Instant) -> bool {
+    /// Whether some node has refused this vote's messages for at least `time`, and taken none.
+    pub fn is_shunned(&self, vote: &Vote<u64>, time: Duration, now: Instant) -> bool {
+        let nodes = self.nodes.lock();
+        let mut shunning = nodes.values().filter_map(|node| node.shuns);
+        shunning.any(|(by, since)| by == *vote && now.saturating_duration_since(since) >= time)
+    }
+
+    /// Whether a node has followed this vote `within` that time.
+    pub fn has_followed(&self, node: u64, vote: &Vote<u64>, within: Duration, now: Instant) -> bool {
         let nodes = self.nodes.lock();
         nodes
-            .values()
-            .any(|node| is_recent(node.refused, vote, within, now) && !node.has_followed(vote, within, now))
+            .get(&node)
+            .is_some_and(|node| node.has_followed(vote, within, now))
     }
 
     /// The longest time for which a node has refused all entries that it was sent by this vote.
@@ -137,6 +143,20 @@ mod tests {
     use super::*;
 
     const LEASE: Duration = Duration::from_millis(500);
+
+    #[test]
+    fn a_node_shuns_a_leader_from_its_first_refusal_until_it_follows() {
+        let (vote, followers) = (Vote::new_committed(3, 1), Followers::new(1, LEASE));
+        let start = Instant::now();
+        let at = |second| start + Duration::from_secs(second);
+        let is_shunned = |second| followers.is_shunned(&vote, Duration::from_secs(10), at(second));
+        followers.has_refused(2, &Vote::new_committed(2, 1), at(0));
+        followers.has_refused(2, &vote, at(20));
+        followers.has_refused(2, &vote, at(25));
+        assert_eq!([is_shunned(29), is_shunned(30)], [false, true]);
+        followers.follows(2, &vote, at(31));
+        assert!(!is_shunned(60));
+    }
 
     #[test]
     fn one_node_deposes_no_leader_whom_a_majority_follows() {

@@ -45,15 +45,21 @@ impl Group {
         options.purge_after = PURGE_AFTER;
         options.keep = KEEP;
         let ledger = self.ledgers[&id].clone();
-        let node = RaftNode::start(options, ledger, self.wires.end(id))
-            .await
-            .unwrap();
+        let began = std::time::Instant::now();
+        let node = loop {
+            match RaftNode::start(options.clone(), ledger.clone(), self.wires.end(id)).await {
+                Ok(node) => break node,
+                // A message that was under way when the node stopped keeps its log open for a moment.
+                Err(error) => assert!(began.elapsed().as_secs() < 10, "{error}"),
+            }
+            tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+        };
         let node = Arc::new(node);
         self.wires.plug(id, &node);
         self.nodes.insert(id, node);
     }
 
-    /// Takes a node away: nothing reaches it or leaves it, and its log is closed.
+    /// Takes a node away: nothing reaches it or leaves it.
     pub async fn stop(&mut self, id: u64) {
         self.wires.unplug(id);
         self.nodes.remove(&id).unwrap().shutdown().await;
