@@ -16,6 +16,8 @@ use hyper::body::{Frame, SizeHint};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
+use tokio::time::Interval;
 use tonic::Status;
 use tonic::codegen::StdError;
 
@@ -27,6 +29,8 @@ const FREE_KIB: usize = 16;
 const STEP_KIB: usize = 16;
 /// A stream whose buffer has more KiB is ended when buffers are scarce.
 const LARGE_KIB: usize = 64;
+/// How long such a stream lives at least, so that its caller gets work done. After that it is looked at this often.
+const TURN: Duration = Duration::from_secs(10);
 
 /// Longest message of a call, bytes. A question stays in memory as long as it is answered, so only calls that bring data may be long.
 fn longest_message(path: &str) -> usize {
@@ -111,6 +115,8 @@ struct Question {
     framing: Framing,
     /// Size of the buffer that the call may have.
     buffer_kib: usize,
+    /// Ticks from the time at which the buffer became large.
+    turns: Option<Interval>,
 }
 
 impl Question {
@@ -121,6 +127,7 @@ impl Question {
             longest,
             framing: Framing::default(),
             buffer_kib: FREE_KIB,
+            turns: None,
         }
     }
 
@@ -143,8 +150,19 @@ impl Question {
 
     /// Whether no more messages are read, so that the call ends and frees its buffer. Otherwise streams that have each had one long
     /// message could keep all room for ever. What was read is still answered, and the caller opens another stream.
-    fn must_make_room(&self) -> bool {
-        self.buffer_kib > LARGE_KIB && self.framing.is_between_messages() && self.place.are_buffers_scarce()
+    fn must_make_room(&mut self, cx: &mut Context<'_>) -> bool {
+        if self.buffer_kib <= LARGE_KIB || !self.framing.is_between_messages() {
+            return false;
+        }
+        let first = || tokio::time::interval_at(tokio::time::Instant::now() + TURN, TURN);
+        let turns = self.turns.get_or_insert_with(first);
+        // The timer also wakes a stream that is idle.
+        while turns.poll_tick(cx).is_ready() {
+            if self.place.are_buffers_scarce() {
+                return true;
+            }
+        }
+        false
     }
 }
 
@@ -156,7 +174,7 @@ impl HttpBody for Question {
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, StdError>>> {
-        if self.must_make_room() {
+        if self.must_make_room(cx) {
             return Poll::Ready(None);
         }
         let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));

@@ -293,10 +293,18 @@ async fn streams_that_have_had_long_messages_do_not_keep_the_room_of_their_actor
     let peer = TestPeer::start(&network, "provider");
     // An actor's collectors have 256 MiB.
     let mut open = Vec::new();
-    for number in 0..12 {
+    for number in 0..10 {
         let member = format!("host-{number}");
         open.push(send_long_message((&network, &peer), &member).await.unwrap());
     }
+    // They stay open and idle.
+    for _ in 0..60 {
+        if send_long_message((&network, &peer), "late").await.is_ok() {
+            return;
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    panic!("the actor's other collectors find no room");
 }
 
 /// Answers every call of one connection with details that are no Base64, in the headers or in the trailers.
