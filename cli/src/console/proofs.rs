@@ -3,7 +3,7 @@
 use super::Console;
 use super::api::{Asked, Problem, failed, question, wrong};
 use crate::commands::receipt::TransactionStart;
-use crate::error::{CliResult, Exit};
+use crate::error::{CliError, CliResult, Exit};
 use crate::proof_file::ProofFile;
 use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
@@ -18,10 +18,13 @@ use e2l_ledger::{Canonical, StateKey};
 use e2l_reader::{Heights, Source, Unproven};
 use futures::{StreamExt, TryStreamExt};
 use serde::Deserialize;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use utoipa::{IntoParams, IntoResponses, OpenApi};
 
 /// Most pages of one request.
 const MOST_PAGES: usize = 64;
+/// Most bytes of all pages of one request. A peer ends a page after 2 MiB.
+const MOST_BYTES: usize = 256 << 20;
 
 /// This module's part of `openapi.json`.
 #[derive(OpenApi)]
@@ -137,7 +140,8 @@ struct OfLogs {
 async fn logs(State(console): State<Console>, asked: Asked<OfLogs>) -> Answer {
     let requests =
         requests(&question(asked).map_err(wrong)?.pages).ok_or_else(|| unreadable("the list of pages"))?;
-    let sent = futures::stream::iter(requests).map(|request| all_pages(client(&console), request));
+    let kept = AtomicUsize::new(0);
+    let sent = futures::stream::iter(requests).map(|request| all_pages(client(&console), request, &kept));
     let sent = sent
         .buffered(LedgerClient::SMALL_PAGES_AT_ONCE)
         .try_concat()
@@ -170,19 +174,36 @@ fn requests(pages: &str) -> Option<Vec<GetLogPageRequest>> {
 }
 
 /// One page for each log of a request. It asks again for the logs that the peer leaves out.
-async fn all_pages(client: &LedgerClient, mut request: GetLogPageRequest) -> CliResult<Vec<Bytes>> {
+async fn all_pages(
+    client: &LedgerClient,
+    mut request: GetLogPageRequest,
+    kept: &AtomicUsize,
+) -> CliResult<Vec<Bytes>> {
     let mut pages = Vec::new();
     loop {
         let mut reply = client.log_page(request.clone()).await?;
         reply.more_proofs.truncate(request.more_logs.len());
         request.more_logs.drain(..reply.more_proofs.len());
-        pages.push(reply.proof);
-        pages.extend(reply.more_proofs);
+        for page in std::iter::once(&reply.proof).chain(&reply.more_proofs) {
+            pages.push(keep(page, kept)?);
+        }
         if request.more_logs.is_empty() {
             return Ok(pages);
         }
         request.log = request.more_logs.remove(0);
     }
+}
+
+/// Copies a page, and adds its length to `kept`. A slice would keep the peer's whole answer in memory, however that is padded.
+fn keep(page: &[u8], kept: &AtomicUsize) -> CliResult<Bytes> {
+    if kept.fetch_add(page.len(), Ordering::Relaxed) + page.len() > MOST_BYTES {
+        let what = format!(
+            "the peer sends more than {} MiB of pages for one request",
+            MOST_BYTES >> 20
+        );
+        return Err(CliError::not_proven(what, "ask another actor's peer"));
+    }
+    Ok(Bytes::copy_from_slice(page))
 }
 
 /// The whole id of the transaction that begins with these digits. The answer has no part if the peer finds none.
@@ -297,4 +318,16 @@ async fn evidence(State(console): State<Console>) -> Answer {
 async fn pause(State(console): State<Console>) -> Response {
     client(&console).pause().await;
     parts([])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pages_of_one_request_are_bounded_together() {
+        let kept = AtomicUsize::new(MOST_BYTES - 3);
+        assert_eq!(keep(b"one", &kept).unwrap(), "one");
+        assert!(keep(b"two", &kept).is_err());
+    }
 }

@@ -29,8 +29,8 @@ const HARDLY_ANYTHING: u64 = 8 << 10;
 const SLOW_FOR: Duration = Duration::from_secs(600);
 /// Messages between Raft nodes up to this size go with those that must not wait.
 const SMALL_MESSAGE: usize = 16 << 10;
-/// Longest answer to a cross-check, bytes. It holds one header and one certificate.
-const MAX_RIVAL: usize = 64 << 10;
+/// Longest answer to a cross-check or an announcement, bytes. It holds a header, a few votes and two certificates at most.
+const MAX_SHORT_ANSWER: usize = 64 << 10;
 
 /// Longest wait until what was submitted is final.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -139,7 +139,7 @@ impl Link {
             let Ok(lines) = Lines::to(&self.urgent, &self.target, &self.bulk) else {
                 return;
             };
-            let (mut quick, mut urgent) = (peering(&lines.quick), cross_checks(&lines.urgent));
+            let (mut quick, mut urgent) = (peering(&lines.quick), with_short_answers(&lines.urgent));
             let answer = tokio::try_join!(
                 within(CALL_TIMEOUT, quick.standing(StandingRequest {})),
                 within(CALL_TIMEOUT, urgent.cross_check(CrossCheckRequest::default())),
@@ -160,7 +160,7 @@ impl Link {
     }
 
     fn urgent(&self) -> PeeringClient<Channel> {
-        cross_checks(&self.lines.borrow().urgent)
+        with_short_answers(&self.lines.borrow().urgent)
     }
 
     fn quick(&self) -> PeeringClient<Channel> {
@@ -183,8 +183,8 @@ fn peering(channel: &Channel) -> PeeringClient<Channel> {
         .max_encoding_message_size(MAX_MESSAGE_BYTES)
 }
 
-fn cross_checks(channel: &Channel) -> PeeringClient<Channel> {
-    peering(channel).max_decoding_message_size(MAX_RIVAL)
+fn with_short_answers(channel: &Channel) -> PeeringClient<Channel> {
+    peering(channel).max_decoding_message_size(MAX_SHORT_ANSWER)
 }
 
 impl Link {
@@ -194,7 +194,8 @@ impl Link {
     /// No link, or the other side refuses.
     pub async fn announcements(&self) -> Result<Announcements, Status> {
         let (requests, sent) = mpsc::channel(1);
-        let replies = within(CALL_TIMEOUT, self.quick().announce(ReceiverStream::new(sent))).await?;
+        let mut stub = with_short_answers(&self.lines.borrow().quick);
+        let replies = within(CALL_TIMEOUT, stub.announce(ReceiverStream::new(sent))).await?;
         Ok(Announcements { requests, replies })
     }
 
