@@ -75,6 +75,7 @@ fn what_a_peer_only_calls_final_is_sent_to_another() {
 fn peers_that_refuse_together_stop_it_and_are_named() {
     let mut network = Network::start(1);
     let members = Members::of(&network).unwrap();
+    network.configure_collector(1, |text| format!("stats_file = \"stats.json\"\n{text}"));
     // A spool, so that the next start needs no peer to begin one.
     assert!(run(&network, 10).success(), "{}", network.collector_log(1));
     // Events wait in the spool before anybody refuses. A refused collector may end before it has taken one.
