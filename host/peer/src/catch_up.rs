@@ -10,6 +10,7 @@ use crate::lookahead::check_certificates;
 use crate::node::Node;
 use crate::off_workers::off_workers;
 use crate::soundness::leader_fault;
+use crate::vote_copies::has_better_copy;
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::OrderedAt;
 use e2l_ledger::proof::{Anchor, FinalHeaderProof, ProofError};
@@ -296,6 +297,7 @@ fn proven_block(node: &Node, reply: &GetBlockReply) -> Result<(Block, FinalHeade
 /// The store cannot be written.
 pub(crate) fn keep_endorsements(node: &Node, proof: &FinalHeaderProof) -> Result<(), StoreError> {
     let _keeping = node.keeping_votes.lock();
+    let time_nano = proof.descendants.last().unwrap_or(&proof.header).time_nano;
     let mut votes = Vec::with_capacity(proof.endorsements.len());
     for (vote, der) in proof.endorsements.iter().zip(&proof.certificates) {
         // The proof was verified, so its certificates can be read.
@@ -303,8 +305,10 @@ pub(crate) fn keep_endorsements(node: &Node, proof: &FinalHeaderProof) -> Result
             let actor = &certificate.member().actor;
             node.endorsers.keep(&certificate)?;
             // It is kept however many false votes its signer has sent before.
-            check_vote(node, (actor, vote), &certificate, &votes)?;
-            votes.push((actor.clone(), vote.clone()));
+            let is_new = check_vote(node, (actor, vote), &certificate, &votes)?;
+            if is_new || !has_better_copy(node, (actor, vote), &certificate, time_nano)? {
+                votes.push((actor.clone(), vote.clone()));
+            }
         }
     }
     node.store.save_votes(&votes)

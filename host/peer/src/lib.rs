@@ -103,6 +103,7 @@ mod take_part;
 mod told_standing;
 mod unfinal;
 mod unfinal_changes;
+mod vote_copies;
 mod vote_log;
 mod votes_in;
 mod waiters;

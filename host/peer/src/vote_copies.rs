@@ -1,0 +1,52 @@
+//! Which copy of an endorsement is kept when its actor has signed it with two certificates.
+//!
+//! The store has room for one. An endorsement also proves the blocks below it, but only those whose configuration trusts its certificate.
+//! So a copy with a certificate of a newer authority must not replace the one that proves the change which brought that authority.
+
+use crate::node::Node;
+use e2l_ledger::{Certificate, InForce, SignedVote};
+use e2l_store::StoreError;
+
+/// How many configurations are compared, from that of the endorsed block downwards. Each costs two signature checks.
+const CONFIGURATIONS: usize = 64;
+
+/// Whether the stored copy of an endorsement proves its own block, and some block that a copy with `certificate` does not prove.
+/// `time_nano` is the time of the endorsed block.
+///
+/// # Errors
+/// The store cannot be read.
+pub fn has_better_copy(
+    node: &Node,
+    (actor, vote): (&str, &SignedVote),
+    certificate: &Certificate,
+    time_nano: i64,
+) -> Result<bool, StoreError> {
+    let height = vote.vote.height();
+    let mut stored = node.store.votes(height)?.into_iter();
+    let copy = stored.find(|(voter, stored)| voter == actor && stored.vote == vote.vote && stored != vote);
+    let Some((_, copy)) = copy else {
+        return Ok(false);
+    };
+    let Some(signer) = node.endorsers.get(&copy.signature.certificate)? else {
+        return Ok(false);
+    };
+    let holds = |certificate: &Certificate, config: &InForce| {
+        config.is_voting_peer(certificate.member()) && certificate.check_since(config, time_nano).is_ok()
+    };
+    let is_signed = node
+        .signatures
+        .verify(&copy.vote.digest(), &copy.signature, &signer)
+        .is_ok();
+    if !is_signed || !holds(&signer, &node.anchor.config_at(height)) {
+        return Ok(false);
+    }
+    let below = node
+        .anchor
+        .epochs()
+        .into_iter()
+        .rev()
+        .filter(|epoch| epoch.from <= height);
+    Ok(below
+        .take(CONFIGURATIONS)
+        .any(|epoch| holds(&signer, &epoch.config) && !holds(certificate, &epoch.config)))
+}
