@@ -13,6 +13,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
+use tokio::sync::OwnedSemaphorePermit;
 use tokio_rustls::server::TlsStream;
 use tonic::transport::server::Connected;
 
@@ -27,6 +28,8 @@ pub struct TlsConnection {
     inner: TlsStream<TcpStream>,
     caller: Caller,
     _admitted: Admitted,
+    /// What it gives back when it is closed.
+    permit: Option<OwnedSemaphorePermit>,
     hearing: Hearing,
     /// Of what it takes.
     taking: Hearing,
@@ -45,6 +48,7 @@ impl TlsConnection {
             inner,
             caller,
             _admitted: admitted,
+            permit: None,
             hearing: Hearing::new(SILENCE),
             taking: Hearing::new(DEAFNESS),
             distrust,
@@ -64,6 +68,11 @@ impl TlsConnection {
     /// Makes its calls count against this share, in place of the caller's own.
     pub(crate) fn set_share(&mut self, share: Share) {
         self.caller.share = share;
+    }
+
+    /// Keeps a permit for as long as it is open.
+    pub(crate) fn hold(&mut self, permit: OwnedSemaphorePermit) {
+        self.permit = Some(permit);
     }
 
     /// Has the current runtime watch the socket, in place of the one that accepted it. That saves a change of threads for each message.

@@ -16,6 +16,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
+use tokio::io::AsyncBufReadExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
@@ -30,7 +31,7 @@ pub struct IncomingLimits {
     pub handshakes: usize,
     /// Handshakes under way from one address, or the first half of an IPv6 address; when there are more, its oldest is dropped.
     pub handshakes_per_source: usize,
-    /// Longest time for a handshake.
+    /// Longest time for a handshake and the first byte after it.
     pub handshake_timeout: Duration,
     /// Established connections.
     pub connections: usize,
@@ -249,11 +250,17 @@ impl Door {
     async fn handshake(&self, tcp: TcpStream, address: SocketAddr) -> Result<TlsConnection, Refused> {
         tcp.set_nodelay(true)
             .map_err(|error| Refused::new("connection", error))?;
-        let tls = self
+        let mut tls = self
             .acceptor
             .accept(tcp)
             .await
             .map_err(|error| Refused::new(tls_kind(&error), tls_reason(&error)))?;
+        // A finished handshake does not show that the caller wants this peer. A third one may have passed it on, and the caller then
+        // hangs up without a word. Counting such connections would let that third peer use up the caller's places.
+        match tls.fill_buf().await {
+            Ok([_, ..]) => {}
+            Ok([]) | Err(_) => return Err(Refused::new("connection", "it hung up after the handshake")),
+        }
         let shown = tls.get_ref().1.peer_certificates().and_then(<[_]>::first);
         let certificate = shown
             .map(|der| Certificate::parse(der))

@@ -14,8 +14,9 @@ use futures::StreamExt;
 use futures::future::join_all;
 use std::collections::hash_map::{Entry, HashMap};
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_stream::wrappers::UnboundedReceiverStream;
@@ -34,6 +35,8 @@ const MAX_HEAD: u32 = 4 << 10;
 type Windows = (u32, u32);
 /// Peers send each other whole blocks over long lines.
 const OF_PEERS: Windows = (STREAM_WINDOW, CONNECTION_WINDOW);
+/// How many connections of one actor's peers have those windows at a time. A peer needs two, and two more when it renews them.
+const LARGE_WINDOWS: usize = 16;
 /// Anyone else may have many connections, and send more on each than is read.
 const OF_OTHERS: Windows = (512 << 10, 1 << 20);
 
@@ -111,6 +114,8 @@ struct ActorServer {
     _threads: Threads,
     /// What all its connections share if they are urgent.
     urgent_share: Option<Share>,
+    /// One permit for each connection that may have the windows of peers.
+    large_windows: Arc<Semaphore>,
     peers: mpsc::UnboundedSender<TlsConnection>,
     others: mpsc::UnboundedSender<TlsConnection>,
     stopping: watch::Sender<bool>,
@@ -134,6 +139,7 @@ impl ActorServer {
         Ok(Self {
             _threads: threads,
             urgent_share: is_urgent.then(|| Share::new(Quota::of_urgent(), Quota::of_urgent())),
+            large_windows: Arc::new(Semaphore::new(if is_urgent { 0 } else { LARGE_WINDOWS })),
             peers,
             others,
             stopping,
@@ -145,9 +151,13 @@ impl ActorServer {
         if let Some(share) = &self.urgent_share {
             connection.set_share(share.clone());
         }
-        let to = match connection.caller().is_peer() {
-            true => &self.peers,
-            false => &self.others,
+        let to = if connection.caller().is_peer()
+            && let Ok(permit) = self.large_windows.clone().try_acquire_owned()
+        {
+            connection.hold(permit);
+            &self.peers
+        } else {
+            &self.others
         };
         // If the server has ended, the connection is closed.
         drop(to.send(connection));

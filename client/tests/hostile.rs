@@ -125,6 +125,61 @@ async fn a_member_with_too_many_connections_shuts_out_itself_alone() {
         .expect("there is room again");
 }
 
+/// Another peer can pass a member's handshake on to this one. The member then sees that it is wrong here, and says nothing.
+#[tokio::test]
+async fn a_handshake_alone_takes_none_of_a_members_places() {
+    let network = Network::new(&["provider"]);
+    let limits = IncomingLimits {
+        connections_per_member: 2,
+        ..IncomingLimits::default()
+    };
+    let peer = start(&network, limits);
+    let tls = network.client("provider", "client", "misled");
+    let mut silent = Vec::new();
+    for _ in 0..8 {
+        let tcp = TcpStream::connect(peer.socket).await.unwrap();
+        let name = ServerName::try_from("127.0.0.1").unwrap();
+        silent.push(TlsConnector::from(tls.clone()).connect(name, tcp).await.unwrap());
+    }
+    let client = LedgerClient::new(vec![peer.address()], &tls, options()).unwrap();
+    client.status().await.unwrap();
+}
+
+/// The number of bytes that a server lets a new connection send before it has read any. The connection stays open in a task.
+async fn stream_window(network: &Network, peer: &TestPeer, member: &str) -> usize {
+    let connector = TlsConnector::from(network.client("provider", "peer", member));
+    let tcp = TcpStream::connect(peer.socket).await.unwrap();
+    let name = ServerName::try_from("127.0.0.1").unwrap();
+    let tls = connector.connect(name, tcp).await.unwrap();
+    let handshake = h2::client::Builder::new()
+        .max_send_buffer_size(64 << 20)
+        .handshake(tls);
+    let (mut sender, connection) = handshake.await.unwrap();
+    tokio::spawn(connection);
+    // The server's settings come before its first answer.
+    call(&mut sender, "Status", &wire::StatusRequest::default())
+        .await
+        .await
+        .unwrap();
+    let request = http::Request::post("https://peer/event2ledger.v1.Ledger/Submit");
+    let (response, mut body) = sender.send_request(request.body(()).unwrap(), false).unwrap();
+    body.reserve_capacity(64 << 20);
+    let window = body.capacity();
+    std::mem::forget((sender, response, body));
+    window
+}
+
+#[tokio::test]
+async fn only_a_few_connections_of_an_actor_have_large_windows() {
+    let network = Network::new(&["provider"]);
+    let peer = TestPeer::start(&network, "provider");
+    let mut large = 0;
+    for number in 0..24 {
+        large += usize::from(stream_window(&network, &peer, &format!("peer-{number}")).await > 1 << 20);
+    }
+    assert_eq!(large, 16);
+}
+
 /// A connection from an address of this machine: 127.0.0.0/8 is all its own.
 async fn connect_from(last: u8, to: SocketAddr) -> TcpStream {
     let socket = TcpSocket::new_v4().unwrap();
