@@ -23,10 +23,6 @@ use tonic::codegen::StdError;
 
 /// Calls whose answer is a stream.
 const STREAMS: [&str; 4] = ["/Submit", "/Events", "/Announce", "/FetchBlocks"];
-/// KiB of a call's buffer that count against no quota, so that short messages are never refused.
-const FREE_KIB: usize = 16;
-/// A buffer counts in steps of so many KiB.
-const STEP_KIB: usize = 16;
 /// A stream whose buffer has more KiB is ended when buffers are scarce.
 const LARGE_KIB: usize = 64;
 /// How long such a stream lives at least, so that its caller gets work done. After that it is looked at this often.
@@ -113,8 +109,6 @@ struct Question {
     /// Most bytes of one message.
     longest: usize,
     framing: Framing,
-    /// Size of the buffer that the call may have.
-    buffer_kib: usize,
     /// Ticks from the time at which the buffer became large.
     turns: Option<Interval>,
 }
@@ -126,7 +120,6 @@ impl Question {
             place,
             longest,
             framing: Framing::default(),
-            buffer_kib: FREE_KIB,
             turns: None,
         }
     }
@@ -139,19 +132,13 @@ impl Question {
                 self.longest
             )));
         }
-        let needed_kib = bytes.max(piece.len()).div_ceil(STEP_KIB << 10) * STEP_KIB;
-        if needed_kib > self.buffer_kib && !self.place.grow_buffer(needed_kib - self.buffer_kib) {
-            let message = "its caller's open calls hold too many bytes of messages here: send fewer at once";
-            return Err(refusal_status(&refusal(Reason::Busy, message)));
-        }
-        self.buffer_kib = self.buffer_kib.max(needed_kib);
-        Ok(())
+        self.place.make_room(bytes.max(piece.len()))
     }
 
     /// Whether no more messages are read, so that the call ends and frees its buffer. Otherwise streams that have each had one long
     /// message could keep all room for ever. What was read is still answered, and the caller opens another stream.
     fn must_make_room(&mut self, cx: &mut Context<'_>) -> bool {
-        if self.buffer_kib <= LARGE_KIB || !self.framing.is_between_messages() {
+        if self.place.buffer_kib() <= LARGE_KIB || !self.framing.is_between_messages() {
             return false;
         }
         let first = || tokio::time::interval_at(tokio::time::Instant::now() + TURN, TURN);

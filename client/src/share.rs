@@ -1,9 +1,12 @@
 //! What callers may take of a server at once: no member exhausts the others, and no actor by issuing itself more members.
 
+use crate::status::{refusal, refusal_status};
+use crate::wire::refusal::Reason;
 use e2l_ledger::{Member, Role};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::{JoinError, JoinHandle};
+use tonic::Status;
 
 /// What callers come for. Those of one kind cannot shut out another's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -40,6 +43,10 @@ impl Group {
     }
 }
 
+/// KiB of a call's buffer that count against no quota, so that short messages are never refused.
+const FREE_KIB: usize = 16;
+/// A buffer counts in steps of so many KiB.
+const STEP_KIB: usize = 16;
 /// What all members of a group may keep in the buffers of their calls, MiB.
 const GROUP_BUFFERS_MIB: usize = 256;
 
@@ -147,7 +154,14 @@ pub(crate) struct Place(Arc<Held>);
 struct Held {
     share: Share,
     _taken: Taken,
-    buffer: Mutex<Vec<Taken>>,
+    buffer: Mutex<Buffer>,
+}
+
+/// What a call has taken for its longest message.
+#[derive(Debug, Default)]
+struct Buffer {
+    kib: usize,
+    taken: Vec<Taken>,
 }
 
 impl Place {
@@ -160,19 +174,33 @@ impl Place {
         }))
     }
 
-    /// Takes so many more KiB for the call's buffer, until the call has ended. Returns false if they are not free now: a message that
-    /// waited for room would fill the connection, and hold up the messages that make room.
-    pub(crate) fn grow_buffer(&self, kib: usize) -> bool {
-        let kib = u32::try_from(kib).unwrap_or(u32::MAX);
-        let Some(taken) = self.0.share.take_now(|quota| &quota.buffers, kib) else {
-            return false;
+    fn buffer(&self) -> MutexGuard<'_, Buffer> {
+        self.0.buffer.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// KiB that the call has taken for messages.
+    pub(crate) fn buffer_kib(&self) -> usize {
+        self.buffer().kib
+    }
+
+    /// Takes room for a message of so many bytes until the call has ended, unless the call has that much already.
+    ///
+    /// # Errors
+    /// `BUSY` if there is no room now. A message that waited for room would fill the connection, and hold up those that make room.
+    pub(crate) fn make_room(&self, bytes: usize) -> Result<(), Status> {
+        let kib = (bytes.div_ceil(STEP_KIB << 10) * STEP_KIB).saturating_sub(FREE_KIB);
+        let mut buffer = self.buffer();
+        if kib <= buffer.kib {
+            return Ok(());
+        }
+        let more = u32::try_from(kib - buffer.kib).unwrap_or(u32::MAX);
+        let Some(taken) = self.0.share.take_now(|quota| &quota.buffers, more) else {
+            let message = "its caller's open calls hold too many bytes of messages here: send fewer at once";
+            return Err(refusal_status(&refusal(Reason::Busy, message)));
         };
-        self.0
-            .buffer
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .push(taken);
-        true
+        buffer.taken.push(taken);
+        buffer.kib = kib;
+        Ok(())
     }
 
     /// Whether the caller's group has taken more than half of its room for buffers.
@@ -224,6 +252,15 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
         work()
     };
     tokio::task::spawn_blocking(work).await
+}
+
+/// Counts an answer like a message of the call that this task works for. A stream keeps its last answer for as long as the caller does
+/// not take it.
+///
+/// # Errors
+/// `BUSY`: the caller's calls hold too much already.
+pub fn make_room_for(answer: &impl prost::Message) -> Result<(), Status> {
+    Place::current().map_or(Ok(()), |place| place.make_room(answer.encoded_len()))
 }
 
 /// Starts a task that works for the call which this one works for.

@@ -113,9 +113,14 @@ impl Caller {
 
     /// Begins a call, and takes nothing of its answer.
     pub async fn begin(&self, path: &str, message: &impl Message) -> Result<h2::client::ResponseFuture> {
+        self.begin_raw(path, frame(&message.encode_to_vec())).await
+    }
+
+    /// The same with a body as it is.
+    pub async fn begin_raw(&self, path: &str, body: Bytes) -> Result<h2::client::ResponseFuture> {
         let mut sender = self.sender.clone().ready().await?;
         let (response, mut stream) = sender.send_request(head(path)?, false)?;
-        stream.send_data(frame(&message.encode_to_vec()), true)?;
+        stream.send_data(body, true)?;
         Ok(response)
     }
 

@@ -1,11 +1,12 @@
 //! Members who take as much as they can get.
 
-use super::caller::{Caller, tls};
+use super::caller::{Caller, frame, tls};
 use super::stage::{Stage, issue, member, valid};
 use e2l_client::wire;
 use e2l_identity::Authority;
-use e2l_ledger::Role;
+use e2l_ledger::{Call, Canonical, Envelope, PackedEnvelope, Role};
 use e2l_tests::{Members, Network, PATIENCE, TestCollector, event, eventually};
+use prost::Message;
 
 /// Growth of a peer's memory that is no sign of anything.
 const USUAL: u64 = 160 << 20;
@@ -66,6 +67,51 @@ async fn readers_who_ask_for_everything_and_take_nothing_fill_no_memory() {
     stage.goes_on(0).await;
 }
 
+/// Puts a batch on the ledger whose call fails, and whose answer repeats a name of so many bytes. Returns a connection of its collector to
+/// the user's peer, and a request body that sends the batch again so many times.
+async fn replays_of_a_failed_batch(stage: &mut Stage, name: usize, times: usize) -> (Caller, bytes::Bytes) {
+    let mut collector = stage.members.collector(2, "user").unwrap();
+    let batch = collector.batch_of(vec![Call {
+        chaincode: "z".repeat(name),
+        function: "f".to_owned(),
+        argument: Vec::new(),
+    }]);
+    let encoded = TestCollector::encode(batch.clone());
+    collector.client.submit(encoded).await.unwrap();
+    stage.goes_on(1).await;
+    let request = wire::SubmitRequest {
+        packed: PackedEnvelope::pack(&Envelope::Batch(batch)).encode().into(),
+        ..wire::SubmitRequest::default()
+    };
+    let body = frame(&request.encode_to_vec()).repeat(times).into();
+    (stage.caller(&collector.identity, "user").await, body)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn many_answers_that_need_a_thread_do_not_block_their_stream() {
+    let mut stage = Stage::set().await;
+    let (caller, body) = replays_of_a_failed_batch(&mut stage, 10_000, 200).await;
+    let reply = caller.raw("Ledger/Submit", body).await.unwrap();
+    assert_eq!(reply.messages.len(), 200, "{:?}", reply.status);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn long_answers_to_batches_that_nobody_takes_fill_no_memory() {
+    let mut stage = Stage::set().await;
+    let (caller, body) = replays_of_a_failed_batch(&mut stage, 1_000_000, 80).await;
+    let before = stage.network.peer_memory("user");
+    let mut begun = Vec::new();
+    for _ in 0..8 {
+        begun.push(caller.begin_raw("Ledger/Submit", body.clone()).await.unwrap());
+    }
+    // Time to make answers. A slow machine makes fewer, and does not fail.
+    tokio::time::sleep(std::time::Duration::from_secs(5)).await;
+    let grown = stage.network.peer_memory("user").saturating_sub(before);
+    assert!(grown < USUAL, "{} MB for answers that nobody takes", grown >> 20);
+    drop(begun);
+    stage.goes_on(0).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn an_actor_with_ever_more_members_shuts_out_neither_peers_nor_collectors() {
     let mut network = Network::start_with(1, "[connections]\ntotal = 180\n");
@@ -81,8 +127,12 @@ async fn an_actor_with_ever_more_members_shuts_out_neither_peers_nor_collectors(
         let identity = issue(&authority, &members.config().network, greedy, valid());
         for actor in Network::actors() {
             let address = members.address(actor).unwrap();
-            // Those for which there is no place are hung up on, at the latest when they speak.
-            taken.extend(tls(&address, members.tls(&identity).unwrap()).await.ok());
+            // Those for which there is no place are hung up on.
+            if let Ok(mut stream) = tls(&address, members.tls(&identity).unwrap()).await {
+                // A connection counts from its first byte. This is the first of HTTP/2.
+                let _ = tokio::io::AsyncWriteExt::write_all(&mut stream, b"P").await;
+                taken.push(stream);
+            }
         }
     }
 

@@ -218,7 +218,7 @@ impl Ledger for LedgerApi {
         request: Request<Streaming<SubmitRequest>>,
     ) -> Result<Response<Self::SubmitStream>, Status> {
         let certificate = authorize(&self.node, &request, Action::Submit)?;
-        let (replies, receiver) = mpsc::channel(64);
+        let (replies, receiver) = mpsc::channel(1);
         spawn_for_call(submit(
             self.node.clone(),
             certificate,

@@ -10,59 +10,115 @@ use crate::waiters::Answer;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::wire::submit_reply::Outcome;
 use e2l_client::wire::{Final, Refusal, SubmitReply, SubmitRequest};
-use e2l_client::{blocking, refusal};
+use e2l_client::{blocking, make_room_for, refusal};
 use e2l_ledger::proof::OutcomeProof;
 use e2l_ledger::{Canonical, Certificate};
-use futures::stream::{FuturesUnordered, StreamExt};
+use futures::StreamExt;
+use futures::future::try_join;
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
+use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
 /// Envelopes of one stream that wait for their blocks at once; the next is read when one is answered.
 const MAX_WAITING: usize = 1024;
 
+/// The sending end of a stream's answers.
+type Replies = mpsc::Sender<Result<SubmitReply, Status>>;
+/// The tag of an envelope in the pool, and where its answer will come from.
+type Waiting = (u64, oneshot::Receiver<Answer>);
+
+/// The stream ends, and nothing more is answered.
+struct Ended;
+
 /// Reads envelopes in order, and answers each when it is settled.
+///
+/// Reading and answering run side by side. Both wait for the caller's threads, so neither may keep the other from being polled.
 pub(super) async fn submit(
     node: Arc<Node>,
     certificate: Certificate,
-    mut requests: Streaming<SubmitRequest>,
-    replies: mpsc::Sender<Result<SubmitReply, Status>>,
+    requests: Streaming<SubmitRequest>,
+    replies: Replies,
 ) {
-    let mut waiting = FuturesUnordered::new();
+    let (pooled, waiting) = mpsc::channel(1);
+    let reading = read(&node, &certificate, requests, pooled, &replies);
+    tokio::select! {
+        _ = try_join(reading, answer_waiting(&node, waiting, &replies)) => {}
+        // A caller that has gone needs no answers, however long they would take.
+        () = replies.closed() => {}
+    }
+}
+
+/// Takes envelopes until the caller or this peer stops. Answers those that need no block.
+async fn read(
+    node: &Arc<Node>,
+    certificate: &Certificate,
+    mut requests: Streaming<SubmitRequest>,
+    pooled: mpsc::Sender<Waiting>,
+    replies: &Replies,
+) -> Result<(), Ended> {
     let mut stopping = node.stopping.begun();
-    let mut open = true;
-    while open || !waiting.is_empty() {
-        tokio::select! {
-            request = requests.next(), if open && waiting.len() < MAX_WAITING => match request {
-                Some(Ok(SubmitRequest { tag, envelope, packed })) => {
-                    let settled = accept(&node, &certificate, Brought::of(envelope, packed)).await;
-                    let node = &node;
-                    waiting.push(async move { (tag, proven(node, settled.wait().await).await) });
-                }
-                Some(Err(status)) => {
-                    tracing::debug!(status = %status.message(), "a submit stream broke");
-                    // A caller that sent what cannot be read learns it; one that has gone does not.
-                    let _ = replies.send(Err(status)).await;
-                    return;
-                }
-                None => open = false,
-            },
-            // Who has gone needs no answers, however long they would take.
-            () = replies.closed() => return,
-            // What was taken is answered, if there is time; the caller brings the rest to another peer.
-            () = async { drop(stopping.wait_for(|stopping| *stopping).await) }, if open => open = false,
-            Some((tag, answer)) = waiting.next() => {
-                let outcome = match answer {
-                    Ok(settled) => Outcome::Final(settled),
-                    Err(refused) => Outcome::Refusal(refused),
-                };
-                let reply = SubmitReply { tag, outcome: Some(outcome) };
-                if replies.send(Ok(reply)).await.is_err() {
-                    return;
-                }
+    loop {
+        let request = tokio::select! {
+            request = requests.next() => request,
+            // What was taken is answered, if there is time. The caller brings the rest to another peer.
+            _ = stopping.wait_for(|stopping| *stopping) => None,
+        };
+        let SubmitRequest {
+            tag,
+            envelope,
+            packed,
+        } = match request {
+            Some(Ok(request)) => request,
+            Some(Err(status)) => {
+                tracing::debug!(status = %status.message(), "a submit stream broke");
+                // A caller that sent what cannot be read learns it; one that has gone does not.
+                let _ = replies.send(Err(status)).await;
+                return Err(Ended);
             }
+            None => return Ok(()),
+        };
+        let settled = accept(node, certificate, Brought::of(envelope, packed)).await;
+        match settled {
+            Settled::Now(answer) => reply(node, replies, tag, *answer).await?,
+            Settled::Later(answer) => pooled.send((tag, answer)).await.map_err(|_| Ended)?,
         }
     }
+}
+
+/// Answers the envelopes in the pool, each when its block is final.
+async fn answer_waiting(
+    node: &Arc<Node>,
+    waiting: mpsc::Receiver<Waiting>,
+    replies: &Replies,
+) -> Result<(), Ended> {
+    let stopping = |_| {
+        let message = "this peer is stopping: send the same bytes to another peer";
+        Err(refusal(Reason::Unavailable, message))
+    };
+    let mut answers = ReceiverStream::new(waiting)
+        .map(|(tag, answer)| async move { (tag, answer.await.unwrap_or_else(stopping)) })
+        .buffer_unordered(MAX_WAITING);
+    while let Some((tag, answer)) = answers.next().await {
+        reply(node, replies, tag, answer).await?;
+    }
+    Ok(())
+}
+
+/// Sends one answer. Its proof may have megabytes, so it is made only when the answer before has been taken.
+async fn reply(node: &Arc<Node>, replies: &Replies, tag: u64, answer: Answer) -> Result<(), Ended> {
+    let slot = replies.reserve().await.map_err(|_| Ended)?;
+    let outcome = Some(match proven(node, answer).await {
+        Ok(settled) => Outcome::Final(settled),
+        Err(refused) => Outcome::Refusal(refused),
+    });
+    let reply = SubmitReply { tag, outcome };
+    if let Err(busy) = make_room_for(&reply) {
+        slot.send(Err(busy));
+        return Err(Ended);
+    }
+    slot.send(Ok(reply));
+    Ok(())
 }
 
 /// Adds proof of the outcome where some of a batch was not executed: its sender brings that again, and must not depend on one
@@ -96,20 +152,6 @@ async fn proven(node: &Arc<Node>, answer: Answer) -> Answer {
 pub(super) enum Settled {
     Now(Box<Answer>),
     Later(oneshot::Receiver<Answer>),
-}
-
-impl Settled {
-    async fn wait(self) -> Answer {
-        match self {
-            Self::Now(answer) => *answer,
-            Self::Later(receiver) => receiver.await.unwrap_or_else(|_| {
-                Err(refusal(
-                    Reason::Unavailable,
-                    "this peer is stopping: send the same bytes to another peer",
-                ))
-            }),
-        }
-    }
 }
 
 /// The answer to a batch that is on the ledger already. The lookup takes a thread of its caller's share, so repeating it
