@@ -161,10 +161,14 @@ async fn stream_window(network: &Network, peer: &TestPeer, member: &str) -> usiz
         .await
         .await
         .unwrap();
-    let request = http::Request::post("https://peer/event2ledger.v1.Ledger/Submit");
+    let request = http::Request::post("https://peer/event2ledger.v1.Ledger/Submit")
+        .header("content-type", "application/grpc");
     let (response, mut body) = sender.send_request(request.body(()).unwrap(), false).unwrap();
     body.reserve_capacity(64 << 20);
-    let window = body.capacity();
+    let window = std::future::poll_fn(|cx| body.poll_capacity(cx))
+        .await
+        .unwrap()
+        .unwrap();
     std::mem::forget((sender, response, body));
     window
 }
