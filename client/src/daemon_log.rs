@@ -15,10 +15,25 @@ use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields, format};
 use tracing_subscriber::registry::LookupSpan;
 
-/// Lines alike that are written at once.
-const BURST: u32 = 5;
-/// After these one more is written each time that so long has passed.
-const PAUSE: Duration = Duration::from_secs(600);
+/// How many lines of a kind are written.
+#[derive(Debug, Clone, Copy)]
+struct Rate {
+    /// So many at once.
+    burst: u32,
+    /// After those, one more each time that this has passed.
+    pause: Duration,
+}
+
+/// Of lines that are alike.
+const ALIKE: Rate = Rate {
+    burst: 5,
+    pause: Duration::from_secs(600),
+};
+/// Of all lines from one place in the code. A liar can make each of them differ.
+const OF_CALL_SITE: Rate = Rate {
+    burst: 500,
+    pause: Duration::from_secs(10),
+};
 /// Kinds of lines that are remembered.
 const KINDS: usize = 1024;
 /// Most bytes of a line. It may quote what a liar has sent.
@@ -70,14 +85,14 @@ pub fn say_ready(known: &str) {
 /// Writes lines as they come, but few of those that are alike. Debug output is written whole: who asks for it wants all.
 struct Sparing {
     format: Format<Full, ()>,
-    repeats: Mutex<Repeats>,
+    limits: Mutex<Limits>,
 }
 
 impl Default for Sparing {
     fn default() -> Self {
         Self {
             format: format().without_time(),
-            repeats: Mutex::default(),
+            limits: Mutex::new(Limits::new()),
         }
     }
 }
@@ -99,8 +114,10 @@ where
         let mut left_out = 0;
         if *event.metadata().level() <= Level::INFO {
             let kind = kind(event.metadata().target(), &line);
-            let mut repeats = self.repeats.lock().unwrap_or_else(PoisonError::into_inner);
-            let Some(before) = repeats.admit(kind, Instant::now()) else {
+            // Events of the `log` crate share one call site for each level.
+            let site = std::ptr::from_ref(event.metadata()).addr() as u64;
+            let mut limits = self.limits.lock().unwrap_or_else(PoisonError::into_inner);
+            let Some(before) = limits.admit(kind, site, Instant::now()) else {
                 return Ok(());
             };
             left_out = before;
@@ -138,31 +155,62 @@ struct Seen {
     left_out: u64,
 }
 
-#[derive(Debug, Default)]
-struct Repeats(HashMap<u64, Seen>);
+/// Both limits that a line must pass.
+struct Limits {
+    alike: Repeats,
+    sites: Repeats,
+}
+
+impl Limits {
+    fn new() -> Self {
+        Self {
+            alike: Repeats::new(ALIKE),
+            sites: Repeats::new(OF_CALL_SITE),
+        }
+    }
+
+    /// As [`Repeats::admit`].
+    fn admit(&mut self, kind: u64, site: u64, now: Instant) -> Option<u64> {
+        Some(self.alike.admit(kind, now)? + self.sites.admit(site, now)?)
+    }
+}
+
+#[derive(Debug)]
+struct Repeats {
+    rate: Rate,
+    kinds: HashMap<u64, Seen>,
+}
 
 impl Repeats {
+    fn new(rate: Rate) -> Self {
+        Self {
+            rate,
+            kinds: HashMap::new(),
+        }
+    }
+
     /// Whether a line may be written now; if so, how many alike were left out since the last one.
     fn admit(&mut self, kind: u64, now: Instant) -> Option<u64> {
-        if self.0.len() >= KINDS && !self.0.contains_key(&kind) {
-            self.0.retain(|_, seen| seen.since + PAUSE > now);
-            if self.0.len() >= KINDS {
-                self.0.clear();
+        let Rate { burst, pause } = self.rate;
+        if self.kinds.len() >= KINDS && !self.kinds.contains_key(&kind) {
+            self.kinds.retain(|_, seen| seen.since + pause > now);
+            if self.kinds.len() >= KINDS {
+                self.kinds.clear();
             }
         }
-        let seen = self.0.entry(kind).or_insert(Seen {
+        let seen = self.kinds.entry(kind).or_insert(Seen {
             written: 0,
             since: now,
             left_out: 0,
         });
-        let pauses = now.saturating_duration_since(seen.since).as_secs() / PAUSE.as_secs();
+        let pauses = now.saturating_duration_since(seen.since).as_secs() / pause.as_secs();
         if pauses > 0 {
             seen.written = seen
                 .written
                 .saturating_sub(u32::try_from(pauses).unwrap_or(u32::MAX));
             seen.since = now;
         }
-        if seen.written >= BURST {
+        if seen.written >= burst {
             seen.left_out += 1;
             return None;
         }
@@ -177,7 +225,7 @@ mod tests {
 
     #[test]
     fn what_goes_on_all_day_is_said_when_it_begins_and_then_rarely() {
-        let (mut repeats, start) = (Repeats::default(), Instant::now());
+        let (mut repeats, start) = (Repeats::new(ALIKE), Instant::now());
         // A line ten times a second for a day.
         let written: Vec<u64> = (0..864_000)
             .filter_map(|tenth| repeats.admit(1, start + Duration::from_millis(100 * tenth)))
@@ -193,12 +241,26 @@ mod tests {
     }
 
     #[test]
+    fn lines_that_all_differ_are_bounded_by_their_call_site() {
+        let (mut limits, start) = (Limits::new(), Instant::now());
+        // A thousand lines a second for a minute.
+        let written =
+            (0..60_000).filter_map(|kind| limits.admit(kind, 1, start + Duration::from_millis(kind)));
+        assert_eq!(written.count(), 500 + 5);
+        assert_eq!(
+            limits.admit(u64::MAX, 2, start),
+            Some(0),
+            "another site is not held back"
+        );
+    }
+
+    #[test]
     fn kinds_without_end_fill_no_memory() {
-        let (mut repeats, now) = (Repeats::default(), Instant::now());
+        let (mut repeats, now) = (Repeats::new(ALIKE), Instant::now());
         for kind in 0..10 * KINDS as u64 {
             assert_eq!(repeats.admit(kind, now), Some(0));
         }
-        assert!(repeats.0.len() <= KINDS);
+        assert!(repeats.kinds.len() <= KINDS);
     }
 
     #[test]
