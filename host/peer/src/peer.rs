@@ -83,6 +83,7 @@ impl Peer {
     /// Anything that would make serving wrong: a genesis that not every actor approved, a certificate that is
     /// not this network's, a damaged Raft log, a missing component, another engine profile, a port in use.
     pub async fn start(options: &PeerOptions, decisions: Decisions) -> Result<Self> {
+        let open_files = e2l_client::raise_open_file_limit().unwrap_or(usize::MAX);
         let genesis = read_genesis(options)?;
         let origin = options.identity_origin().map_err(anyhow::Error::msg)?;
         let wanted = Wanted {
@@ -177,7 +178,7 @@ impl Peer {
         let incoming = TlsIncoming::following(
             listener,
             server_config(&identity, trust)?,
-            options.connections.limits(),
+            options.connections.limits().within_open_files(open_files),
             node.configs.watch_trusted(),
         )?;
         let routes = Routes::new(ledger_server(LedgerApi::new(
