@@ -189,16 +189,24 @@ pub fn answers(block: &Block) -> Vec<(&Envelope, Answer)> {
                 block_time_nano: block.header.time_nano,
                 endorsed_by: Vec::new(),
                 voters: 0,
-                outputs: requested
-                    .clone()
-                    .map(|result| result.output.clone().into())
-                    .collect(),
+                outputs: requested.clone().map(told_output).collect(),
                 transaction_ids: requested.map(|result| result.id.0.to_vec().into()).collect(),
                 outcome: Bytes::new(),
             }),
         ));
     }
     answers
+}
+
+/// The output of a request for its answer. The reason for a failure is cut short: it may repeat megabytes of the request, and many answers
+/// can wait for a caller. The receipt has all of it.
+fn told_output(result: &e2l_ledger::TransactionResult) -> Bytes {
+    const LONGEST_REASON: usize = 4096;
+    let cut = result
+        .output
+        .get(..LONGEST_REASON)
+        .filter(|_| result.code.is_failure());
+    Bytes::copy_from_slice(cut.unwrap_or(&result.output))
 }
 
 /// The refusal that a validation code of a whole envelope stands for.
