@@ -54,9 +54,9 @@ impl Node {
         self.heights.on_executed(executed);
         let left = self.pool.executed(block, heads_after(block));
         let refused = block.outcomes().filter(|outcome| outcome.refused);
-        // The first that is dropped is the refused one, and the block answers it.
+        // The refused one is among them. The block answers its callers, but not those that sent it with another signature.
         let chained: Vec<_> = refused
-            .flat_map(|outcome| self.pool.drop_envelope(outcome.envelope).into_iter().skip(1))
+            .flat_map(|outcome| self.pool.drop_envelope(outcome.envelope))
             .collect();
         self.waiters.executed(block);
         // Callers of batches that the block holds have their answer already.
