@@ -10,7 +10,7 @@ use crate::lookahead::check_certificates;
 use crate::node::Node;
 use crate::off_workers::off_workers;
 use crate::soundness::leader_fault;
-use crate::vote_copies::has_better_copy;
+use crate::vote_copies::stored_copy_stays;
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::OrderedAt;
 use e2l_ledger::proof::{Anchor, FinalHeaderProof, ProofError};
@@ -303,10 +303,10 @@ pub(crate) fn keep_endorsements(node: &Node, proof: &FinalHeaderProof) -> Result
         // The proof was verified, so its certificates can be read.
         if let Ok(certificate) = Certificate::parse(der) {
             let actor = &certificate.member().actor;
-            node.endorsers.keep(&certificate)?;
             // It is kept however many false votes its signer has sent before.
             let is_new = check_vote(node, (actor, vote), &certificate, &votes)?;
-            if is_new || !has_better_copy(node, (actor, vote), &certificate, time_nano)? {
+            if is_new || !stored_copy_stays(node, (actor, vote), &certificate, time_nano)? {
+                node.endorsers.keep(&certificate)?;
                 votes.push((actor.clone(), vote.clone()));
             }
         }

@@ -2,6 +2,7 @@
 //!
 //! The store has room for one. An endorsement also proves the blocks below it, but only those whose configuration trusts its certificate.
 //! So a copy with a certificate of a newer authority must not replace the one that proves the change which brought that authority.
+//! Nor does a copy that proves just as much: an actor could make up certificates without end, and each would be stored.
 
 use crate::node::Node;
 use e2l_ledger::{Certificate, InForce, SignedVote};
@@ -10,12 +11,13 @@ use e2l_store::StoreError;
 /// How many configurations are compared, from that of the endorsed block downwards. Each costs two signature checks.
 const CONFIGURATIONS: usize = 64;
 
-/// Whether the stored copy of an endorsement proves its own block, and some block that a copy with `certificate` does not prove.
+/// Whether another copy of an endorsement is stored, and stays. It gives way only if it does not prove its own block, or if the copy with
+/// `certificate` proves all that it does and more.
 /// `time_nano` is the time of the endorsed block.
 ///
 /// # Errors
 /// The store cannot be read.
-pub fn has_better_copy(
+pub fn stored_copy_stays(
     node: &Node,
     (actor, vote): (&str, &SignedVote),
     certificate: &Certificate,
@@ -46,7 +48,10 @@ pub fn has_better_copy(
         .into_iter()
         .rev()
         .filter(|epoch| epoch.from <= height);
-    Ok(below
+    let trusted: Vec<(bool, bool)> = below
         .take(CONFIGURATIONS)
-        .any(|epoch| holds(&signer, &epoch.config) && !holds(certificate, &epoch.config)))
+        .map(|epoch| (holds(&signer, &epoch.config), holds(certificate, &epoch.config)))
+        .collect();
+    let (loses, gains) = (trusted.contains(&(true, false)), trusted.contains(&(false, true)));
+    Ok(loses || !gains)
 }
