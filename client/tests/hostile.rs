@@ -11,11 +11,13 @@ use futures::future::join_all;
 use h2::client::{ResponseFuture, SendRequest};
 use prost::Message;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use support::{Behaviour, Network, TestPeer, bytes, client, options};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio_rustls::rustls::ClientConfig;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
@@ -404,21 +406,26 @@ async fn an_answer_with_malformed_status_details_is_an_error_and_no_panic() {
     }
 }
 
-#[tokio::test]
-async fn an_actor_that_occupies_its_threads_delays_no_other_actor() {
-    let network = Network::new(&["provider", "developer"]);
-    let peer = TestPeer::start(&network, "provider");
+/// Starts `calls` calls of the developer. Each blocks a server thread until `is_stuck` is cleared.
+async fn occupy_threads(peer: &TestPeer, tls: &Arc<ClientConfig>, calls: usize) {
     peer.behaviour.is_stuck.store(true, Ordering::SeqCst);
-    let tls = network.client("developer", "client", "mallory");
-    for _ in 0..16 {
-        let greedy = LedgerClient::new(vec![peer.address()], &tls, options()).unwrap();
-        tokio::spawn(async move { greedy.status().await });
+    for _ in 0..calls {
+        let stuck = LedgerClient::new(vec![peer.address()], tls, options()).unwrap();
+        tokio::spawn(async move { stuck.status().await });
     }
     while peer.behaviour.calls.load(Ordering::SeqCst) == 0 {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     // The other calls are on their way.
     tokio::time::sleep(Duration::from_millis(500)).await;
+}
+
+#[tokio::test]
+async fn an_actor_that_occupies_its_threads_delays_no_other_actor() {
+    let network = Network::new(&["provider", "developer"]);
+    let peer = TestPeer::start(&network, "provider");
+    let tls = network.client("developer", "client", "mallory");
+    occupy_threads(&peer, &tls, 16).await;
     let answer = client(&network, &[&peer]).status().await;
     peer.behaviour.is_stuck.store(false, Ordering::SeqCst);
     answer.unwrap();
@@ -428,17 +435,8 @@ async fn an_actor_that_occupies_its_threads_delays_no_other_actor() {
 async fn an_urgent_call_waits_neither_for_the_threads_nor_for_the_quota_of_its_caller() {
     let network = Network::new(&["provider", "developer"]);
     let peer = TestPeer::start(&network, "provider");
-    peer.behaviour.is_stuck.store(true, Ordering::SeqCst);
     let tls = network.client("developer", "peer", "peer");
-    for _ in 0..32 {
-        let stuck = LedgerClient::new(vec![peer.address()], &tls, options()).unwrap();
-        tokio::spawn(async move { stuck.status().await });
-    }
-    while peer.behaviour.calls.load(Ordering::SeqCst) == 0 {
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
-    // The other calls are on their way.
-    tokio::time::sleep(Duration::from_millis(500)).await;
+    occupy_threads(&peer, &tls, 32).await;
 
     let threads = Threads::one("urgent").unwrap();
     let target = Target::new(&peer.socket.to_string(), tls).unwrap();

@@ -74,9 +74,9 @@ pub struct Link {
     /// Its peer.
     pub peer: PeerConfig,
     target: Target,
-    /// The same, for cross-checks.
+    /// How the connection for cross-checks is opened.
     urgent: Target,
-    /// The same, for what is large.
+    /// How the connection for large messages is opened.
     bulk: Target,
     lines: watch::Sender<Lines>,
     /// When it last let somebody wait for a block.

@@ -2,7 +2,7 @@
 //!
 //! The store has room for one. An endorsement also proves the blocks below it, but only those whose configuration trusts its certificate.
 //! So a copy with a certificate of a newer authority must not replace the one that proves the change which brought that authority.
-//! Nor does a copy that proves just as much: an actor could make up certificates without end, and each would be stored.
+//! A copy that proves the same blocks does not replace it either. An actor could make up certificates without end, and each would be stored.
 
 use crate::node::Node;
 use e2l_ledger::{Certificate, InForce, SignedVote};

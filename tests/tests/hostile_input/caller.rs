@@ -116,7 +116,7 @@ impl Caller {
         self.begin_raw(path, frame(&message.encode_to_vec())).await
     }
 
-    /// The same with a body as it is.
+    /// Begins a call with these bytes as its whole request body, and does not read the answer.
     pub async fn begin_raw(&self, path: &str, body: Bytes) -> Result<h2::client::ResponseFuture> {
         let mut sender = self.sender.clone().ready().await?;
         let (response, mut stream) = sender.send_request(head(path)?, false)?;

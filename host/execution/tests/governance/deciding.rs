@@ -249,20 +249,26 @@ fn a_vote_does_not_outlive_the_revocation_of_its_key() {
     });
 }
 
+/// Lets a majority decide from now on, and opens a proposal of the provider. Returns its id.
+fn propose_to_a_majority(stage: &mut Stage<'_>) -> Digest {
+    let majority = Change::Policies {
+        finality: Policy::Majority,
+        lifecycle: Policy::Majority,
+    };
+    decide(stage, vec![majority], Vec::new());
+    let proposal = stage.proposal([limits(|limits| limits.block_max_transactions = 7)], 40);
+    let id = proposal.id();
+    assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::Valid);
+    id
+}
+
 #[test]
 fn an_actor_takes_its_vote_back_before_it_is_decided() {
     deep(|| {
         let members = Members::new(Limits::default());
         let mut stage = Stage::new(&members);
-        let majority = Change::Policies {
-            finality: Policy::Majority,
-            lifecycle: Policy::Majority,
-        };
-        decide(&mut stage, vec![majority], Vec::new());
+        let id = propose_to_a_majority(&mut stage);
         let [developer, user] = &members.others;
-        let proposal = stage.proposal([limits(|limits| limits.block_max_transactions = 7)], 40);
-        let id = proposal.id();
-        assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::Valid);
         assert_eq!(stage.call(&members.admin, reject(id)).0, ValidationCode::Valid);
         assert!(!stage.record(&id).votes["provider"].approves);
         assert_eq!(stage.call(developer, approve(id)).0, ValidationCode::Valid);
@@ -279,16 +285,9 @@ fn an_approval_that_was_kept_back_does_not_replace_a_later_rejection() {
     deep(|| {
         let members = Members::new(Limits::default());
         let mut stage = Stage::new(&members);
-        let majority = Change::Policies {
-            finality: Policy::Majority,
-            lifecycle: Policy::Majority,
-        };
-        decide(&mut stage, vec![majority], Vec::new());
+        let id = propose_to_a_majority(&mut stage);
         let [developer, _] = &members.others;
-        let proposal = stage.proposal([limits(|limits| limits.block_max_transactions = 7)], 40);
-        let id = proposal.id();
-        assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::Valid);
-        // The second time the actor has rejected before, too.
+        // In the second round, the rejection repeats an earlier one.
         for _ in 0..2 {
             let kept_back = stage.signed(developer, approve(id));
             assert_eq!(stage.call(developer, reject(id)).0, ValidationCode::Valid);

@@ -72,7 +72,7 @@ async fn read(
             Some(Ok(request)) => request,
             Some(Err(status)) => {
                 tracing::debug!(status = %status.message(), "a submit stream broke");
-                // A caller that sent what cannot be read learns it; one that has gone does not.
+                // Tell the caller why the stream ends. Sending fails if the caller has hung up.
                 let _ = replies.send(Err(status)).await;
                 return Err(Ended);
             }

@@ -54,7 +54,7 @@ impl Node {
         self.heights.on_executed(executed);
         let left = self.pool.executed(block, heads_after(block));
         let refused = block.outcomes().filter(|outcome| outcome.refused);
-        // The refused one is among them. The block answers its callers, but not those that sent it with another signature.
+        // This list includes the refused envelope: the block does not answer callers that sent it with another signature.
         let chained: Vec<_> = refused
             .flat_map(|outcome| self.pool.drop_envelope(outcome.envelope))
             .collect();
