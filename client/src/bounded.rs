@@ -1,25 +1,26 @@
-//! Every call is bounded in what it takes of the server: how much of its question waits, how many answers wait to be taken.
+//! Serves one call within its caller's share: how much of its question may wait, and how many answers may wait to be taken.
 
 use crate::caller::Caller;
-use crate::outlet::Outlet;
+use crate::http2::{Inbound, send_body};
 use crate::serve::MAX_MESSAGE_BYTES;
 use crate::share::{PLACE, Place};
 use crate::status::{refusal, refusal_status};
 use crate::wire::refusal::Reason;
-use axum::body::{Body, Bytes, HttpBody};
-use axum::extract::Request;
-use axum::middleware::Next;
-use axum::response::Response;
-use futures::FutureExt;
-use futures::future::BoxFuture;
-use hyper::body::{Frame, SizeHint};
+use bytes::Bytes;
+use h2::RecvStream;
+use h2::server::SendResponse;
+use http::{Request, Response, Uri};
+use hyper::body::{Body as HttpBody, Frame};
+use std::future::poll_fn;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
+use tokio::runtime::Handle;
 use tokio::time::Interval;
 use tonic::Status;
-use tonic::codegen::StdError;
+use tonic::body::Body;
+use tonic::service::Routes;
+use tower::ServiceExt;
 
 /// Calls whose answer is a stream.
 const STREAMS: [&str; 4] = ["/Submit", "/Events", "/Announce", "/FetchBlocks"];
@@ -37,27 +38,63 @@ fn longest_message(path: &str) -> usize {
     }
 }
 
-/// Answers a call within its caller's share.
-pub(crate) async fn bounded(request: Request, next: Next) -> Response {
-    let Some(caller) = request.extensions().get::<Caller>().cloned() else {
-        return next.run(request).await;
-    };
-    let Caller { share, outlet, .. } = caller;
+/// Answers a call within its caller's share, or refuses it with `BUSY`. Ends when the answer is queued, or the caller has gone.
+pub(crate) async fn serve_call(
+    routes: Routes,
+    caller: Caller,
+    request: Request<RecvStream>,
+    mut respond: SendResponse<Bytes>,
+) {
     let is_stream = STREAMS.iter().any(|name| request.uri().path().ends_with(name));
-    let place = if is_stream {
-        share.stream()
-    } else {
-        Some(share.call().await)
+    let (place, kind) = match is_stream {
+        true => (caller.share.stream(), "streams"),
+        false => (caller.share.call(), "calls"),
     };
     let Some(place) = place else {
-        let message = "its caller, or the other members of its actor, have too many streams open here: end some, or ask \
-                       another peer";
-        return refusal_status(&refusal(Reason::Busy, message)).into_http();
+        let message = format!(
+            "its caller, or the other members of its actor, have too many {kind} open here: end some, or ask another peer"
+        );
+        let refused = refusal_status(&refusal(Reason::Busy, message));
+        // It fails if the caller has gone.
+        return drop(respond.send_response(refused.into_http::<()>(), true));
     };
-    let longest = longest_message(request.uri().path());
-    let request = request.map(|body| Body::new(Question::new(body, place.clone(), longest)));
-    let response = PLACE.scope(place.clone(), next.run(request)).await;
-    response.map(|body| Body::new(Answer::new(body, place, outlet)))
+    let request = question(request, caller, &place);
+    let answer = async {
+        if !is_stream {
+            place.wait_for_turn().await;
+        }
+        routes.oneshot(request).await
+    };
+    let Ok(response) = tokio::select! {
+        biased;
+        _ = poll_fn(|cx| respond.poll_reset(cx)) => return,
+        response = PLACE.scope(place.clone(), answer) => response,
+    };
+    let (head, body) = response.into_parts();
+    let is_empty = body.is_end_stream();
+    if let Ok(mut stream) = respond.send_response(Response::from_parts(head, ()), is_empty)
+        && !is_empty
+    {
+        PLACE
+            .scope(place.clone(), send_body(body, &mut stream, place))
+            .await;
+    }
+}
+
+/// The request as the services get it. Its body is received and counted from now on, also while the call waits.
+fn question(request: Request<RecvStream>, caller: Caller, place: &Place) -> Request<Body> {
+    let (mut head, stream) = request.into_parts();
+    // The original keeps the whole buffer that it was read into.
+    head.uri = Uri::try_from(head.uri.path()).unwrap_or_default();
+    let body = Question {
+        body: Inbound::new(stream, Some(caller.share.room()), &Handle::current()),
+        place: place.clone(),
+        longest: longest_message(head.uri.path()),
+        framing: Framing::default(),
+        turns: None,
+    };
+    head.extensions.insert(caller);
+    Request::from_parts(head, Body::new(body))
 }
 
 /// gRPC's frames: a byte, a length, and as many bytes.
@@ -104,7 +141,7 @@ impl Framing {
 /// What a caller sends. The gRPC library reserves a buffer for a message at its first byte, and never shrinks the buffer of a call. So a
 /// call's longest message counts against its caller's quota until the call has ended.
 struct Question {
-    body: Body,
+    body: Inbound,
     place: Place,
     /// Most bytes of one message.
     longest: usize,
@@ -114,16 +151,6 @@ struct Question {
 }
 
 impl Question {
-    fn new(body: Body, place: Place, longest: usize) -> Self {
-        Self {
-            body,
-            place,
-            longest,
-            framing: Framing::default(),
-            turns: None,
-        }
-    }
-
     fn pass(&mut self, piece: &[u8]) -> Result<(), Status> {
         let bytes = self.framing.pass(piece);
         if bytes > self.longest {
@@ -155,12 +182,12 @@ impl Question {
 
 impl HttpBody for Question {
     type Data = Bytes;
-    type Error = StdError;
+    type Error = Status;
 
     fn poll_frame(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, StdError>>> {
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         if self.must_make_room(cx) {
             return Poll::Ready(None);
         }
@@ -169,77 +196,9 @@ impl HttpBody for Question {
             && let Some(data) = frame.data_ref()
             && let Err(refused) = self.pass(data)
         {
-            return Poll::Ready(Some(Err(refused.into())));
-        }
-        Poll::Ready(frame.map(|frame| frame.map_err(Into::into)))
-    }
-
-    fn is_end_stream(&self) -> bool {
-        self.body.is_end_stream()
-    }
-
-    fn size_hint(&self) -> SizeHint {
-        self.body.size_hint()
-    }
-}
-
-/// What a caller is answered. It is made piece by piece, as the caller takes it, and keeps the call's place until then.
-struct Answer {
-    body: Body,
-    place: Place,
-    outlet: Arc<Outlet>,
-    waiting: Option<BoxFuture<'static, ()>>,
-}
-
-impl Answer {
-    fn new(body: Body, place: Place, outlet: Arc<Outlet>) -> Self {
-        Self {
-            body,
-            place,
-            outlet,
-            waiting: None,
-        }
-    }
-
-    /// Goes on only when all that waits on the connection has been taken.
-    fn wait(&mut self) {
-        let outlet = self.outlet.clone();
-        let flushes = outlet.flushes();
-        self.waiting = Some(async move { outlet.flushed_since(flushes).await }.boxed());
-    }
-}
-
-impl HttpBody for Answer {
-    type Data = Bytes;
-    type Error = axum::Error;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        let this = &mut *self;
-        if this.waiting.is_none() && this.outlet.is_full() {
-            this.wait();
-        }
-        if let Some(waiting) = &mut this.waiting {
-            ready!(waiting.as_mut().poll(cx));
-            this.waiting = None;
-        }
-        let (place, body) = (this.place.clone(), Pin::new(&mut this.body));
-        let frame = ready!(PLACE.sync_scope(place, || body.poll_frame(cx)));
-        let data = frame.as_ref().and_then(|frame| frame.as_ref().ok()?.data_ref());
-        if data.is_some_and(|data| this.outlet.pass(data.len())) {
-            this.wait();
+            return Poll::Ready(Some(Err(refused)));
         }
         Poll::Ready(frame)
-    }
-
-    fn is_end_stream(&self) -> bool {
-        self.body.is_end_stream()
-    }
-
-    fn size_hint(&self) -> SizeHint {
-        self.body.size_hint()
     }
 }
 

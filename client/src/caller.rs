@@ -1,12 +1,10 @@
 //! Who is at the other end of a connection.
 
-use crate::outlet::Outlet;
 use crate::share::Share;
 use crate::status::{refusal, refusal_status};
 use crate::wire::refusal::Reason;
 use e2l_ledger::{Certificate, Role};
 use std::net::SocketAddr;
-use std::sync::Arc;
 use tonic::{Request, Status};
 
 /// The other end of a connection, in every request's extensions (`request.extensions().get::<Caller>()`).
@@ -19,8 +17,6 @@ pub struct Caller {
     pub address: SocketAddr,
     /// What its calls may take.
     pub(crate) share: Share,
-    /// Whether it takes what it is sent.
-    pub(crate) outlet: Arc<Outlet>,
 }
 
 impl Caller {

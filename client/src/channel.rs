@@ -1,273 +1,219 @@
-//! One channel to one peer.
+//! A gRPC channel to one peer, which may be malicious.
 
-use crate::distrust::callee_distrusted;
 use crate::error::ClientError;
-use crate::hearing::{Hearing, behind};
-use crate::remedy::tcp_reason;
-use crate::status_details::Channel;
-use crate::threads::Threads;
-use crate::tls_reason::{tls_kind, tls_reason};
-use crate::transport::{Trouble, WatchedStream};
-use e2l_identity::{Trust, URGENT_ALPN};
-use e2l_ledger::{Certificate, Member};
+use crate::http2::{Inbound, MAX_STREAMS, Task, Windows, broken, keep_alive, send_body};
+use crate::target::Target;
+use bytes::Bytes;
 use futures::FutureExt;
-use hyper_util::rt::TokioIo;
+use futures::future::{BoxFuture, Shared};
+use h2::client::{ResponseFuture, SendRequest};
+use h2::{Reason, SendStream};
+use http::{Request, Response};
+use hyper::body::Frame;
+use std::future::poll_fn;
 use std::io;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
-use tokio::net::TcpStream;
+use std::pin::Pin;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Context, Poll, Waker};
 use tokio::runtime::Handle;
-use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::ClientConfig;
-use tokio_rustls::rustls::pki_types::ServerName;
-use tonic::transport::{Endpoint, Uri};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tonic::Status;
+use tonic::body::Body;
+use tower::Service;
 
-/// Longest wait for TCP, and again for TLS.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// How often it is asked whether the peer is still there.
-const KEEP_ALIVE: Duration = Duration::from_secs(5);
-/// A frozen peer is noticed after so much more.
-const FROZEN: Duration = Duration::from_secs(5);
-/// The same where large messages travel: of a long one that this side sends a slow line lets nothing come back for so long.
-const FROZEN_OR_BUSY: Duration = Duration::from_secs(60);
-/// Bytes under way on one stream.
-pub(crate) const STREAM_WINDOW: u32 = 4 << 20;
-/// Bytes under way on one connection.
-pub(crate) const CONNECTION_WINDOW: u32 = 8 << 20;
-
-/// A peer to connect to, and how.
-#[derive(Clone)]
-pub struct Target {
-    address: String,
-    server_name: ServerName<'static>,
-    tls: Arc<ClientConfig>,
-    expected: Option<Member>,
-    trust: Option<Arc<dyn Trust>>,
-    trouble: Trouble,
-    received: Arc<AtomicU64>,
-    /// How long the answer to the question whether the peer is there may take.
-    answer: Duration,
-    /// After how much silence a connection is given up.
-    silence: Option<Duration>,
-    /// Where its connections run; `None` for the runtime of the caller.
-    runtime: Option<Handle>,
-}
-
-impl Target {
-    /// A peer at `address` (`host:port`; IPv6 in brackets). `tls` decides which certificates are trusted.
-    ///
-    /// # Errors
-    /// [`ClientError::Address`].
-    pub fn new(address: &str, tls: Arc<ClientConfig>) -> Result<Self, ClientError> {
-        let fail = |why: &str| ClientError::Address {
-            address: address.to_owned(),
-            why: why.to_owned(),
-        };
-        let (host, port) = address
-            .rsplit_once(':')
-            .ok_or_else(|| fail("the port is missing"))?;
-        let _: u16 = port
-            .parse()
-            .map_err(|_| fail("the port is not a number up to 65535"))?;
-        let host = host.trim_start_matches('[').trim_end_matches(']');
-        let server_name = ServerName::try_from(host.to_owned())
-            .map_err(|_| fail("the host is neither a name nor an IP"))?;
-        Ok(Self {
-            address: address.to_owned(),
-            server_name,
-            tls,
-            expected: None,
-            trust: None,
-            trouble: Trouble::default(),
-            received: Arc::default(),
-            answer: FROZEN,
-            silence: None,
-            runtime: None,
-        })
-    }
-
-    /// Accepts only this member behind the address: otherwise one actor's peer could answer in place of
-    /// another's, with a certificate that is as valid.
-    pub fn expecting(mut self, member: Member) -> Self {
-        self.expected = Some(member);
-        self
-    }
-
-    /// Closes connections soon after the peer's certificate has lost its trust, as when it is revoked.
-    pub fn following(mut self, trust: Arc<dyn Trust>) -> Self {
-        self.trust = Some(trust);
-        self
-    }
-
-    /// For messages that may take a slow line's time: a connection over which one travels is not taken for a dead one.
-    /// What it [`received`](Self::received) is counted apart.
-    pub fn for_large_messages(mut self) -> Self {
-        self.answer = behind(CONNECTION_WINDOW);
-        self.silence = Some(KEEP_ALIVE + FROZEN_OR_BUSY);
-        self.received = Arc::default();
-        self
-    }
-
-    /// For a peer's calls that no other call may delay. The other side serves them on a thread of their own. On this side
-    /// [`connect_lazy`] runs the connection on `threads`, and calls fail once those are dropped.
-    pub fn for_urgent_calls(mut self, threads: &Threads) -> Self {
-        let protocols = &mut Arc::make_mut(&mut self.tls).alpn_protocols;
-        protocols.insert(0, URGENT_ALPN.to_vec());
-        self.runtime = Some(threads.handle().clone());
-        self
-    }
-
-    /// Bytes that have come from the peer on all connections to this target: who waits for a large answer sees whether it is
-    /// on its way.
-    pub fn received(&self) -> u64 {
-        self.received.load(Ordering::Relaxed)
-    }
-
-    /// `host:port`.
-    pub fn address(&self) -> &str {
-        &self.address
-    }
-
-    /// The same peer, over TLS of another configuration.
-    pub(crate) fn over(&self, tls: Arc<ClientConfig>) -> Self {
-        Self {
-            tls,
-            trust: None,
-            trouble: Trouble::default(),
-            ..self.clone()
-        }
-    }
-
-    /// Whether the peer's certificate was refused when it was last connected to.
-    pub fn is_untrusted(&self) -> bool {
-        self.trouble.is_untrusted()
-    }
-
-    /// What the connection noticed last.
-    pub(crate) fn trouble(&self) -> Trouble {
-        self.trouble.clone()
-    }
-
-    async fn open(self) -> io::Result<TokioIo<WatchedStream>> {
-        match self.handshake().await {
-            Ok(stream) => {
-                self.trouble.clear();
-                Ok(TokioIo::new(stream))
-            }
-            Err(why) => {
-                self.trouble.set(why.clone());
-                Err(io::Error::other(why))
-            }
-        }
-    }
-
-    async fn handshake(&self) -> Result<WatchedStream, String> {
-        let tcp = timeout(CONNECT_TIMEOUT, TcpStream::connect(&self.address))
-            .await
-            .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
-            .and_then(|tcp| tcp.set_nodelay(true).map(|()| tcp))
-            .map_err(|error| tcp_reason(&error))?;
-        let connector = TlsConnector::from(Arc::clone(&self.tls));
-        let tls = timeout(CONNECT_TIMEOUT, connector.connect(self.server_name.clone(), tcp))
-            .await
-            .map_err(|_| {
-                format!(
-                    "it accepts connections and is silent for {} s: see whether the peer hangs, or another program \
-                     listens there",
-                    CONNECT_TIMEOUT.as_secs()
-                )
-            })?
-            .map_err(|error| {
-                if tls_kind(&error) == "certificate" {
-                    self.trouble.set_untrusted();
-                }
-                tls_reason(&error)
-            })?;
-        let shown = tls.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let certificate = shown
-            .map(|der| Certificate::parse(der).map_err(|error| error.to_string()))
-            .transpose()?;
-        self.check_member(certificate.as_ref())?;
-        let distrust = match (certificate, &self.trust) {
-            (Some(certificate), Some(trust)) => callee_distrusted(certificate, trust.clone()).boxed(),
-            _ => std::future::pending().boxed(),
-        };
-        Ok(WatchedStream::new(
-            tls,
-            self.trouble.clone(),
-            self.received.clone(),
-            self.silence.map(Hearing::new),
-            distrust,
-        ))
-    }
-
-    fn check_member(&self, certificate: Option<&Certificate>) -> Result<(), String> {
-        let Some(expected) = &self.expected else {
-            return Ok(());
-        };
-        let certificate = certificate.ok_or("it shows no certificate: is it a peer?")?;
-        if certificate.member() == expected || self.is_successor(certificate.member(), expected) {
-            return Ok(());
-        }
-        Err(format!(
-            "{} answers there, {expected} was expected: correct the address, or find out who took it",
-            certificate.member()
-        ))
-    }
-
-    /// Whether the peer has taken the expected one's place. An actor that replaces a lost peer gives the new one another name, and the newest
-    /// configuration has that name.
-    fn is_successor(&self, member: &Member, expected: &Member) -> bool {
-        let config = self.trust.as_ref().map(|trust| trust.config());
-        let actor = config.as_ref().and_then(|config| config.actor(&expected.actor));
-        let peer = actor.and_then(|actor| actor.peer.as_ref());
-        let is_of_actor = (&member.actor, member.role) == (&expected.actor, expected.role);
-        is_of_actor && peer.is_some_and(|peer| peer.name == member.name)
-    }
-
-    fn endpoint(&self) -> Result<Endpoint, ClientError> {
-        let fail = |why: String| ClientError::Address {
-            address: self.address.clone(),
-            why,
-        };
-        let uri = format!("http://{}", self.address);
-        let uri: Uri = uri.parse().map_err(|error| fail(format!("{error}")))?;
-        Ok(Endpoint::from(uri)
-            .http2_keep_alive_interval(KEEP_ALIVE)
-            .keep_alive_timeout(self.answer)
-            .keep_alive_while_idle(true)
-            .initial_stream_window_size(STREAM_WINDOW)
-            .initial_connection_window_size(CONNECTION_WINDOW)
-            // A batch in few frames: each frame costs a TLS record and a wake-up.
-            .max_frame_size(256 << 10))
-    }
-}
+/// Most bytes of an answer's headers, or of its trailers.
+const MAX_HEAD: u32 = 16 << 10;
 
 /// Connects at once. The channel connects again by itself when the connection is lost.
 ///
 /// # Errors
-/// [`ClientError::Address`]; [`ClientError::Unreachable`] with the reason, TLS refusals included. With TLS 1.3
-/// a peer's refusal of the *caller's* certificate shows at the first call.
+/// [`ClientError::Unreachable`] with the reason, TLS refusals included. With TLS 1.3 a peer's refusal of the *caller's* certificate
+/// shows at the first call.
 pub async fn connect(target: &Target) -> Result<Channel, ClientError> {
-    let connecting = target.clone();
-    let connector = tower::service_fn(move |_: Uri| connecting.clone().open());
-    let connected = target.endpoint()?.connect_with_connector(connector).await;
-    connected.map(Channel).map_err(|error| ClientError::Unreachable {
-        address: target.address.clone(),
-        why: target.trouble.get().unwrap_or_else(|| error.to_string()),
-    })
+    let channel = connect_lazy(target);
+    let connected = channel.0.connection().await;
+    connected
+        .map(|_| channel)
+        .map_err(|why| ClientError::Unreachable {
+            address: target.address().to_owned(),
+            why,
+        })
 }
 
 /// A channel that connects at its first call. Must be made inside a Tokio runtime.
-///
-/// # Errors
-/// [`ClientError::Address`].
-pub fn connect_lazy(target: &Target) -> Result<Channel, ClientError> {
-    // A channel starts a task on the current runtime, and that task opens all its connections.
-    let _entered = target.runtime.as_ref().map(Handle::enter);
-    let connecting = target.clone();
-    let connector = tower::service_fn(move |_: Uri| connecting.clone().open());
-    Ok(Channel(target.endpoint()?.connect_with_connector_lazy(connector)))
+pub fn connect_lazy(target: &Target) -> Channel {
+    Channel(Arc::new(Dialer {
+        target: target.clone(),
+        runtime: target.runtime(),
+        latest: Mutex::default(),
+    }))
+}
+
+/// A gRPC channel to one peer. Clones share one connection. A call that is dropped leaves nothing behind, whatever the peer does.
+#[derive(Clone)]
+pub struct Channel(Arc<Dialer>);
+
+impl std::fmt::Debug for Channel {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("Channel").field(&self.0.target.address()).finish()
+    }
+}
+
+impl Service<Request<Body>> for Channel {
+    type Response = Response<Answer>;
+    type Error = Status;
+    type Future = BoxFuture<'static, Result<Response<Answer>, Status>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Status>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
+        self.0.clone().call(request).boxed()
+    }
+}
+
+/// An attempt to connect. Its error is a sentence for people.
+type Attempt = Shared<BoxFuture<'static, Result<Arc<Connection>, String>>>;
+
+/// Keeps one connection to a target.
+struct Dialer {
+    target: Target,
+    /// Runs the connection and its streams.
+    runtime: Handle,
+    latest: Mutex<Option<Attempt>>,
+}
+
+impl Dialer {
+    /// The connection in use, or the attempt that is under way, or a new one. An attempt goes on when its callers give up: on a slow
+    /// line it takes longer than they wait.
+    fn connection(&self) -> Attempt {
+        let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_of_use = |attempt: &&Attempt| match (*attempt).clone().now_or_never() {
+            Some(result) => result.is_ok_and(|connection| connection.takes_calls()),
+            None => true,
+        };
+        if let Some(attempt) = latest.as_ref().filter(is_of_use) {
+            return attempt.clone();
+        }
+        let opening = self.runtime.spawn(Connection::open(self.target.clone()));
+        let stopping = |_| Err("this process is stopping".to_owned());
+        let attempt = opening.map(move |opened| opened.unwrap_or_else(stopping));
+        latest.insert(attempt.boxed().shared()).clone()
+    }
+
+    async fn call(self: Arc<Self>, request: Request<Body>) -> Result<Response<Answer>, Status> {
+        let (mut head, body) = request.into_parts();
+        head.uri = self.target.uri(head.uri.path())?;
+        let connection = self.connection().await.map_err(unreachable)?;
+        let (response, mut question) = connection.begin(Request::from_parts(head, ())).await?;
+        let sending = Task::begin(&self.runtime, async move {
+            send_body(body, &mut question.stream, question.place.clone()).await;
+            question
+        });
+        let mut response = response.await.map_err(broken)?;
+        Inbound::clean(response.headers_mut());
+        Ok(response.map(|stream| Answer {
+            body: Inbound::new(stream, None, &self.runtime),
+            _call: Box::new((sending, connection)),
+        }))
+    }
+}
+
+fn unreachable(why: String) -> Status {
+    let mut status = Status::unavailable(why.clone());
+    status.set_source(Arc::new(io::Error::other(why)));
+    status
+}
+
+/// An HTTP/2 connection. It is closed when its channel and its calls have dropped it.
+struct Connection {
+    /// Calls begin one after the other, each when the peer has room for another stream.
+    sender: tokio::sync::Mutex<SendRequest<Bytes>>,
+    /// Begins no calls, so it is ready unless the connection has failed or the peer has sent GOAWAY.
+    probe: SendRequest<Bytes>,
+    /// One for each call that is open, or has bytes in the queue.
+    places: Arc<Semaphore>,
+    _running: Task<()>,
+}
+
+impl Connection {
+    async fn open(target: Target) -> Result<Arc<Self>, String> {
+        let handshake = h2::client::Builder::new()
+            .initial_window_size(Windows::LARGE.stream)
+            .initial_connection_window_size(Windows::LARGE.connection)
+            .initial_max_send_streams(MAX_STREAMS as usize)
+            .max_header_list_size(MAX_HEAD)
+            .enable_push(false)
+            .handshake(target.open().await?);
+        let (sender, mut connection) = handshake.await.map_err(|error| {
+            let noticed = target.trouble().get();
+            noticed.unwrap_or_else(|| error.to_string())
+        })?;
+        let pings = keep_alive(connection.ping_pong());
+        let running = async move {
+            tokio::select! {
+                // Each call learns why it has ended.
+                _ = connection => {}
+                () = pings => {}
+            }
+        };
+        Ok(Arc::new(Self {
+            probe: sender.clone(),
+            sender: sender.into(),
+            places: Arc::new(Semaphore::new(MAX_STREAMS as usize)),
+            _running: Task::spawn(&Handle::current(), running),
+        }))
+    }
+
+    fn takes_calls(&self) -> bool {
+        let ready = self
+            .probe
+            .clone()
+            .poll_ready(&mut Context::from_waker(Waker::noop()));
+        matches!(ready, Poll::Ready(Ok(())))
+    }
+
+    async fn begin(&self, head: Request<()>) -> Result<(ResponseFuture, Question), Status> {
+        let place = Arc::new(self.places.clone().acquire_owned().await.ok());
+        let mut sender = self.sender.lock().await;
+        poll_fn(|cx| sender.poll_ready(cx)).await.map_err(broken)?;
+        let (response, stream) = sender.send_request(head, false).map_err(broken)?;
+        Ok((response, Question { stream, place }))
+    }
+}
+
+/// The sending half of a call. Dropping it discards what is unsent: a peer may answer early, and never read the rest.
+struct Question {
+    stream: SendStream<Bytes>,
+    /// Bytes in the queue hold clones of it. It is never `None`, because nothing closes the semaphore.
+    place: Arc<Option<OwnedSemaphorePermit>>,
+}
+
+impl Drop for Question {
+    fn drop(&mut self) {
+        // `h2` cancels a dropped stream by itself, unless the answer has ended and the whole question is in its queue.
+        if Arc::strong_count(&self.place) > 1 {
+            self.stream.send_reset(Reason::CANCEL);
+        }
+    }
+}
+
+/// The body of an answer. Dropping it ends the call.
+pub struct Answer {
+    body: Inbound,
+    /// The task that sends the question, and the connection.
+    _call: Box<dyn Send>,
+}
+
+impl hyper::body::Body for Answer {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        Pin::new(&mut self.body).poll_frame(cx)
+    }
 }

@@ -1,11 +1,12 @@
 //! The way into a network whose authorities have changed.
 
-use crate::channel::{Target, connect};
+use crate::channel::connect;
 use crate::error::ClientError;
 use crate::link::LedgerStub;
 use crate::serve::MAX_MESSAGE_BYTES;
 use crate::source::VerifyError;
 use crate::status::status_error;
+use crate::target::Target;
 use crate::wire::ConfigChangesRequest;
 use e2l_ledger::proof::Anchor;
 use e2l_reader::learn_changes_from;

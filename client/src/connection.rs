@@ -2,7 +2,8 @@
 
 use crate::admission::Admitted;
 use crate::caller::Caller;
-use crate::hearing::Hearing;
+use crate::hearing::{Hearing, Taking};
+use crate::http2::HeaderTable;
 use crate::share::Share;
 use e2l_identity::URGENT_ALPN;
 use futures::future::BoxFuture;
@@ -13,26 +14,20 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
-use tokio::sync::OwnedSemaphorePermit;
 use tokio_rustls::server::TlsStream;
-use tonic::transport::server::Connected;
 
 /// After how much silence a caller is given up. It asks every few seconds whether this side is there, and tells while a large answer
 /// comes how much more it can take: on a slow line that is once a minute.
 const SILENCE: Duration = Duration::from_secs(70);
-/// After how long a caller is given up that takes nothing of what is sent to it.
-const DEAFNESS: Duration = Duration::from_secs(70);
 
 /// A TLS connection whose handshake is done; requests on it carry its [`Caller`].
 pub struct TlsConnection {
     inner: TlsStream<TcpStream>,
     caller: Caller,
     _admitted: Admitted,
-    /// What it gives back when it is closed.
-    permit: Option<OwnedSemaphorePermit>,
     hearing: Hearing,
-    /// Of what it takes.
-    taking: Hearing,
+    taking: Taking,
+    header_table: HeaderTable,
     /// Ends when the caller is no longer trusted.
     distrust: BoxFuture<'static, ()>,
 }
@@ -48,9 +43,9 @@ impl TlsConnection {
             inner,
             caller,
             _admitted: admitted,
-            permit: None,
             hearing: Hearing::new(SILENCE),
-            taking: Hearing::new(DEAFNESS),
+            taking: Taking::new(),
+            header_table: HeaderTable::default(),
             distrust,
         }
     }
@@ -70,11 +65,6 @@ impl TlsConnection {
         self.caller.share = share;
     }
 
-    /// Keeps a permit for as long as it is open.
-    pub(crate) fn hold(&mut self, permit: OwnedSemaphorePermit) {
-        self.permit = Some(permit);
-    }
-
     /// Has the current runtime watch the socket, in place of the one that accepted it. That saves a change of threads for each message.
     pub(crate) fn on_this_runtime(mut self) -> Self {
         let socket = self.inner.get_mut().0;
@@ -88,20 +78,6 @@ impl TlsConnection {
         }
         self
     }
-
-    /// Notes whether the system takes what is written.
-    fn note<T>(&mut self, cx: &mut Context<'_>, written: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
-        if written.is_ready() {
-            self.taking.heard();
-            return written;
-        }
-        if !self.caller.outlet.is_blocked() {
-            // What was before is no silence: there was nothing to take.
-            self.taking.heard();
-            self.caller.outlet.block();
-        }
-        self.taking.poll_lost(cx).map(Err)
-    }
 }
 
 impl std::fmt::Debug for TlsConnection {
@@ -109,14 +85,6 @@ impl std::fmt::Debug for TlsConnection {
         f.debug_struct("TlsConnection")
             .field("caller", &self.caller)
             .finish_non_exhaustive()
-    }
-}
-
-impl Connected for TlsConnection {
-    type ConnectInfo = Caller;
-
-    fn connect_info(&self) -> Caller {
-        self.caller.clone()
     }
 }
 
@@ -133,20 +101,20 @@ impl AsyncRead for TlsConnection {
                 "the caller's certificate is not trusted any more",
             )));
         }
-        match Pin::new(&mut self.inner).poll_read(cx, buffer) {
-            Poll::Pending => self.hearing.poll_lost(cx).map(Err),
-            read => {
-                self.hearing.heard();
-                read
-            }
+        let before = buffer.filled().len();
+        let read = Pin::new(&mut self.inner).poll_read(cx, buffer);
+        if let Err(why) = self.header_table.pass(&buffer.filled()[before..]) {
+            buffer.set_filled(before);
+            return Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, why)));
         }
+        self.hearing.watch(cx, read)
     }
 }
 
 impl AsyncWrite for TlsConnection {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.inner).poll_write(cx, bytes);
-        self.note(cx, written)
+        self.taking.watch(cx, written)
     }
 
     fn poll_write_vectored(
@@ -155,7 +123,7 @@ impl AsyncWrite for TlsConnection {
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.inner).poll_write_vectored(cx, slices);
-        self.note(cx, written)
+        self.taking.watch(cx, written)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -164,13 +132,11 @@ impl AsyncWrite for TlsConnection {
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let flushed = Pin::new(&mut self.inner).poll_flush(cx);
-        if let Poll::Ready(Ok(())) = flushed {
-            self.caller.outlet.flush();
-        }
-        self.note(cx, flushed)
+        self.taking.watch(cx, flushed)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.inner).poll_shutdown(cx)
+        let closed = Pin::new(&mut self.inner).poll_shutdown(cx);
+        self.taking.watch(cx, closed)
     }
 }

@@ -101,7 +101,7 @@ impl Failover {
     where
         F: Future<Output = Result<T, Failure>>,
     {
-        let outcome = match timeout(limit, attempt(link.stub()?, link.address().to_owned())).await {
+        let outcome = match timeout(limit, attempt(link.stub(), link.address().to_owned())).await {
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(Failure::Status(status))) => Err(link.error(&status)),
             Ok(Err(Failure::Error(error))) => Err(error),

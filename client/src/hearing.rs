@@ -1,6 +1,5 @@
-//! Notices a connection over which nothing comes any more. HTTP/2 asks the other side whether it is there, but the answer comes
-//! behind all data that are on their way: on a slow line that is long after they have begun to come. What comes is a sign of life,
-//! whatever it is.
+//! Notices a connection over which nothing moves any more. On a slow line the answer to a ping comes long after the data before it. So
+//! every byte that arrives counts as a sign of life.
 
 use std::io;
 use std::pin::Pin;
@@ -8,13 +7,8 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::time::{Instant, Sleep, sleep_until};
 
-/// Bytes a second of the slowest line that connections are kept on.
-const SLOWEST_LINE: u64 = 32 << 10;
-
-/// Longest time until the other side's answer has come through a connection whose window of so many bytes is full.
-pub(crate) const fn behind(window: u32) -> Duration {
-    Duration::from_secs(window as u64 / SLOWEST_LINE)
-}
+/// A connection is given up when the other side has taken none of the waiting bytes for so long.
+const DEAFNESS: Duration = Duration::from_secs(70);
 
 /// When something was last heard. Pure: times are arguments.
 #[derive(Debug)]
@@ -47,13 +41,26 @@ impl Hearing {
         }
     }
 
+    /// Passes on the result of a read. Turns it into an error if nothing has come for too long.
+    pub(crate) fn watch<T>(
+        &mut self,
+        cx: &mut Context<'_>,
+        poll: Poll<io::Result<T>>,
+    ) -> Poll<io::Result<T>> {
+        if poll.is_pending() {
+            return self.poll_lost(cx).map(Err);
+        }
+        self.heard();
+        poll
+    }
+
     /// Something has come.
-    pub(crate) fn heard(&mut self) {
+    fn heard(&mut self) {
         self.heard.at = Instant::now();
     }
 
     /// Ready when nothing has come for too long; wakes whoever waits for it then.
-    pub(crate) fn poll_lost(&mut self, cx: &mut Context<'_>) -> Poll<io::Error> {
+    fn poll_lost(&mut self, cx: &mut Context<'_>) -> Poll<io::Error> {
         loop {
             ready!(self.wake.as_mut().poll(cx));
             match self.heard.until(Instant::now()) {
@@ -67,10 +74,38 @@ impl Hearing {
     }
 }
 
+/// Ends a connection whose other side does not read.
+pub(crate) struct Taking {
+    progress: Hearing,
+    is_blocked: bool,
+}
+
+impl Taking {
+    pub(crate) fn new() -> Self {
+        Self {
+            progress: Hearing::new(DEAFNESS),
+            is_blocked: false,
+        }
+    }
+
+    /// Passes on the result of a write. Turns it into an error if writes have been blocked for too long.
+    pub(crate) fn watch<T>(
+        &mut self,
+        cx: &mut Context<'_>,
+        poll: Poll<io::Result<T>>,
+    ) -> Poll<io::Result<T>> {
+        if !self.is_blocked {
+            // The time before does not count, because there was nothing to take.
+            self.progress.heard();
+        }
+        self.is_blocked = poll.is_pending();
+        self.progress.watch(cx, poll)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::channel::CONNECTION_WINDOW;
 
     #[test]
     fn whoever_sends_a_large_answer_slowly_is_alive_and_who_is_silent_is_not() {
@@ -98,11 +133,5 @@ mod tests {
         let error = std::future::poll_fn(|cx| hearing.poll_lost(cx)).await;
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
         assert!(heard.elapsed() >= Duration::from_millis(50));
-    }
-
-    #[test]
-    fn an_answer_may_come_behind_all_that_is_under_way() {
-        let block = 3_300_000 / SLOWEST_LINE;
-        assert!(behind(CONNECTION_WINDOW) > Duration::from_secs(2 * block));
     }
 }

@@ -52,7 +52,7 @@ impl Default for IncomingLimits {
     }
 }
 
-/// Accepted TLS connections, for `tonic::transport::server::Router::serve_with_incoming_shutdown`. Never ends
+/// Accepted TLS connections, for [`serve`](crate::serve). Never ends
 /// and never fails by itself: garbage, half-open connections and a lack of file descriptors cost the one who
 /// causes them, and are logged, one line per second and reason. Dropping it closes the port.
 #[derive(Debug)]
@@ -282,7 +282,6 @@ impl Door {
             certificate,
             address,
             share: admitted.share(),
-            outlet: Arc::default(),
         };
         Ok(TlsConnection::new(tls, caller, admitted, distrust))
     }

@@ -1,11 +1,11 @@
 //! One peer as a client sees it.
 
 use crate::backoff::Backoff;
-use crate::channel::{Target, connect_lazy};
+use crate::channel::{Channel, connect_lazy};
 use crate::error::ClientError;
 use crate::serve::MAX_MESSAGE_BYTES;
 use crate::status::status_error;
-use crate::status_details::Channel;
+use crate::target::Target;
 use crate::transport::Trouble;
 use crate::wire::ledger_client::LedgerClient;
 use e2l_identity::Trust;
@@ -90,15 +90,12 @@ impl Link {
     }
 
     /// The service; connects when it is called. Inside a Tokio runtime only.
-    pub(crate) fn stub(&self) -> Result<LedgerStub, ClientError> {
+    pub(crate) fn stub(&self) -> LedgerStub {
         let mut channel = self.channel.lock().unwrap_or_else(PoisonError::into_inner);
-        let channel = match &*channel {
-            Some(channel) => channel.clone(),
-            None => channel.insert(connect_lazy(&self.target)?).clone(),
-        };
-        Ok(LedgerStub::new(channel)
+        let channel = channel.get_or_insert_with(|| connect_lazy(&self.target));
+        LedgerStub::new(channel.clone())
             .max_decoding_message_size(MAX_MESSAGE_BYTES)
-            .max_encoding_message_size(MAX_MESSAGE_BYTES))
+            .max_encoding_message_size(MAX_MESSAGE_BYTES)
     }
 
     /// Makes a new connection for what is called from now on. Calls under way end on the old one, which closes after them.

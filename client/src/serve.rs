@@ -1,44 +1,28 @@
 //! The serving side's settings, the counterpart of those in `channel`.
 
-use crate::bounded::bounded;
-use crate::channel::{CONNECTION_WINDOW, STREAM_WINDOW};
+use crate::bounded::serve_call;
 use crate::connection::TlsConnection;
-use crate::hearing::behind;
+use crate::http2::{MAX_STREAMS, Windows, keep_alive};
 use crate::incoming::TlsIncoming;
 use crate::share::{Quota, Share};
 use crate::threads::Threads;
 use crate::wire::ledger_server::{Ledger, LedgerServer};
 use crate::wire::peering_server::{Peering, PeeringServer};
-use axum::middleware::from_fn;
 use futures::StreamExt;
 use futures::future::join_all;
 use std::collections::hash_map::{Entry, HashMap};
 use std::io;
-use std::sync::Arc;
+use std::pin::pin;
 use std::time::Duration;
-use tokio::sync::{Semaphore, mpsc, watch};
-use tokio::task::JoinSet;
+use tokio::sync::watch;
 use tokio::time::timeout;
-use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::service::Routes;
-use tonic::transport::Server;
 
 /// Largest message in bytes, in both directions.
 pub const MAX_MESSAGE_BYTES: usize = 64 << 20;
 
-/// Streams one connection may have open.
-const MAX_STREAMS: u32 = 128;
 /// Bytes of a call's head, which waits with it: ours have some 200.
 const MAX_HEAD: u32 = 4 << 10;
-
-/// Bytes that may be under way to this side, and wait here, on a stream and on a connection.
-type Windows = (u32, u32);
-/// Peers send each other whole blocks over long lines.
-const OF_PEERS: Windows = (STREAM_WINDOW, CONNECTION_WINDOW);
-/// How many connections of one actor's peers have those windows at a time. A peer needs two, and two more when it renews them.
-const LARGE_WINDOWS: usize = 16;
-/// Anyone else may have many connections, and send more on each than is read.
-const OF_OTHERS: Windows = (512 << 10, 1 << 20);
 
 /// The `Ledger` service with the wire's message limits.
 pub fn ledger_server<S: Ledger>(service: S) -> LedgerServer<S> {
@@ -52,22 +36,6 @@ pub fn peering_server<S: Peering>(service: S) -> PeeringServer<S> {
     PeeringServer::new(service)
         .max_decoding_message_size(MAX_MESSAGE_BYTES)
         .max_encoding_message_size(MAX_MESSAGE_BYTES)
-}
-
-/// How often a caller is asked whether it is still there, so that there is something to hear of it. The answer may come behind all
-/// data that are under way: who is silent is noticed by [`TlsConnection`](crate::TlsConnection).
-const KEEP_ALIVE: (Duration, Duration) = (Duration::from_secs(5), behind(CONNECTION_WINDOW));
-
-/// A server with these windows and the wire's keep-alive.
-fn server((stream, connection): Windows) -> Server {
-    Server::builder()
-        .initial_stream_window_size(stream)
-        .initial_connection_window_size(connection)
-        .max_concurrent_streams(MAX_STREAMS)
-        .http2_max_header_list_size(MAX_HEAD)
-        .max_frame_size(256 << 10)
-        .http2_keepalive_interval(Some(KEEP_ALIVE.0))
-        .http2_keepalive_timeout(Some(KEEP_ALIVE.1))
 }
 
 /// Serves until `stop` resolves, each call within what its caller may take. Then the port is closed and calls under way have `grace`
@@ -86,7 +54,7 @@ pub async fn serve(
     stop: impl Future<Output = ()>,
     grace: Duration,
 ) -> io::Result<()> {
-    let routes = Routes::from(routes.into_axum_router().layer(from_fn(bounded)));
+    let routes = routes.prepare();
     let mut actors: HashMap<(String, bool), ActorServer> = HashMap::new();
     let sorting = async {
         while let Some(Ok(connection)) = incoming.next().await {
@@ -105,21 +73,18 @@ pub async fn serve(
     }
     drop(incoming);
     // What has not ended by then is cut off.
-    let _ = timeout(grace, join_all(actors.values_mut().map(ActorServer::stop))).await;
+    let _ = timeout(grace, join_all(actors.values().map(ActorServer::stop))).await;
     Ok(())
 }
 
 /// Serves one actor's ordinary connections, or its urgent ones, on threads of their own. Dropping it closes them.
 struct ActorServer {
-    _threads: Threads,
+    threads: Threads,
+    routes: Routes,
     /// What all its connections share if they are urgent.
     urgent_share: Option<Share>,
-    /// One permit for each connection that may have the windows of peers.
-    large_windows: Arc<Semaphore>,
-    peers: mpsc::UnboundedSender<TlsConnection>,
-    others: mpsc::UnboundedSender<TlsConnection>,
+    /// Each open connection has a receiver.
     stopping: watch::Sender<bool>,
-    servers: JoinSet<()>,
 }
 
 impl ActorServer {
@@ -128,22 +93,11 @@ impl ActorServer {
             true => Threads::one("serve-urgent")?,
             false => Threads::per_core("serve-actor")?,
         };
-        let (stopping, mut servers) = (watch::Sender::new(false), JoinSet::new());
-        let [peers, others] = [OF_PEERS, OF_OTHERS].map(|windows| {
-            // The number of connections is bounded where they are accepted.
-            let (sender, connections) = mpsc::unbounded_channel();
-            let served = serve_those(routes.clone(), windows, connections, stopping.subscribe());
-            servers.spawn_on(served, threads.handle());
-            sender
-        });
         Ok(Self {
-            _threads: threads,
+            threads,
+            routes: routes.clone(),
             urgent_share: is_urgent.then(|| Share::new(Quota::of_urgent(), Quota::of_urgent())),
-            large_windows: Arc::new(Semaphore::new(if is_urgent { 0 } else { LARGE_WINDOWS })),
-            peers,
-            others,
-            stopping,
-            servers,
+            stopping: watch::Sender::new(false),
         })
     }
 
@@ -151,37 +105,54 @@ impl ActorServer {
         if let Some(share) = &self.urgent_share {
             connection.set_share(share.clone());
         }
-        let to = if connection.caller().is_peer()
-            && let Ok(permit) = self.large_windows.clone().try_acquire_owned()
-        {
-            connection.hold(permit);
-            &self.peers
-        } else {
-            &self.others
-        };
-        // If the server has ended, the connection is closed.
-        drop(to.send(connection));
+        let served = serve_connection(self.routes.clone(), connection, self.stopping.subscribe());
+        // The number of connections is bounded where they are accepted.
+        self.threads.handle().spawn(async move {
+            if let Err(error) = served.await {
+                tracing::trace!(%error, "a caller's connection has ended");
+            }
+        });
     }
 
     /// Waits until the calls under way have ended.
-    async fn stop(&mut self) {
+    async fn stop(&self) {
         self.stopping.send_replace(true);
-        while self.servers.join_next().await.is_some() {}
+        self.stopping.closed().await;
     }
 }
 
-async fn serve_those(
+/// Starts a task for each call. After `stopping` it takes no new calls, and ends with the last one.
+async fn serve_connection(
     routes: Routes,
-    windows: Windows,
-    connections: mpsc::UnboundedReceiver<TlsConnection>,
+    connection: TlsConnection,
     mut stopping: watch::Receiver<bool>,
-) {
-    let connections = UnboundedReceiverStream::new(connections)
-        .map(|connection| Ok::<_, io::Error>(connection.on_this_runtime()));
-    // An error would say that the server was dropped.
-    let stopped = async move { drop(stopping.wait_for(|stopping| *stopping).await) };
-    let router = server(windows).add_routes(routes);
-    if let Err(error) = router.serve_with_incoming_shutdown(connections, stopped).await {
-        tracing::error!(%error, "an actor's connections are not served any more");
+) -> Result<(), h2::Error> {
+    let caller = connection.caller().clone();
+    let windows = match caller.is_peer() {
+        true => Windows::LARGE,
+        false => Windows::SMALL,
+    };
+    let handshake = h2::server::Builder::new()
+        .initial_window_size(windows.stream)
+        .initial_connection_window_size(windows.connection)
+        .max_concurrent_streams(MAX_STREAMS)
+        .max_header_list_size(MAX_HEAD)
+        .header_table_size(0)
+        .handshake(connection.on_this_runtime());
+    let mut connection = handshake.await?;
+    let mut pings = pin!(keep_alive(connection.ping_pong()));
+    let mut is_stopping = false;
+    loop {
+        tokio::select! {
+            call = connection.accept() => {
+                let Some((request, respond)) = call.transpose()? else { return Ok(()) };
+                tokio::spawn(serve_call(routes.clone(), caller.clone(), request, respond));
+            }
+            _ = stopping.wait_for(|stopping| *stopping), if !is_stopping => {
+                is_stopping = true;
+                connection.graceful_shutdown();
+            }
+            () = &mut pings => {}
+        }
     }
 }

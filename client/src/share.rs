@@ -3,7 +3,7 @@
 use crate::status::{refusal, refusal_status};
 use crate::wire::refusal::Reason;
 use e2l_ledger::{Member, Role};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::{JoinError, JoinHandle};
 use tonic::Status;
@@ -49,11 +49,15 @@ const FREE_KIB: usize = 16;
 const STEP_KIB: usize = 16;
 /// What all members of a group may keep in the buffers of their calls, MiB.
 const GROUP_BUFFERS_MIB: usize = 256;
+/// So many calls may be open for each one that is served. The others wait.
+const OPEN_PER_SERVED: usize = 16;
 
 /// What one member, or one group, may take at once.
 #[derive(Debug)]
 pub(crate) struct Quota {
-    /// Calls with one answer, until the caller has taken it.
+    /// Calls with one answer, whether they wait or are served.
+    open_calls: Arc<Semaphore>,
+    /// Calls with one answer that are served, until the caller has taken the answer.
     calls: Arc<Semaphore>,
     /// Calls whose answer is a stream.
     streams: Arc<Semaphore>,
@@ -66,6 +70,7 @@ pub(crate) struct Quota {
 impl Quota {
     fn new(calls: usize, streams: usize, threads: usize, buffers_mib: usize) -> Arc<Self> {
         Arc::new(Self {
+            open_calls: Arc::new(Semaphore::new(calls * OPEN_PER_SERVED)),
             calls: Arc::new(Semaphore::new(calls)),
             streams: Arc::new(Semaphore::new(streams)),
             threads: Arc::new(Semaphore::new(threads)),
@@ -127,16 +132,68 @@ impl Share {
         Some([Some(member), Some(group)])
     }
 
-    /// A place for a call with one answer, as soon as there is one.
-    pub(crate) async fn call(&self) -> Place {
-        let taken = self.take(|quota| &quota.calls).await;
-        Place::new(self, taken)
+    /// A place for a call with one answer, unless too many wait already. The call is served when it has [its turn](Place::wait_for_turn).
+    pub(crate) fn call(&self) -> Option<Place> {
+        let taken = self.take_now(|quota| &quota.open_calls, 1)?;
+        Some(Place::new(self, taken))
     }
 
     /// A place for a call whose answer is a stream, if there is one now: streams may be open for ever.
     pub(crate) fn stream(&self) -> Option<Place> {
         let taken = self.take_now(|quota| &quota.streams, 1)?;
         Some(Place::new(self, taken))
+    }
+
+    /// Room for a buffer that is still empty.
+    pub(crate) fn room(&self) -> Room {
+        Room {
+            share: self.clone(),
+            kib: 0,
+            steps: Vec::new(),
+        }
+    }
+}
+
+/// What one buffer has taken of its caller's quota. Dropping it gives that back.
+#[derive(Debug)]
+pub(crate) struct Room {
+    share: Share,
+    kib: usize,
+    /// What it took each time it grew, with the KiB that it had before.
+    steps: Vec<(usize, Taken)>,
+}
+
+impl Room {
+    /// KiB that a buffer of so many bytes counts as.
+    fn counted_kib(bytes: usize) -> usize {
+        (bytes.div_ceil(STEP_KIB << 10) * STEP_KIB).saturating_sub(FREE_KIB)
+    }
+
+    /// Takes room for so many bytes in all, unless it has that much already.
+    ///
+    /// # Errors
+    /// `BUSY` if there is no room now. A message that waited for room would fill the connection, and hold up those that make room.
+    pub(crate) fn grow_to(&mut self, bytes: usize) -> Result<(), Status> {
+        let kib = Self::counted_kib(bytes);
+        if kib <= self.kib {
+            return Ok(());
+        }
+        let more = u32::try_from(kib - self.kib).unwrap_or(u32::MAX);
+        let Some(taken) = self.share.take_now(|quota| &quota.buffers, more) else {
+            let message = "its caller's open calls hold too many bytes of messages here: send fewer at once";
+            return Err(refusal_status(&refusal(Reason::Busy, message)));
+        };
+        self.steps.push((self.kib, taken));
+        self.kib = kib;
+        Ok(())
+    }
+
+    /// Gives back the steps that so many bytes do not need.
+    pub(crate) fn shrink_to(&mut self, bytes: usize) {
+        let kib = Self::counted_kib(bytes);
+        while let Some((before, _)) = self.steps.pop_if(|(before, _)| *before >= kib) {
+            self.kib = before;
+        }
     }
 }
 
@@ -154,27 +211,29 @@ pub(crate) struct Place(Arc<Held>);
 struct Held {
     share: Share,
     _taken: Taken,
-    buffer: Mutex<Buffer>,
-}
-
-/// What a call has taken for its longest message.
-#[derive(Debug, Default)]
-struct Buffer {
-    kib: usize,
-    taken: Vec<Taken>,
+    /// Set when a call with one answer has its turn.
+    turn: OnceLock<Taken>,
+    /// For the call's longest message.
+    buffer: Mutex<Room>,
 }
 
 impl Place {
     fn new(share: &Share, taken: Taken) -> Self {
-        let share = share.clone();
         Self(Arc::new(Held {
-            share,
+            share: share.clone(),
             _taken: taken,
-            buffer: Mutex::default(),
+            turn: OnceLock::new(),
+            buffer: Mutex::new(share.room()),
         }))
     }
 
-    fn buffer(&self) -> MutexGuard<'_, Buffer> {
+    /// Waits until a call with one answer may be served.
+    pub(crate) async fn wait_for_turn(&self) {
+        let turn = self.0.share.take(|quota| &quota.calls).await;
+        self.0.turn.get_or_init(|| turn);
+    }
+
+    fn buffer(&self) -> MutexGuard<'_, Room> {
         self.0.buffer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -186,21 +245,9 @@ impl Place {
     /// Takes room for a message of so many bytes until the call has ended, unless the call has that much already.
     ///
     /// # Errors
-    /// `BUSY` if there is no room now. A message that waited for room would fill the connection, and hold up those that make room.
+    /// `BUSY` if there is no room now.
     pub(crate) fn make_room(&self, bytes: usize) -> Result<(), Status> {
-        let kib = (bytes.div_ceil(STEP_KIB << 10) * STEP_KIB).saturating_sub(FREE_KIB);
-        let mut buffer = self.buffer();
-        if kib <= buffer.kib {
-            return Ok(());
-        }
-        let more = u32::try_from(kib - buffer.kib).unwrap_or(u32::MAX);
-        let Some(taken) = self.0.share.take_now(|quota| &quota.buffers, more) else {
-            let message = "its caller's open calls hold too many bytes of messages here: send fewer at once";
-            return Err(refusal_status(&refusal(Reason::Busy, message)));
-        };
-        buffer.taken.push(taken);
-        buffer.kib = kib;
-        Ok(())
+        self.buffer().grow_to(bytes)
     }
 
     /// Whether the caller's group has taken more than half of its room for buffers.

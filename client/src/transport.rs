@@ -1,6 +1,6 @@
 //! A client's TLS connection that remembers why it broke.
 
-use crate::hearing::Hearing;
+use crate::hearing::{Hearing, Taking};
 use crate::tls_reason::tls_reason;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -57,7 +57,8 @@ pub(crate) struct WatchedStream {
     trouble: Trouble,
     /// Counts the bytes that were read.
     received: Arc<AtomicU64>,
-    hearing: Option<Hearing>,
+    hearing: Hearing,
+    taking: Taking,
     /// Ends when the peer is no longer trusted.
     distrust: BoxFuture<'static, ()>,
     lost_trust: bool,
@@ -70,7 +71,7 @@ impl WatchedStream {
         inner: TlsStream<TcpStream>,
         trouble: Trouble,
         received: Arc<AtomicU64>,
-        hearing: Option<Hearing>,
+        hearing: Hearing,
         distrust: BoxFuture<'static, ()>,
     ) -> Self {
         Self {
@@ -78,6 +79,7 @@ impl WatchedStream {
             trouble,
             received,
             hearing,
+            taking: Taking::new(),
             distrust,
             lost_trust: false,
             cut: None,
@@ -96,7 +98,7 @@ impl WatchedStream {
     /// A write fails when the other side has hung up; why it did stands in an alert that may be unread yet,
     /// so the failure is told after the last byte is read. That does not take long: the connection is dead.
     fn settle<T>(&mut self, cx: &mut Context<'_>, poll: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
-        match poll {
+        match self.taking.watch(cx, poll) {
             Poll::Ready(Err(error)) if hung_up(&error) => {
                 self.cut = Some(error);
                 self.read_alert(cx)
@@ -147,14 +149,7 @@ impl AsyncRead for WatchedStream {
         let poll = Pin::new(&mut self.inner).poll_read(cx, buffer);
         let read = buffer.filled().len().saturating_sub(before);
         self.received.fetch_add(read as u64, Ordering::Relaxed);
-        let poll = match &mut self.hearing {
-            Some(hearing) if poll.is_pending() => hearing.poll_lost(cx).map(Err),
-            Some(hearing) => {
-                hearing.heard();
-                poll
-            }
-            None => poll,
-        };
+        let poll = self.hearing.watch(cx, poll);
         self.note(poll)
     }
 }

@@ -147,45 +147,6 @@ async fn a_handshake_alone_takes_none_of_a_members_places() {
     client.status().await.unwrap();
 }
 
-/// The number of bytes that a server lets a new connection send before it has read any. The connection stays open in a task.
-async fn stream_window(network: &Network, peer: &TestPeer, member: &str) -> usize {
-    let connector = TlsConnector::from(network.client("provider", "peer", member));
-    let tcp = TcpStream::connect(peer.socket).await.unwrap();
-    let name = ServerName::try_from("127.0.0.1").unwrap();
-    let tls = connector.connect(name, tcp).await.unwrap();
-    let handshake = h2::client::Builder::new()
-        .max_send_buffer_size(64 << 20)
-        .handshake(tls);
-    let (mut sender, connection) = handshake.await.unwrap();
-    tokio::spawn(connection);
-    // The server's settings come before its first answer.
-    call(&mut sender, "Status", &wire::StatusRequest::default())
-        .await
-        .await
-        .unwrap();
-    let request = http::Request::post("https://peer/event2ledger.v1.Ledger/Submit")
-        .header("content-type", "application/grpc");
-    let (response, mut body) = sender.send_request(request.body(()).unwrap(), false).unwrap();
-    body.reserve_capacity(64 << 20);
-    let window = std::future::poll_fn(|cx| body.poll_capacity(cx))
-        .await
-        .unwrap()
-        .unwrap();
-    std::mem::forget((sender, response, body));
-    window
-}
-
-#[tokio::test]
-async fn only_a_few_connections_of_an_actor_have_large_windows() {
-    let network = Network::new(&["provider"]);
-    let peer = TestPeer::start(&network, "provider");
-    let mut large = 0;
-    for number in 0..24 {
-        large += usize::from(stream_window(&network, &peer, &format!("peer-{number}")).await > 1 << 20);
-    }
-    assert_eq!(large, 16);
-}
-
 /// A connection from an address of this machine: 127.0.0.0/8 is all its own.
 async fn connect_from(last: u8, to: SocketAddr) -> TcpStream {
     let socket = TcpSocket::new_v4().unwrap();
@@ -222,7 +183,7 @@ async fn a_flood_of_half_open_connections_ends_itself_and_no_slow_handshake_from
 }
 
 /// Begins a call, and takes nothing of its answer.
-async fn call(
+pub async fn call(
     sender: &mut SendRequest<bytes::Bytes>,
     method: &str,
     message: &impl Message,
@@ -266,8 +227,7 @@ async fn answers_that_nobody_takes_are_made_for_a_few_calls_only() {
         assert_eq!(events.await.unwrap().status(), http::StatusCode::OK);
     }
     let made = peer.behaviour.calls.load(Ordering::SeqCst);
-    // Each connection may have taken one as a whole, and not passed it on.
-    assert!((1..=16 + 2).contains(&made), "{made} answers wait for nobody");
+    assert!((1..=16).contains(&made), "{made} answers wait for nobody");
     client(&network, &[&peer]).status().await.unwrap();
 
     // The others are made when these are taken.
@@ -440,7 +400,7 @@ async fn an_urgent_call_waits_neither_for_the_threads_nor_for_the_quota_of_its_c
 
     let threads = Threads::one("urgent").unwrap();
     let target = Target::new(&peer.socket.to_string(), tls).unwrap();
-    let channel = connect_lazy(&target.for_urgent_calls(&threads)).unwrap();
+    let channel = connect_lazy(&target.for_urgent_calls(&threads));
     let (answered, answer) = std::sync::mpsc::channel();
     std::thread::spawn(move || {
         let mut stub = wire::ledger_client::LedgerClient::new(channel);

@@ -468,7 +468,7 @@ async fn endorse_newest_block(members: &Members, actor: &str, height: u64) {
     let others = members.config().voters().filter(|(other, _)| other.name != actor);
     for (_, peer) in others {
         let target = Target::new(&peer.address, members.tls(&identity).unwrap()).unwrap();
-        let mut stub = PeeringClient::new(connect_lazy(&target).unwrap());
+        let mut stub = PeeringClient::new(connect_lazy(&target));
         let endorsement = eventually("it has endorsed the block", PATIENCE, || {
             let mut stub = stub.clone();
             async move {

@@ -10,7 +10,7 @@ use e2l_client::wire::{
     FetchProposalRequest, ForwardReply, ForwardRequest, GetBlockReply, RaftReply, RaftRequest, StandingReply,
     StandingRequest, SubmitRequest,
 };
-use e2l_client::{Channel, ClientError, MAX_MESSAGE_BYTES, Target, Threads, connect_lazy};
+use e2l_client::{Channel, MAX_MESSAGE_BYTES, Target, Threads, connect_lazy};
 use e2l_ledger::{ActorConfig, PeerConfig, StateKey};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -58,12 +58,12 @@ pub struct Lines {
 }
 
 impl Lines {
-    fn to(urgent: &Target, quick: &Target, bulk: &Target) -> Result<Self, ClientError> {
-        Ok(Self {
-            urgent: connect_lazy(urgent)?,
-            quick: connect_lazy(quick)?,
-            bulk: connect_lazy(bulk)?,
-        })
+    fn to(urgent: &Target, quick: &Target, bulk: &Target) -> Self {
+        Self {
+            urgent: connect_lazy(urgent),
+            quick: connect_lazy(quick),
+            bulk: connect_lazy(bulk),
+        }
     }
 }
 
@@ -85,26 +85,18 @@ pub struct Link {
 
 impl Link {
     /// To an actor's peer; connects when it is first used. The connection for cross-checks runs on `threads`.
-    ///
-    /// # Errors
-    /// Its address is not valid.
-    pub fn to(
-        actor: &ActorConfig,
-        peer: &PeerConfig,
-        target: Target,
-        threads: &Threads,
-    ) -> Result<Self, ClientError> {
+    pub fn to(actor: &ActorConfig, peer: &PeerConfig, target: Target, threads: &Threads) -> Self {
         let urgent = target.clone().for_urgent_calls(threads);
         let bulk = target.clone().for_large_messages();
-        Ok(Self {
+        Self {
             actor: actor.name.clone(),
             peer: peer.clone(),
-            lines: watch::Sender::new(Lines::to(&urgent, &target, &bulk)?),
+            lines: watch::Sender::new(Lines::to(&urgent, &target, &bulk)),
             target,
             urgent,
             bulk,
             slow: Mutex::default(),
-        })
+        }
     }
 
     /// Whether it leads to this peer of this actor.
@@ -136,9 +128,7 @@ impl Link {
     /// have to execute the block from which on it trusts it. Calls under way end on the old ones.
     pub async fn renew(self: Arc<Self>) {
         for _ in 0..RENEWAL_TRIES {
-            let Ok(lines) = Lines::to(&self.urgent, &self.target, &self.bulk) else {
-                return;
-            };
+            let lines = Lines::to(&self.urgent, &self.target, &self.bulk);
             let (mut quick, mut urgent) = (peering(&lines.quick), with_short_answers(&lines.urgent));
             let answer = tokio::try_join!(
                 within(CALL_TIMEOUT, quick.standing(StandingRequest {})),

@@ -100,7 +100,7 @@ impl Links {
         let target = Target::new(&peer.address, self.tls.clone())?
             .expecting(member)
             .following(self.node.clone());
-        Ok(Arc::new(Link::to(actor, peer, target, &self.urgent)?))
+        Ok(Arc::new(Link::to(actor, peer, target, &self.urgent)))
     }
 
     /// The link to a Raft id.

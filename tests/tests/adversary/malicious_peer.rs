@@ -142,7 +142,7 @@ impl MaliciousPeer {
         let mut channels = BTreeMap::new();
         for (id, actor) in voters.iter().filter(|(id, _)| **id != raft_id) {
             let target = Target::new(&addresses[actor], members.tls(&identity).unwrap()).unwrap();
-            channels.insert(*id, connect_lazy(&target).unwrap());
+            channels.insert(*id, connect_lazy(&target));
         }
         let lines = Arc::new(Lines {
             raft_id,
@@ -410,7 +410,7 @@ impl MaliciousPeer {
             certificate: signer.certificate().der().to_vec().into(),
             ..AnnounceRequest::default()
         };
-        let mut stub = PeeringClient::new(connect_lazy(&target).unwrap());
+        let mut stub = PeeringClient::new(connect_lazy(&target));
         announce(&mut stub, request).await.unwrap();
     }
 
