@@ -15,7 +15,6 @@ use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
-use tokio::runtime::Handle;
 use tokio::time::Interval;
 use tonic::Status;
 use tonic::body::Body;
@@ -87,7 +86,7 @@ fn question(request: Request<RecvStream>, caller: Caller, place: &Place) -> Requ
     // The original keeps the whole buffer that it was read into.
     head.uri = Uri::try_from(head.uri.path()).unwrap_or_default();
     let body = Question {
-        body: Inbound::new(stream, Some(caller.share.room()), &Handle::current()),
+        body: Inbound::new(stream, Some(caller.share.room())),
         place: place.clone(),
         longest: longest_message(head.uri.path()),
         framing: Framing::default(),

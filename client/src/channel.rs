@@ -1,7 +1,9 @@
 //! A gRPC channel to one peer, which may be malicious.
 
 use crate::error::ClientError;
-use crate::http2::{Inbound, MAX_STREAMS, Task, Windows, broken, keep_alive, send_body};
+use crate::http2::{
+    Inbound, LARGE_WINDOW, MAX_KEPT_STREAMS, MAX_STREAMS, Task, broken, keep_alive, send_body,
+};
 use crate::target::Target;
 use bytes::Bytes;
 use futures::FutureExt;
@@ -10,19 +12,22 @@ use h2::client::{ResponseFuture, SendRequest};
 use h2::{Reason, SendStream};
 use http::{Request, Response};
 use hyper::body::Frame;
-use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, Waker};
 use tokio::runtime::Handle;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tonic::Status;
 use tonic::body::Body;
 use tower::Service;
 
 /// Most bytes of an answer's headers, or of its trailers.
 const MAX_HEAD: u32 = 16 << 10;
+/// Most bytes of answers that wait unread on one connection.
+const CONNECTION_WINDOW: u32 = 2 * LARGE_WINDOW;
+/// Why a call fails whose runtime has ended.
+const STOPPING: &str = "this process is stopping";
 
 /// Connects at once. The channel connects again by itself when the connection is lost.
 ///
@@ -97,7 +102,7 @@ impl Dialer {
             return attempt.clone();
         }
         let opening = self.runtime.spawn(Connection::open(self.target.clone()));
-        let stopping = |_| Err("this process is stopping".to_owned());
+        let stopping = |_| Err(STOPPING.to_owned());
         let attempt = opening.map(move |opened| opened.unwrap_or_else(stopping));
         latest.insert(attempt.boxed().shared()).clone()
     }
@@ -111,13 +116,23 @@ impl Dialer {
             send_body(body, &mut question.stream, question.place.clone()).await;
             question
         });
-        let mut response = response.await.map_err(broken)?;
-        Inbound::clean(response.headers_mut());
-        Ok(response.map(|stream| Answer {
-            body: Inbound::new(stream, None, &self.runtime),
+        // A task receives the answer, so that nothing piles up in `h2` while the caller is busy with other things.
+        let (answered, answer) = oneshot::channel();
+        let _receiving = Task::spawn(&self.runtime, async move {
+            answered.send(receive(response).await).is_ok()
+        });
+        let response = answer.await.map_err(|_| unreachable(STOPPING.to_owned()))??;
+        Ok(response.map(|body| Answer {
+            body,
             _call: Box::new((sending, connection)),
         }))
     }
+}
+
+async fn receive(response: ResponseFuture) -> Result<Response<Inbound>, Status> {
+    let mut response = response.await.map_err(broken)?;
+    Inbound::clean(response.headers_mut());
+    Ok(response.map(|stream| Inbound::new(stream, None)))
 }
 
 fn unreachable(why: String) -> Status {
@@ -128,10 +143,7 @@ fn unreachable(why: String) -> Status {
 
 /// An HTTP/2 connection. It is closed when its channel and its calls have dropped it.
 struct Connection {
-    /// Calls begin one after the other, each when the peer has room for another stream.
-    sender: tokio::sync::Mutex<SendRequest<Bytes>>,
-    /// Begins no calls, so it is ready unless the connection has failed or the peer has sent GOAWAY.
-    probe: SendRequest<Bytes>,
+    sender: SendRequest<Bytes>,
     /// One for each call that is open, or has bytes in the queue.
     places: Arc<Semaphore>,
     _running: Task<()>,
@@ -140,8 +152,8 @@ struct Connection {
 impl Connection {
     async fn open(target: Target) -> Result<Arc<Self>, String> {
         let handshake = h2::client::Builder::new()
-            .initial_window_size(Windows::LARGE.stream)
-            .initial_connection_window_size(Windows::LARGE.connection)
+            .initial_window_size(LARGE_WINDOW)
+            .initial_connection_window_size(CONNECTION_WINDOW)
             .initial_max_send_streams(MAX_STREAMS as usize)
             .max_header_list_size(MAX_HEAD)
             .enable_push(false)
@@ -159,26 +171,24 @@ impl Connection {
             }
         };
         Ok(Arc::new(Self {
-            probe: sender.clone(),
-            sender: sender.into(),
+            sender,
             places: Arc::new(Semaphore::new(MAX_STREAMS as usize)),
             _running: Task::spawn(&Handle::current(), running),
         }))
     }
 
+    /// False after a failure or a GOAWAY frame, and where streams would pile up in `h2`.
     fn takes_calls(&self) -> bool {
-        let ready = self
-            .probe
-            .clone()
-            .poll_ready(&mut Context::from_waker(Waker::noop()));
+        let mut sender = self.sender.clone();
+        let ready = sender.poll_ready(&mut Context::from_waker(Waker::noop()));
         matches!(ready, Poll::Ready(Ok(())))
+            && sender.current_max_send_streams() >= MAX_STREAMS as usize
+            && sender.num_wired_streams() <= MAX_KEPT_STREAMS
     }
 
     async fn begin(&self, head: Request<()>) -> Result<(ResponseFuture, Question), Status> {
         let place = Arc::new(self.places.clone().acquire_owned().await.ok());
-        let mut sender = self.sender.lock().await;
-        poll_fn(|cx| sender.poll_ready(cx)).await.map_err(broken)?;
-        let (response, stream) = sender.send_request(head, false).map_err(broken)?;
+        let (response, stream) = self.sender.clone().send_request(head, false).map_err(broken)?;
         Ok((response, Question { stream, place }))
     }
 }

@@ -16,8 +16,8 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 
-/// After how much silence a caller is given up. It asks every few seconds whether this side is there, and tells while a large answer
-/// comes how much more it can take: on a slow line that is once a minute.
+/// A caller is given up when it has sent nothing for so long, or has taken nothing of what waits for it. On a slow line its answer to a
+/// ping can take a minute.
 const SILENCE: Duration = Duration::from_secs(70);
 
 /// A TLS connection whose handshake is done; requests on it carry its [`Caller`].
@@ -44,7 +44,7 @@ impl TlsConnection {
             caller,
             _admitted: admitted,
             hearing: Hearing::new(SILENCE),
-            taking: Taking::new(),
+            taking: Taking::new(SILENCE),
             header_table: HeaderTable::default(),
             distrust,
         }

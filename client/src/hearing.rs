@@ -7,9 +7,6 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::time::{Instant, Sleep, sleep_until};
 
-/// A connection is given up when the other side has taken none of the waiting bytes for so long.
-const DEAFNESS: Duration = Duration::from_secs(70);
-
 /// When something was last heard. Pure: times are arguments.
 #[derive(Debug)]
 struct Heard {
@@ -74,16 +71,16 @@ impl Hearing {
     }
 }
 
-/// Ends a connection whose other side does not read.
+/// Ends a connection whose other side does not read. `h2` may stop reading while it cannot write, so [`Hearing`] does not notice that.
 pub(crate) struct Taking {
     progress: Hearing,
     is_blocked: bool,
 }
 
 impl Taking {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(patience: Duration) -> Self {
         Self {
-            progress: Hearing::new(DEAFNESS),
+            progress: Hearing::new(patience),
             is_blocked: false,
         }
     }

@@ -23,28 +23,11 @@ use tonic::Status;
 pub(crate) const PING_PAUSE: Duration = Duration::from_secs(5);
 /// Most calls that one connection has open.
 pub(crate) const MAX_STREAMS: u32 = 128;
-
-/// How many bytes the other side may send before this side has read them.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Windows {
-    /// Bytes on one stream.
-    pub(crate) stream: u32,
-    /// Bytes on all streams of a connection.
-    pub(crate) connection: u32,
-}
-
-impl Windows {
-    /// For whole blocks on long lines.
-    pub(crate) const LARGE: Self = Self {
-        stream: 4 << 20,
-        connection: 8 << 20,
-    };
-    /// For collectors and readers, of which a peer may serve thousands.
-    pub(crate) const SMALL: Self = Self {
-        stream: 512 << 10,
-        connection: 1 << 20,
-    };
-}
+/// A connection is given up when `h2` keeps more streams than this. It never frees one that was reset while it waited for the
+/// connection's window, so the other side could pile them up.
+pub(crate) const MAX_KEPT_STREAMS: usize = 512;
+/// Bytes that may be under way on a stream that carries whole blocks over a long line.
+pub(crate) const LARGE_WINDOW: u32 = 4 << 20;
 
 /// Pings the other side until the connection fails. It never returns: the connection reports its own end.
 pub(crate) async fn keep_alive(pings: Option<PingPong>) {

@@ -2,7 +2,7 @@
 
 use crate::bounded::serve_call;
 use crate::connection::TlsConnection;
-use crate::http2::{MAX_STREAMS, Windows, keep_alive};
+use crate::http2::{LARGE_WINDOW, MAX_KEPT_STREAMS, MAX_STREAMS, keep_alive};
 use crate::incoming::TlsIncoming;
 use crate::share::{Quota, Share};
 use crate::threads::Threads;
@@ -23,6 +23,8 @@ pub const MAX_MESSAGE_BYTES: usize = 64 << 20;
 
 /// Bytes of a call's head, which waits with it: ours have some 200.
 const MAX_HEAD: u32 = 4 << 10;
+/// Bytes that a collector or a reader may send on a stream before they are read.
+const SMALL_WINDOW: u32 = 512 << 10;
 
 /// The `Ledger` service with the wire's message limits.
 pub fn ledger_server<S: Ledger>(service: S) -> LedgerServer<S> {
@@ -128,13 +130,15 @@ async fn serve_connection(
     mut stopping: watch::Receiver<bool>,
 ) -> Result<(), h2::Error> {
     let caller = connection.caller().clone();
-    let windows = match caller.is_peer() {
-        true => Windows::LARGE,
-        false => Windows::SMALL,
+    let window = if caller.is_peer() {
+        LARGE_WINDOW
+    } else {
+        SMALL_WINDOW
     };
     let handshake = h2::server::Builder::new()
-        .initial_window_size(windows.stream)
-        .initial_connection_window_size(windows.connection)
+        .initial_window_size(window)
+        // Calls that wait must not take the window of those that are served. The caller's quota bounds what they hold.
+        .initial_connection_window_size(window * MAX_STREAMS)
         .max_concurrent_streams(MAX_STREAMS)
         .max_header_list_size(MAX_HEAD)
         .header_table_size(0)
@@ -146,6 +150,9 @@ async fn serve_connection(
         tokio::select! {
             call = connection.accept() => {
                 let Some((request, respond)) = call.transpose()? else { return Ok(()) };
+                if connection.num_wired_streams() > MAX_KEPT_STREAMS {
+                    return Err(h2::Reason::ENHANCE_YOUR_CALM.into());
+                }
                 tokio::spawn(serve_call(routes.clone(), caller.clone(), request, respond));
             }
             _ = stopping.wait_for(|stopping| *stopping), if !is_stopping => {

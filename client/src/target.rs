@@ -2,7 +2,6 @@
 
 use crate::distrust::callee_distrusted;
 use crate::error::ClientError;
-use crate::hearing::Hearing;
 use crate::http2::PING_PAUSE;
 use crate::remedy::tcp_reason;
 use crate::threads::Threads;
@@ -203,7 +202,7 @@ impl Target {
             tls,
             self.trouble.clone(),
             self.received.clone(),
-            Hearing::new(self.silence),
+            self.silence,
             distrust,
         ))
     }

@@ -9,6 +9,7 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
@@ -71,15 +72,15 @@ impl WatchedStream {
         inner: TlsStream<TcpStream>,
         trouble: Trouble,
         received: Arc<AtomicU64>,
-        hearing: Hearing,
+        silence: Duration,
         distrust: BoxFuture<'static, ()>,
     ) -> Self {
         Self {
             inner,
             trouble,
             received,
-            hearing,
-            taking: Taking::new(),
+            hearing: Hearing::new(silence),
+            taking: Taking::new(silence),
             distrust,
             lost_trust: false,
             cut: None,

@@ -8,12 +8,12 @@ use e2l_client::{
     connect_lazy, wire,
 };
 use futures::future::join_all;
-use h2::client::{ResponseFuture, SendRequest};
-use prost::Message;
+use h2::client::Builder;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use support::raw::{self, call};
 use support::{Behaviour, Network, TestPeer, bytes, client, options};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -182,42 +182,20 @@ async fn a_flood_of_half_open_connections_ends_itself_and_no_slow_handshake_from
     assert_eq!(answer.await.unwrap().status(), http::StatusCode::OK);
 }
 
-/// Begins a call, and takes nothing of its answer.
-pub async fn call(
-    sender: &mut SendRequest<bytes::Bytes>,
-    method: &str,
-    message: &impl Message,
-) -> ResponseFuture {
-    let request = http::Request::post(format!("https://peer/event2ledger.v1.Ledger/{method}"))
-        .header("content-type", "application/grpc")
-        .header("te", "trailers")
-        .body(())
-        .unwrap();
-    let message = message.encode_to_vec();
-    let length = u32::try_from(message.len()).unwrap().to_be_bytes();
-    let frame = [&[0], &length[..], &message].concat();
-    *sender = sender.clone().ready().await.unwrap();
-    let (response, mut body) = sender.send_request(request, false).unwrap();
-    body.send_data(frame.into(), true).unwrap();
-    response
-}
-
 #[tokio::test]
 async fn answers_that_nobody_takes_are_made_for_a_few_calls_only() {
     const SIZE: usize = 1 << 20;
     let network = Network::new(&["provider"]);
     let peer = TestPeer::start(&network, "provider");
-    let tls = || async {
-        let connector = TlsConnector::from(network.client("provider", "client", "deaf"));
-        let tcp = TcpStream::connect(peer.socket).await.unwrap();
-        let name = ServerName::try_from("127.0.0.1").unwrap();
-        connector.connect(name, tcp).await.unwrap()
-    };
     let mut answers = Vec::new();
     // The same member on two connections.
     for _ in 0..2 {
-        let (mut sender, connection) = h2::client::handshake(tls().await).await.unwrap();
-        tokio::spawn(connection);
+        let mut sender = raw::connect(
+            &peer,
+            network.client("provider", "client", "deaf"),
+            &Builder::new(),
+        )
+        .await;
         for _ in 0..50 {
             let request = wire::GetBlockRequest { height: SIZE as u64 };
             answers.push(call(&mut sender, "GetBlock", &request).await);
@@ -250,21 +228,15 @@ async fn answers_that_nobody_takes_are_made_for_a_few_calls_only() {
 async fn messages_that_never_end_are_refused_when_they_would_take_too_much() {
     let network = Network::new(&["provider"]);
     let peer = TestPeer::start(&network, "provider");
-    let connector = TlsConnector::from(network.client("provider", "client", "stammerer"));
-    let tcp = TcpStream::connect(peer.socket).await.unwrap();
-    let name = ServerName::try_from("127.0.0.1").unwrap();
-    let tls = connector.connect(name, tcp).await.unwrap();
-    let (mut sender, connection) = h2::client::handshake(tls).await.unwrap();
-    tokio::spawn(connection);
+    let mut sender = raw::connect(
+        &peer,
+        network.client("provider", "client", "stammerer"),
+        &Builder::new(),
+    )
+    .await;
     let mut begun = Vec::new();
     for number in 0..5 {
-        let request = http::Request::post("https://peer/event2ledger.v1.Ledger/Submit")
-            .header("content-type", "application/grpc")
-            .header("te", "trailers")
-            .body(())
-            .unwrap();
-        sender = sender.ready().await.unwrap();
-        let (response, mut body) = sender.send_request(request, false).unwrap();
+        let (response, mut body) = raw::open(&mut sender, "Submit").await;
         let length = (25_u32 << 20).to_be_bytes();
         let frame = [&[0], &length[..], &[7]].concat();
         body.send_data(frame.into(), false).unwrap();

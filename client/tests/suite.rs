@@ -3,6 +3,7 @@
 
 mod callers;
 mod failover;
+mod flow_control;
 mod hostile;
 mod record;
 mod submit;

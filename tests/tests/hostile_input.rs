@@ -3,6 +3,7 @@
 
 mod batches;
 mod caller;
+mod frames;
 mod greed;
 mod messages;
 mod outsiders;

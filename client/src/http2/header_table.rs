@@ -12,6 +12,7 @@ const MAX_EARLY: usize = 256 << 10;
 
 const HEADERS: u8 = 0x1;
 const SETTINGS: u8 = 0x4;
+const PUSH_PROMISE: u8 = 0x5;
 const ACK: u8 = 0x1;
 const PADDED: u8 = 0x8;
 const PRIORITY: u8 = 0x20;
@@ -82,7 +83,10 @@ impl HeaderTable {
             return Ok(());
         };
         let length = u32::from_be_bytes([0, a, b, c]) as usize;
-        if kind == HEADERS && self.stage == Stage::Acknowledged {
+        if kind == PUSH_PROMISE {
+            // No client may send it, but `h2` fills the table from it before it says so.
+            return Err("the caller sends PUSH_PROMISE");
+        } else if kind == HEADERS && self.stage == Stage::Acknowledged {
             let padding = usize::from(flags & PADDED != 0);
             let priority = if flags & PRIORITY != 0 { 5 } else { 0 };
             let Some(first) = payload.get(padding + priority) else {
@@ -147,6 +151,7 @@ mod tests {
         );
         assert!(then(0, &[0x83]).is_err());
         assert!(then(0, &[]).is_err());
+        assert!(turn_off(&[ack.clone(), frame(PUSH_PROMISE, 0, &[0, 0, 0, 2, 0x83])]).is_err());
         assert!(then(PADDED, &[1, SIZE_ZERO]).is_err());
         assert!(then(PRIORITY, &[0x80, 0, 0, 1, 9, SIZE_ZERO]).is_err());
     }

@@ -47,7 +47,7 @@ struct Queue {
 
 impl Inbound {
     /// Begins to receive. The body fails with `BUSY` if more of it waits than `room` can grow to.
-    pub(crate) fn new(stream: RecvStream, room: Option<Room>, runtime: &Handle) -> Self {
+    pub(crate) fn new(stream: RecvStream, room: Option<Room>) -> Self {
         let queue = Arc::new(Mutex::new(Queue {
             stream: Some(stream),
             pieces: VecDeque::new(),
@@ -61,7 +61,7 @@ impl Inbound {
         let copying = poll_fn(move |cx| lock(&shared).poll_fill(cx));
         Self {
             queue,
-            _copying: Task::begin(runtime, copying),
+            _copying: Task::begin(&Handle::current(), copying),
         }
     }
 

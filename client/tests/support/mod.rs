@@ -4,6 +4,7 @@
 pub mod echo;
 pub mod identities;
 pub mod peer;
+pub mod raw;
 
 use bytes::Bytes;
 use e2l_client::{ClientOptions, LedgerClient};

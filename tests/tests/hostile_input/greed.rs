@@ -9,7 +9,7 @@ use e2l_tests::{Members, Network, PATIENCE, TestCollector, event, eventually};
 use prost::Message;
 
 /// Growth of a peer's memory that is no sign of anything.
-const USUAL: u64 = 160 << 20;
+pub const USUAL: u64 = 160 << 20;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn readers_who_ask_for_everything_and_take_nothing_fill_no_memory() {
