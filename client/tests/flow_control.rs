@@ -254,7 +254,6 @@ async fn a_connection_that_was_told_to_go_away_does_not_stay_for_an_unread_quest
         .unwrap();
     // The channel connects again.
     let _client = ask_much(client);
-    timeout(PATIENCE, server.accept())
-        .await
-        .expect("another connection");
+    let another = timeout(PATIENCE, server.accept()).await;
+    assert!(another.is_ok(), "no other connection");
 }

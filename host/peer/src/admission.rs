@@ -151,14 +151,12 @@ pub fn inspect(node: &Node, bytes: &[u8], limits: &Limits) -> Result<InspectedPr
 /// # Errors
 /// Why it is refused.
 pub fn take(node: &Node, pooled: Pooled) -> Result<Taken, Refusal> {
-    if is_request_on_ledger(node, &pooled.envelope) {
-        return Err(refusal(
-            Reason::Duplicate,
-            "this request is already on the ledger",
-        ));
-    }
     check_quota(node, &pooled.envelope)?;
-    let taken = node.pool.take(pooled.clone(), |sender| node.ledger_head(sender));
+    let taken = node.pool.take(
+        pooled.clone(),
+        |sender| node.ledger_head(sender),
+        |request| is_request_on_ledger(node, request),
+    );
     if let Ok(Err(refused)) = &taken
         && refused.reason() == Reason::Conflict
         && let Err(error) = convict(node, &pooled)
@@ -181,7 +179,7 @@ pub fn is_request_on_ledger(node: &Node, envelope: &Envelope) -> bool {
 fn check_quota(node: &Node, envelope: &Envelope) -> Result<(), Refusal> {
     let (sender, quota) = (envelope.sender(), node.config().limits.actor_daily_bytes);
     let used = node.quota_use(sender).map_err(|error| unreadable(&error))?;
-    if used.has_room(envelope, quota, now_nano()) {
+    if used.has_room(envelope, quota, now_nano()) || is_request_on_ledger(node, envelope) {
         return Ok(());
     }
     if let Envelope::Batch(batch) = envelope

@@ -3,7 +3,6 @@
 //! A block would refuse them, and charge their bytes to the leader's quota. An actor could use up that quota, for example with certificates
 //! that expire soon.
 
-use crate::admission::is_request_on_ledger;
 use crate::forwarder::refuse;
 use crate::node::Node;
 use crate::pool::Pooled;
@@ -37,23 +36,9 @@ pub async fn drop_expired(node: Arc<Node>, leadership: watch::Receiver<Leadershi
             for pooled in expired.iter().take_while(|_| !leadership.borrow().is_leader()) {
                 send_back(&node, pooled, "its certificate has expired");
             }
-            drop_executed_requests(&node);
         });
         // It is cut off only when the process ends.
         let _ = swept.await;
-    }
-}
-
-/// A copy of a request can enter the pool just after its block has cleaned the pool. No later block would remove it.
-fn drop_executed_requests(node: &Node) {
-    let requests = node
-        .pool
-        .waiting(|pooled| matches!(*pooled.envelope, Envelope::Request(_)));
-    for pooled in requests {
-        if is_request_on_ledger(node, &pooled.envelope) {
-            // Its callers are answered by that block.
-            node.pool.drop_envelope(&pooled.envelope);
-        }
     }
 }
 

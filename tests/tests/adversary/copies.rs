@@ -3,13 +3,23 @@
 use super::malicious_peer::{ACTOR, now_nano};
 use super::stage::{HONEST, Stage};
 use bytes::Bytes;
-use e2l_identity::Validity;
-use e2l_ledger::{Block, Canonical, Digest, Envelope, PackedProposal, SignedProposal, Signer};
-use e2l_tests::{PATIENCE, event, wait_until};
+use e2l_client::Outcome;
+use e2l_client::wire::{FetchProposalRequest, GetBlockReply};
+use e2l_consensus::{MessageKind, forge};
+use e2l_identity::{Identity, Validity};
+use e2l_ledger::proof::{FinalHeaderProof, Signed};
+use e2l_ledger::{
+    Block, Canonical, Digest, Envelope, PackedProposal, SignedBatch, SignedProposal, SignedVote, Signer, Vote,
+};
+use e2l_tests::{PATIENCE, TestCollector, event, wait_until};
 use std::sync::Arc;
 
 fn packed(proposal: &SignedProposal) -> Bytes {
     PackedProposal::pack(proposal).encode().into()
+}
+
+fn valid() -> Validity {
+    Validity::days(time::OffsetDateTime::now_utc(), 1)
 }
 
 /// A first block: a forgery of a batch, which peers refuse, and then the batch itself.
@@ -34,7 +44,7 @@ fn forgery_before_batch(stage: &mut Stage) -> SignedProposal {
 async fn one_proposal_with_two_signatures_makes_one_state() {
     let mut stage = Stage::set("majority").await;
     stage.liar.sign_no_votes();
-    let twin = stage.peer_identity(ACTOR, Validity::days(time::OffsetDateTime::now_utc(), 1));
+    let twin = stage.peer_identity(ACTOR, valid());
     let mut story = stage.liar.beginning.clone();
     let (first, second) = (stage.batch(0), stage.batch(0));
     let first = stage.liar.continue_story(&mut story, first);
@@ -107,4 +117,91 @@ async fn a_fetched_block_with_other_refused_calls_is_not_executed() {
         .await
         .unwrap();
     stage.the_honest_go_on(1).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refused_batch_is_answered_whichever_key_has_signed_it() {
+    let mut stage = Stage::set("majority").await;
+    let batch = stage.collectors[0].batch(vec![event("web", "start")]);
+    let keys = [(); 2].map(|()| stage.another_identity(batch.header.sender.clone(), valid()));
+    let copies = [0, 1].map(|key| SignedBatch::sign(batch.header.clone(), batch.calls.clone(), &keys[key]));
+    let mut callers = Vec::new();
+    for (key, copy) in keys.iter().zip(&copies) {
+        let client = stage.members.only(key, HONEST[0]).unwrap();
+        let mut stream = client.submit_stream(2).await.unwrap();
+        stream.send(1, TestCollector::encode(copy.clone())).await.unwrap();
+        // A stream is read in order, so the batch waits in the pool when this is refused.
+        stream.send(2, Bytes::from_static(b"no envelope")).await.unwrap();
+        assert_eq!(stream.recv().await.unwrap().unwrap().0, 2);
+        callers.push(stream);
+    }
+    // The leader orders the first copy without its certificate.
+    let stranger = stage.collectors[1].identity.certificate().der().to_vec();
+    let ordered = (Envelope::Batch(copies[0].clone()), stranger);
+    let proposal = stage.liar.sign(&stage.liar.beginning, now_nano(), ordered);
+    stage.liar.propose(packed(&proposal), None);
+    let answer = tokio::time::timeout(PATIENCE, callers[1].recv()).await;
+    let answer = answer.expect("the second caller is answered").unwrap();
+    assert!(matches!(answer, Some((1, Outcome::Refusal(_)))), "{answer:?}");
+}
+
+/// The same reply, with the liar's endorsement signed by another of its keys.
+fn endorsed_by(key: &Identity, liar: &Identity, reply: &GetBlockReply) -> GetBlockReply {
+    let mut proof = FinalHeaderProof::decode(&reply.finality).unwrap();
+    let is_liars = |der: &Vec<u8>| der == liar.certificate().der();
+    let place = proof.certificates.iter().position(is_liars).unwrap();
+    proof.endorsements[place] = SignedVote::sign(proof.endorsements[place].vote.clone(), key);
+    proof.certificates[place] = key.certificate().der().to_vec();
+    GetBlockReply {
+        finality: proof.encode().into(),
+        ..reply.clone()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stored_endorsement_is_not_replaced_by_a_copy_that_proves_no_more() {
+    let mut stage = Stage::set("majority").await;
+    let (mut story, batch) = (stage.liar.beginning.clone(), stage.batch(0));
+    let proposal = stage.liar.continue_story(&mut story, batch);
+    stage.liar.append(HONEST[0], vec![Some(proposal)], true).await;
+    stage
+        .until_one(0, "it is final", |status| status.final_height == 1)
+        .await;
+    let whole = stage.liar.fetch_block(HONEST[0], 1).await;
+    stage.network.stop_peer(HONEST[0]);
+    stage.liar.sign_no_votes();
+
+    // No proof covers the leader's signature. The second peer stores the endorsements, and then refuses the block.
+    let mut block = Block::decode(&whole.block).unwrap();
+    let keys = [(); 3].map(|()| stage.peer_identity(ACTOR, valid()));
+    block.proposal.signature = keys[0].sign(&Digest::ZERO);
+    let spoiled = GetBlockReply {
+        block: block.encode().into(),
+        ..whole.clone()
+    };
+    let me = stage.liar.raft_id;
+    let pointer = forge::pointer((stage.liar.term(), me), (1, block.header.digest().0)).unwrap();
+    for (key, reply) in keys.iter().zip([&spoiled, &spoiled, &whole]) {
+        stage
+            .liar
+            .show_blocks(vec![endorsed_by(key, &stage.liar.identity, reply)]);
+        let answer = stage
+            .liar
+            .send(HONEST[1], me, MessageKind::Snapshot, pointer.clone());
+        assert_eq!(answer.await.is_ok(), *reply == whole);
+    }
+
+    let request = FetchProposalRequest {
+        height: 1,
+        votes: Vec::new(),
+    };
+    let heard = stage.liar.stub(HONEST[1]).fetch_proposal(request).await.unwrap();
+    let votes = heard
+        .get_ref()
+        .votes
+        .iter()
+        .map(|vote| Signed::<Vote>::decode(vote).unwrap());
+    let signers: Vec<Vec<u8>> = votes.map(|vote| vote.certificate).collect();
+    let is_stored = keys.map(|key| signers.iter().any(|der| der == key.certificate().der()));
+    assert_eq!(is_stored, [true, false, false]);
 }

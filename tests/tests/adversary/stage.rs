@@ -176,13 +176,13 @@ impl Stage {
 
     /// Another key and certificate for an actor's peer.
     pub fn peer_identity(&self, actor: &str, validity: Validity) -> Identity {
+        self.another_identity(Member::peer(actor, "peer"), validity)
+    }
+
+    /// Another key and certificate for a member.
+    pub fn another_identity(&self, member: Member, validity: Validity) -> Identity {
         let network = &self.members.config().network;
-        issue(
-            &self.authority(actor),
-            network,
-            Member::peer(actor, "peer"),
-            validity,
-        )
+        issue(&self.authority(&member.actor), network, member, validity)
     }
 
     /// Replaces the key and certificate in the files of an actor's peer.

@@ -97,15 +97,16 @@ impl Pool {
         self.changed.subscribe()
     }
 
-    /// Takes an envelope. `ledger_head` reads where its sender stands on the ledger, for a sender that this
-    /// pool does not know yet.
+    /// Takes an envelope. `ledger_head` reads where its sender stands on the ledger, for a sender that this pool does not know yet.
+    /// `is_on_ledger` is asked about a request. Both run under the pool's lock, so no block can clean the pool in between.
     ///
     /// # Errors
-    /// Sequence gap, contradiction, or a full pool.
+    /// Sequence gap, contradiction, a request that is on the ledger, or a full pool.
     pub fn take<E>(
         &self,
         pooled: Pooled,
         ledger_head: impl FnOnce(&Member) -> Result<SenderHead, E>,
+        is_on_ledger: impl FnOnce(&Envelope) -> bool,
     ) -> Result<Result<Taken, Refusal>, E> {
         let mut inner = self.inner.lock();
         let taken = match &*pooled.envelope.clone() {
@@ -119,6 +120,10 @@ impl Pool {
                 inner.forget_if_empty(sender);
                 taken
             }
+            request @ Envelope::Request(_) if is_on_ledger(request) => Err(refusal(
+                Reason::Duplicate,
+                "this request is already on the ledger",
+            )),
             Envelope::Request(request) => {
                 let id = request.header.transaction_id();
                 self.take_request(&mut inner, id, pooled)

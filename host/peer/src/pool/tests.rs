@@ -73,7 +73,7 @@ impl Collector {
 }
 
 fn take(pool: &Pool, pooled: Pooled) -> Result<Taken, Refusal> {
-    let known = pool.take(pooled, |_| Ok::<_, Infallible>(SenderHead::default()));
+    let known = pool.take(pooled, |_| Ok::<_, Infallible>(SenderHead::default()), |_| false);
     known.unwrap()
 }
 
@@ -165,6 +165,17 @@ fn a_request_waits_for_one_of_another_actor_at_most() {
 }
 
 #[test]
+fn no_block_can_clean_the_pool_while_a_request_is_compared_with_the_ledger() {
+    let pool = Pool::new(PoolOptions::default());
+    let no_head = |_: &Member| Ok::<_, Infallible>(SenderHead::default());
+    let taken = pool.take(request(&Collector::new("admin"), 1), no_head, |_| {
+        pool.inner.is_locked()
+    });
+    assert_eq!(taken.unwrap().unwrap_err().reason(), Reason::Duplicate);
+    assert!(pool.waiting(|_| true).is_empty());
+}
+
+#[test]
 fn a_stolen_key_does_not_hold_up_its_actors_other_admin() {
     let pool = Pool::new(PoolOptions::default());
     let (stolen, other) = (Collector::new("stolen"), Collector::new("other"));
@@ -206,7 +217,11 @@ fn a_sender_with_nothing_waiting_leaves_no_queue_behind() {
     let pool = Pool::new(PoolOptions::default());
     let mut collector = Collector::new("made-up");
     let first = collector.batch(1);
-    let on_ledger = pool.take(first.clone(), |_| Ok::<_, Infallible>(collector.head.clone()));
+    let on_ledger = pool.take(
+        first.clone(),
+        |_| Ok::<_, Infallible>(collector.head.clone()),
+        |_| false,
+    );
     assert!(matches!(on_ledger, Ok(Ok(Taken::OnLedger))));
     assert!(pool.inner.lock().queues.is_empty());
     take(&pool, first.clone()).unwrap();
