@@ -139,6 +139,8 @@ async fn serve_connection(
         .initial_window_size(window)
         // Calls that wait must not take the window of those that are served. The caller's quota bounds what they hold.
         .initial_connection_window_size(window * MAX_STREAMS)
+        // By default this grows with the window. It bounds how many tiny frames `h2` queues at once.
+        .data_frame_budget(SMALL_WINDOW as usize)
         .max_concurrent_streams(MAX_STREAMS)
         .max_header_list_size(MAX_HEAD)
         .header_table_size(0)
