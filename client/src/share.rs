@@ -1,6 +1,7 @@
 //! What callers may take of a server at once: no member exhausts the others, and no actor by issuing itself more members.
 
 use crate::status::{refusal, refusal_status};
+use crate::wire::Refusal;
 use crate::wire::refusal::Reason;
 use e2l_ledger::{Member, Role};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -49,6 +50,8 @@ const FREE_KIB: usize = 16;
 const STEP_KIB: usize = 16;
 /// What all members of a group may keep in the buffers of their calls, MiB.
 const GROUP_BUFFERS_MIB: usize = 256;
+/// How long a caller should wait when its buffers are full, in milliseconds.
+const RETRY_MS: u64 = 200;
 /// So many calls may be open for each one that is served. The others wait.
 const OPEN_PER_SERVED: usize = 16;
 
@@ -132,6 +135,16 @@ impl Share {
         Some([Some(member), Some(group)])
     }
 
+    /// Takes so many KiB of the room for buffers, or refuses with `BUSY`.
+    fn take_buffers(&self, kib: usize) -> Result<Taken, Refusal> {
+        let taken = self.take_now(|quota| &quota.buffers, u32::try_from(kib).unwrap_or(u32::MAX));
+        let message = "its caller's open calls hold too many bytes of messages here: send fewer at once";
+        taken.ok_or_else(|| Refusal {
+            retry_after_ms: RETRY_MS,
+            ..refusal(Reason::Busy, message)
+        })
+    }
+
     /// A place for a call with one answer, unless too many wait already. The call is served when it has [its turn](Place::wait_for_turn).
     pub(crate) fn call(&self) -> Option<Place> {
         let taken = self.take_now(|quota| &quota.open_calls, 1)?;
@@ -178,11 +191,10 @@ impl Room {
         if kib <= self.kib {
             return Ok(());
         }
-        let more = u32::try_from(kib - self.kib).unwrap_or(u32::MAX);
-        let Some(taken) = self.share.take_now(|quota| &quota.buffers, more) else {
-            let message = "its caller's open calls hold too many bytes of messages here: send fewer at once";
-            return Err(refusal_status(&refusal(Reason::Busy, message)));
-        };
+        let taken = self
+            .share
+            .take_buffers(kib - self.kib)
+            .map_err(|busy| refusal_status(&busy))?;
         self.steps.push((self.kib, taken));
         self.kib = kib;
         Ok(())
@@ -308,6 +320,23 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
 /// `BUSY`: the caller's calls hold too much already.
 pub fn make_room_for(answer: &impl prost::Message) -> Result<(), Status> {
     Place::current().map_or(Ok(()), |place| place.make_room(answer.encoded_len()))
+}
+
+/// Memory that counts against a caller's quota until this is dropped.
+#[derive(Debug)]
+pub struct Reserved {
+    _taken: Option<Taken>,
+}
+
+/// Counts so many bytes against the caller that this task works for, if any. Use it for what a call keeps besides its messages.
+///
+/// # Errors
+/// `BUSY`: the caller's calls hold too much already.
+pub fn reserve(bytes: usize) -> Result<Reserved, Refusal> {
+    let taken = Place::current().map(|place| place.0.share.take_buffers(bytes.div_ceil(1 << 10)));
+    Ok(Reserved {
+        _taken: taken.transpose()?,
+    })
 }
 
 /// Starts a task that works for the call which this one works for.

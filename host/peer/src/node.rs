@@ -165,6 +165,7 @@ impl Node {
         let Some(successor) = judged.map_err(|error| error.to_string())? else {
             return Ok(false);
         };
+        self.check_deciding(successor.certificate())?;
         match self.endorsers.remember(successor.certificate()) {
             Ok(true) => {}
             Ok(false) => {
@@ -178,6 +179,23 @@ impl Node {
         self.me.identity.publish(successor);
         self.votes.sign_with(self.me.signer());
         Ok(true)
+    }
+
+    /// Refuses a certificate whose authority is brought by a change that is not final, as long as the one in use is trusted. Endorsements
+    /// with the new one could not prove that change.
+    fn check_deciding(&self, new: &Certificate) -> Result<(), String> {
+        let (configs, in_use) = (self.deciding(), self.me.signer());
+        let holds = |certificate: &Certificate| {
+            configs
+                .iter()
+                .all(|config| certificate.check(config, now_nano()).is_ok())
+        };
+        match holds(new) || !holds(in_use.certificate()) {
+            true => Ok(()),
+            false => Err(
+                "the change that brings its authority is not final yet: it is taken afterwards".to_owned(),
+            ),
+        }
     }
 
     /// Signs a vote and offers it to the other peers. The caller has made the sign-once record durable.

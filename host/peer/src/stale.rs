@@ -1,4 +1,4 @@
-//! Drops envelopes that have become invalid while they waited in the pool.
+//! Drops envelopes that have become invalid while they waited in the pool, and forgets callers that have gone.
 //!
 //! A block would refuse them, and charge their bytes to the leader's quota. An actor could use up that quota, for example with certificates
 //! that expire soon.
@@ -26,6 +26,7 @@ const TICK: Duration = Duration::from_secs(1);
 pub async fn drop_expired(node: Arc<Node>, leadership: watch::Receiver<Leadership>) {
     loop {
         tokio::time::sleep(TICK).await;
+        node.waiters.forget_gone();
         if leadership.borrow().is_leader() {
             continue;
         }

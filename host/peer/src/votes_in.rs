@@ -9,7 +9,7 @@ use e2l_ledger::{
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Most votes in one message.
-const MAX_VOTES: usize = 1024;
+pub const MAX_VOTES: usize = 1024;
 /// Most votes that are stored under one hold of [`Node::keeping_votes`].
 const AT_ONCE: usize = 32;
 

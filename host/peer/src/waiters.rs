@@ -35,12 +35,11 @@ pub struct Waiters {
 }
 
 impl Waiters {
-    /// Waits for an envelope that is not in a block yet. Callers that have gone are forgotten on the way.
+    /// Waits for an envelope that is not in a block yet.
     pub fn register(&self, envelope: &Envelope) -> oneshot::Receiver<Answer> {
         let (sender, receiver) = oneshot::channel();
         let mut inner = self.inner.lock();
         let waiting = inner.pending.entry(envelope.source()).or_default();
-        make_room(waiting, |waiter| &waiter.sender);
         waiting.push(Waiter {
             statement: envelope.signed_digest(),
             envelope: envelope.digest(),
@@ -49,17 +48,15 @@ impl Waiters {
         receiver
     }
 
-    /// Forgets an envelope that was not taken, unless others wait for it: nothing would ever answer it, and
-    /// whoever is refused again and again would fill the memory.
-    pub fn forget(&self, source: &EnvelopeSource) {
+    /// Forgets callers that have gone, or whose envelope was not taken. Call it often: nothing else may ever answer them.
+    pub fn forget_gone(&self) {
         let mut inner = self.inner.lock();
-        let Some(waiting) = inner.pending.get_mut(source) else {
-            return;
-        };
-        waiting.retain(|waiter| !waiter.sender.is_closed());
-        if waiting.is_empty() {
-            inner.pending.remove(source);
-        }
+        inner
+            .pending
+            .retain(|_, waiting| keep_present(waiting, |waiter| &waiter.sender));
+        inner
+            .executed
+            .retain(|_, waiting| keep_present(waiting, |(_, sender)| sender));
     }
 
     /// Waits for a block that is executed to become final.
@@ -67,7 +64,6 @@ impl Waiters {
         let (sender, receiver) = oneshot::channel();
         let mut inner = self.inner.lock();
         let waiting = inner.executed.entry(height).or_default();
-        make_room(waiting, |(_, sender)| sender);
         waiting.push((answer, sender));
         receiver
     }
@@ -116,11 +112,11 @@ impl Waiters {
     }
 }
 
-/// Forgets callers that have gone, each time that there are twice as many: while nothing becomes final, anybody can ask again and again.
-fn make_room<T>(waiting: &mut Vec<T>, sender: impl Fn(&T) -> &oneshot::Sender<Answer>) {
-    if waiting.len().is_power_of_two() {
-        waiting.retain(|waiter| !sender(waiter).is_closed());
-    }
+/// Removes the callers that have gone. Returns whether any is left.
+fn keep_present<T>(waiting: &mut Vec<T>, sender: impl Fn(&T) -> &oneshot::Sender<Answer>) -> bool {
+    waiting.retain(|waiter| !sender(waiter).is_closed());
+    waiting.shrink_to_fit();
+    !waiting.is_empty()
 }
 
 /// Who is answered by what became of an envelope, and who still waits. A leader may order a forgery under the
@@ -267,16 +263,15 @@ mod tests {
     fn an_envelope_that_was_not_taken_is_forgotten_unless_others_wait_for_it() {
         let waiters = Waiters::default();
         for number in 0..100 {
-            let envelope = request(number, "f", 0);
-            drop(waiters.register(&envelope));
-            waiters.forget(&envelope.source());
+            drop(waiters.register(&request(number, "f", 0)));
         }
+        waiters.forget_gone();
         assert!(waiters.inner.lock().pending.is_empty());
 
         let envelope = request(1, "f", 0);
         let mut waiting = waiters.register(&envelope);
         drop(waiters.register(&envelope));
-        waiters.forget(&envelope.source());
+        waiters.forget_gone();
         let refused = refusal(Reason::Conflict, "no");
         waiters.refuse(&envelope.source(), &refused);
         assert_eq!(waiting.try_recv().unwrap(), Err(refused));
@@ -290,8 +285,9 @@ mod tests {
             drop(waiters.register_executed(7, done()));
             drop(waiters.register(&envelope));
         }
+        waiters.forget_gone();
         let inner = waiters.inner.lock();
-        assert!(inner.executed[&7].len() <= 4 && inner.pending[&envelope.source()].len() <= 4);
+        assert!(inner.executed[&7].capacity() == 1 && inner.pending.is_empty());
         drop(inner);
         waiters.finalized(7, |_| (Vec::new(), 3));
         assert!(staying.blocking_recv().unwrap().is_ok());

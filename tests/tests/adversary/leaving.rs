@@ -1,7 +1,8 @@
 //! A leader commits the block that takes a peer's vote at that peer only, and goes. The other peer still gets that block.
 
-use super::malicious_peer::ACTOR;
+use super::malicious_peer::{ACTOR, Story};
 use super::stage::{HONEST, Stage};
+use super::unprovable::{endorsement_of, tell};
 use e2l_ledger::governance::{
     Change, Decision, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function,
 };
@@ -37,11 +38,8 @@ fn request(stage: &Stage, actor: &str, function: &str, argument: Vec<u8>) -> (En
     (Envelope::Request(request), admin.certificate().der().to_vec())
 }
 
-/// The leader has the leaving peer execute a change that these actors approve, and goes. That peer is then restarted. Returns the height of
-/// the deciding block.
-async fn decide_and_restart(stage: &mut Stage, change: Change, approvers: &[&str]) -> u64 {
-    stage.liar.sign_no_votes();
-    stage.liar.be_silent_to(HONEST[STAYING]);
+/// The leader orders a change that these actors approve. The story ends with the deciding block.
+async fn decide(stage: &Stage, change: Change, approvers: &[&str]) -> Story {
     let proposal = GovernanceProposal {
         changes: vec![ProposedChange::of(stage.members.config(), change)],
         expires_at: 100,
@@ -57,13 +55,22 @@ async fn decide_and_restart(stage: &mut Stage, change: Change, approvers: &[&str
     let mut requests = vec![request(stage, ACTOR, function::PROPOSE, proposing.encode())];
     let approval = |actor: &&str| request(stage, actor, function::APPROVE, decision.encode());
     requests.extend(approvers.iter().map(approval));
-    // The other peer must not fetch the block or elect a leader before the test has restarted this one.
-    stage.cut(true);
     let mut story = stage.liar.beginning.clone();
     for request in requests {
         let payload = stage.liar.continue_story(&mut story, request);
         stage.liar.raft.propose(payload).await.unwrap();
     }
+    story
+}
+
+/// The leader has the leaving peer execute a change that these actors approve, and goes. That peer is then restarted. Returns the height of
+/// the deciding block.
+async fn decide_and_restart(stage: &mut Stage, change: Change, approvers: &[&str]) -> u64 {
+    stage.liar.sign_no_votes();
+    stage.liar.be_silent_to(HONEST[STAYING]);
+    // The other peer must not fetch the block or elect a leader before the test has restarted this one.
+    stage.cut(true);
+    let story = decide(stage, change, approvers).await;
     wait_until("it has executed the change", PATIENCE, || {
         has_change(stage, LEAVING).then_some(())
     });
@@ -94,4 +101,23 @@ async fn a_removed_peer_starts_again_and_hands_its_removal_on() {
     wait_until("the other peer has the removal", PATIENCE, || {
         has_change(&stage, STAYING).then_some(())
     });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_loss_of_a_vote_is_not_final_by_an_endorsement_of_a_later_block() {
+    let mut stage = Stage::set("all").await;
+    stage.liar.sign_no_votes();
+    let mut story = decide(&stage, loss_of_vote(), &HONEST).await;
+    let change = story.height;
+    let of_change = endorsement_of(&stage, HONEST[STAYING], change);
+    stage.order(&mut story, 1).await;
+    let of_next = endorsement_of(&stage, HONEST[STAYING], change + 1);
+    // The leaving peer has not endorsed that block, so no height has the endorsements of all three.
+    tell(&stage, HONEST[STAYING], &stage.liar.identity, &of_next).await;
+    // Longer than a missing acknowledgement is waited for.
+    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+    assert_eq!(stage.status(STAYING).await.final_height, 0);
+    tell(&stage, HONEST[STAYING], &stage.liar.identity, &of_change).await;
+    let are_final = |status: &e2l_client::wire::StatusReply| status.final_height == change + 1;
+    stage.until_one(STAYING, "both blocks are final", are_final).await;
 }

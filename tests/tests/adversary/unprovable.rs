@@ -21,7 +21,7 @@ async fn first_block(stage: &mut Stage, time_nano: i64) -> Vote {
     endorsements[0].clone()
 }
 
-async fn tell(stage: &Stage, actor: &str, signer: &Identity, vote: &Vote) {
+pub async fn tell(stage: &Stage, actor: &str, signer: &Identity, vote: &Vote) {
     let signed = SignedVote::sign(vote.clone(), signer);
     stage.liar.announce(actor, signer, &signed).await;
 }
@@ -137,7 +137,7 @@ async fn a_block_that_is_final_by_endorsements_of_different_heights_is_no_damage
 }
 
 /// Waits for an honest peer's endorsement of a height.
-fn endorsement_of(stage: &Stage, actor: &str, height: u64) -> Vote {
+pub fn endorsement_of(stage: &Stage, actor: &str, height: u64) -> Vote {
     wait_until("it has endorsed the block", PATIENCE, || {
         let heard = stage.liar.heard_from(actor)?.votes;
         let mut votes = heard.iter().map(|vote| SignedVote::decode(vote).unwrap().vote);

@@ -2,7 +2,8 @@
 
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::StatusReply;
-use e2l_tests::{PATIENCE, event};
+use e2l_ledger::Call;
+use e2l_tests::{PATIENCE, TestCollector, event};
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -56,4 +57,36 @@ async fn batches_that_a_leader_keeps_back_wait_until_another_leads() {
     assert_eq!(answer.unwrap().unwrap().unwrap().height, 4);
     stage.the_honest_go_on(0).await;
     stage.nobody_is_convicted();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn callers_that_wait_for_a_batch_count_against_their_quota() {
+    let mut stage = Stage::set("majority").await;
+    // The liar takes what is forwarded, and never orders it. Each caller of this batch counts as 1 KiB, and a member has 80 MiB.
+    let call = Call {
+        chaincode: "c".to_owned(),
+        function: "f".to_owned(),
+        argument: Vec::new(),
+    };
+    let batch = TestCollector::encode(stage.collectors[0].batch_of(vec![call]));
+    let client = stage
+        .members
+        .only(&stage.collectors[0].identity, HONEST[0])
+        .unwrap();
+    // One long message on an open stream takes 60 of them.
+    let mut long = client.submit_stream(1).await.unwrap();
+    long.send(0, vec![0; 60 << 20].into()).await.unwrap();
+    long.recv().await.unwrap();
+    let (mut senders, mut answers) = (Vec::new(), Vec::new());
+    for _ in 0..24 {
+        let (sender, mut receiver) = client.submit_stream(1000).await.unwrap().split();
+        for tag in 0..1000 {
+            sender.send(tag, batch.clone()).await.unwrap();
+        }
+        senders.push(sender);
+        answers.push(Box::pin(async move { receiver.recv().await }));
+    }
+    let first = tokio::time::timeout(2 * PATIENCE, futures::future::select_all(answers)).await;
+    let answer = format!("{:?}", first.expect("a refusal").0);
+    assert!(answer.contains("too many bytes"), "{answer}");
 }

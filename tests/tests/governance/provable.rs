@@ -56,25 +56,45 @@ fn remove_and_audit(network: &Network, mut approving: Child) {
     }
 }
 
-#[test]
-fn an_endorsement_by_a_new_authority_does_not_make_the_change_final_that_brings_it() {
-    let mut network = Network::start(1);
-    set_finality(&network, "all");
-    let home = network.root().join("actors").join(ODD);
+/// All agree on a second authority of an actor, but the odd peer is stopped before the last approval. The actor's peer then gets a
+/// certificate of that authority. Returns like [`change_without_odd_peer`].
+fn renew_before_change_is_final(network: &mut Network, actor: &str) -> (Child, u64) {
+    set_finality(network, "all");
+    let home = network.root().join("actors").join(actor);
     let [old, new, certificate, peer] =
         ["ca/ca.pem", "ca-2", "ca-2/ca.pem", "peer/peer.pem"].map(|name| home.join(name));
-    network.run(ODD, &["cert", "authority", "--out", text(&new)]);
+    network.run(actor, &["cert", "authority", "--out", text(&new)]);
     let proposal = [
         "proposal",
         "create",
         "authorities",
-        ODD,
+        actor,
         text(&old),
         text(&certificate),
     ];
-    let (approving, change) = change_without_odd_peer(&mut network, &proposal);
+    let unfinal = change_without_odd_peer(network, &proposal);
+    network.run(actor, &["cert", "renew", text(&peer), "--authority", text(&new)]);
+    unfinal
+}
+
+#[test]
+fn a_running_peer_takes_a_certificate_of_a_new_authority_when_that_change_is_final() {
+    let mut network = Network::start(1);
+    let (approving, _) = renew_before_change_is_final(&mut network, "user");
+    wait_until("the peer keeps its old certificate", PATIENCE, || {
+        network
+            .peer_log("user")
+            .contains("is not final yet")
+            .then_some(())
+    });
+    remove_and_audit(&network, approving);
+}
+
+#[test]
+fn an_endorsement_by_a_new_authority_does_not_make_the_change_final_that_brings_it() {
+    let mut network = Network::start(1);
+    let (approving, change) = renew_before_change_is_final(&mut network, ODD);
     // It endorses the change with a certificate that only this very change makes trusted.
-    network.run(ODD, &["cert", "renew", text(&peer), "--authority", text(&new)]);
     network.start_peer(ODD);
     // Its endorsement goes with its acknowledgement, or right after it.
     wait_until("it has voted for the change", PATIENCE, || {

@@ -1,11 +1,11 @@
 //! What another peer tells of its votes, and the answers: one stream as long as the link holds.
 
 use super::access::{Action, permit};
-use crate::evidence::receive;
+use crate::evidence::{MAX_PASSED_ON, receive};
 use crate::node::Node;
 use crate::outlook::outlook;
 use crate::standpoint::{compare_standpoint, standpoint};
-use crate::votes_in::{now_nano, take_votes};
+use crate::votes_in::{MAX_VOTES, now_nano, take_votes};
 use e2l_client::blocking;
 use e2l_client::wire::{AnnounceReply, AnnounceRequest};
 use e2l_consensus::RaftNode;
@@ -43,8 +43,15 @@ impl Announcements {
                     request = requests.message() => request?,
                     _ = stopping.wait_for(|stopping| *stopping) => None,
                 };
-                let Some(request) = request else { return Ok(None) };
-                let reply = if request.votes.len() + request.evidence.len() <= FEW {
+                let Some(mut request) = request else {
+                    return Ok(None);
+                };
+                // A long list takes far more memory than bytes on the wire, so none waits for a thread. Too many votes are refused at once.
+                request.evidence.truncate(MAX_PASSED_ON);
+                request.evidence.shrink_to_fit();
+                let reply = if request.votes.len() + request.evidence.len() <= FEW
+                    || request.votes.len() > MAX_VOTES
+                {
                     heard.answer(&request)
                 } else {
                     let checked = blocking(move || (heard.answer(&request), heard)).await;

@@ -10,7 +10,7 @@ use crate::waiters::Answer;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::wire::submit_reply::Outcome;
 use e2l_client::wire::{Final, Refusal, SubmitReply, SubmitRequest};
-use e2l_client::{blocking, make_room_for, refusal};
+use e2l_client::{Reserved, blocking, make_room_for, refusal, reserve};
 use e2l_ledger::proof::OutcomeProof;
 use e2l_ledger::{Canonical, Certificate};
 use futures::StreamExt;
@@ -22,11 +22,13 @@ use tonic::{Status, Streaming};
 
 /// Envelopes of one stream that wait for their blocks at once; the next is read when one is answered.
 const MAX_WAITING: usize = 1024;
+/// Memory for a caller that waits, bytes, besides one for the code of each transaction.
+const WAITER_BYTES: usize = 768;
 
 /// The sending end of a stream's answers.
 type Replies = mpsc::Sender<Result<SubmitReply, Status>>;
-/// The tag of an envelope in the pool, and where its answer will come from.
-type Waiting = (u64, oneshot::Receiver<Answer>);
+/// The tag of an envelope in the pool, and where its answer will come from, and the memory that waiting takes.
+type Waiting = (u64, oneshot::Receiver<Answer>, Reserved);
 
 /// The stream ends, and nothing more is answered.
 struct Ended;
@@ -78,10 +80,12 @@ async fn read(
             }
             None => return Ok(()),
         };
-        let settled = accept(node, certificate, Brought::of(envelope, packed)).await;
-        match settled {
-            Settled::Now(answer) => reply(node, replies, tag, *answer).await?,
-            Settled::Later(answer) => pooled.send((tag, answer)).await.map_err(|_| Ended)?,
+        match accept(node, certificate, Brought::of(envelope, packed)).await {
+            Ok((Settled::Later(answer), room)) => {
+                pooled.send((tag, answer, room)).await.map_err(|_| Ended)?
+            }
+            Ok((Settled::Now(answer), _)) => reply(node, replies, tag, *answer).await?,
+            Err(refused) => reply(node, replies, tag, Err(refused)).await?,
         }
     }
 }
@@ -97,9 +101,9 @@ async fn answer_waiting(
         Err(refusal(Reason::Unavailable, message))
     };
     let mut answers = ReceiverStream::new(waiting)
-        .map(|(tag, answer)| async move { (tag, answer.await.unwrap_or_else(stopping)) })
+        .map(|(tag, answer, room)| async move { (tag, answer.await.unwrap_or_else(stopping), room) })
         .buffer_unordered(MAX_WAITING);
-    while let Some((tag, answer)) = answers.next().await {
+    while let Some((tag, answer, _room)) = answers.next().await {
         reply(node, replies, tag, answer).await?;
     }
     Ok(())
@@ -157,6 +161,11 @@ pub(super) enum Settled {
 /// The answer to a batch that is on the ledger already. The lookup takes a thread of its caller's share, so repeating it
 /// delays nobody else.
 async fn look_up(node: Arc<Node>, pooled: Pooled) -> Settled {
+    // A few packed bytes can unpack to a megabyte, which waits here for a thread.
+    let _room = match reserve(pooled.held()) {
+        Ok(room) => room,
+        Err(busy) => return refuse(busy),
+    };
     let found = blocking(move || {
         on_ledger(&node, &pooled).unwrap_or_else(|error| {
             tracing::error!(%error, "a batch that is on the ledger cannot be found");
@@ -178,22 +187,22 @@ pub(super) fn refuse(refused: Refusal) -> Settled {
     Settled::Now(Box::new(Err(refused)))
 }
 
-async fn accept(node: &Arc<Node>, certificate: &Certificate, brought: Brought) -> Settled {
-    let pooled = match admission::check(node, &brought, certificate.clone()) {
-        Ok(pooled) => pooled,
-        Err(refused) => return refuse(refused),
-    };
-    let source = pooled.envelope.source();
+/// Checks an envelope and puts it into the pool. Also returns the room that waiting for its answer takes.
+async fn accept(
+    node: &Arc<Node>,
+    certificate: &Certificate,
+    brought: Brought,
+) -> Result<(Settled, Reserved), Refusal> {
+    let pooled = admission::check(node, &brought, certificate.clone())?;
+    let room = reserve(WAITER_BYTES + pooled.envelope.transactions())?;
     // Registered before it can be ordered, or its block could pass unseen.
     let receiver = node.waiters.register(&pooled.envelope);
-    let taken = admission::take(node, pooled.clone());
-    if matches!(taken, Ok(Taken::Waiting)) {
-        return Settled::Later(receiver);
-    }
-    drop(receiver);
-    node.waiters.forget(&source);
-    match taken {
-        Ok(_) => look_up(node.clone(), pooled).await,
-        Err(refused) => refuse(refused),
-    }
+    let settled = match admission::take(node, pooled.clone())? {
+        Taken::Waiting => Settled::Later(receiver),
+        Taken::OnLedger => {
+            drop(receiver);
+            look_up(node.clone(), pooled).await
+        }
+    };
+    Ok((settled, room))
 }

@@ -7,7 +7,7 @@ use crate::pool::{Pooled, heads_after};
 use crate::unfinal_changes::unfinal_changes;
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
-use e2l_ledger::{Block, Header, InForce, SignedVote, Vote};
+use e2l_ledger::{Block, Header, InForce, Quorum, SignedVote, Vote};
 use e2l_store::{StoreError, View};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -237,6 +237,12 @@ fn can_prove(node: &Node, actor: &str, header: &Header, final_height: u64) -> bo
     // The vote would make these changes final, and each is proven by the configuration before it.
     let changes = unfinal_changes(node, final_height).take_while(|height| *height <= header.height);
     let changes: Vec<_> = changes.map(|height| node.anchor.config_at(height)).collect();
+    if !changes
+        .iter()
+        .all(|before| is_provable_at(node, before, header.height))
+    {
+        return false;
+    }
     let mut stored = votes.iter().filter(|(voter, vote)| {
         voter == actor && matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == digest)
     });
@@ -254,4 +260,16 @@ fn can_prove(node: &Node, actor: &str, header: &Header, final_height: u64) -> bo
             Ok(None) | Err(_) => true,
         },
     )
+}
+
+/// Whether enough voters of an earlier configuration still vote at this height to prove their blocks there. A proof needs all its
+/// endorsements at one height, and a peer endorses nothing above the block that takes its vote.
+fn is_provable_at(node: &Node, earlier: &InForce, height: u64) -> bool {
+    let quorum = Quorum::of(earlier);
+    let [here, after] =
+        [height, height.saturating_add(1)].map(|height| Quorum::of(&node.anchor.config_at(height)));
+    quorum.is_met(&after, |actor| {
+        here.voters()
+            .any(|voter| voter.0 == actor && quorum.voters().any(|same| same == voter))
+    })
 }
