@@ -12,7 +12,7 @@ use crate::node::Node;
 use e2l_client::wire::FetchProposalRequest;
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Certificate, Vote};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -100,12 +100,32 @@ fn has_quorum(node: &Node, height: u64, two_faced: &[String]) -> bool {
             finality.required(height),
         )
     });
+    let agree: BTreeSet<String> = agree.into_iter().chain(stored_endorsers(node, height)).collect();
     let only_here = agree
         .iter()
         .filter(|actor| !two_faced.contains(actor) && !node.evidence.convicts_peer_of(actor));
     // Where all must endorse, all the others are enough to end the dispute. They can then remove the actor.
     let all_others = voters.saturating_sub(1).max(voters / 2 + 1);
     only_here.count() >= all_others.min(required)
+}
+
+/// The voters of a height whose stored endorsement of it, or of a later one, fits this peer's chain. Finality does not count some of
+/// these until a change below is final, and that change may wait for the dispute.
+fn stored_endorsers(node: &Node, height: u64) -> Vec<String> {
+    let config = node.anchor.config_at(height);
+    let fits = |vote: &Vote| match vote {
+        Vote::Endorsement(vote) if vote.height >= height => node
+            .own_at(vote.height)
+            .is_some_and(|own| own.header == vote.header),
+        _ => false,
+    };
+    // What cannot be read is damage, and is repaired elsewhere.
+    let stored = node.store.votes(height).unwrap_or_default().into_iter();
+    stored
+        .chain(node.store.newest_votes())
+        .filter(|(actor, vote)| config.voters().any(|(voter, _)| voter.name == *actor) && fits(&vote.vote))
+        .map(|(actor, _)| actor)
+        .collect()
 }
 
 /// Votes that the other actor's peer has heard; none if it does not answer.

@@ -40,8 +40,8 @@ use e2l_execution::SignatureCache;
 use e2l_identity::{Identity, Trust};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{
-    Canonical, Certificate, DecodeError, Digest, InForce, Member, QuotaUse, SenderHead, SignedVote, StateKey,
-    Vote,
+    Canonical, Certificate, DecodeError, Digest, InForce, Member, QuotaUse, SenderHead, SignedVote, Signer,
+    StateKey, Vote,
 };
 use e2l_store::{LedgerStore, StoreError};
 use endorsers::Endorsers;

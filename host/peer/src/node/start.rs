@@ -137,7 +137,14 @@ impl Node {
             }
         }
         self.advance();
-        self.count_matching_endorsements();
+        // Some endorsements count only when a change below them is final.
+        loop {
+            let before = self.with_finality(Finality::final_height);
+            self.count_matching_endorsements();
+            if self.with_finality(Finality::final_height) == before {
+                return;
+            }
+        }
     }
 
     /// Counts the stored endorsements of this peer's newest unfinal blocks. A liar's newest vote may be a false one that hides them.
