@@ -1,7 +1,7 @@
 //! Serves one call within its caller's share: how much of its question may wait, and how many answers may wait to be taken.
 
 use crate::caller::Caller;
-use crate::http2::{Inbound, send_body};
+use crate::http2::{Inbound, bound_status, send_body};
 use crate::serve::MAX_MESSAGE_BYTES;
 use crate::share::{PLACE, Place};
 use crate::status::{refusal, refusal_status};
@@ -69,7 +69,8 @@ pub(crate) async fn serve_call(
         _ = poll_fn(|cx| respond.poll_reset(cx)) => return,
         response = PLACE.scope(place.clone(), answer) => response,
     };
-    let (head, body) = response.into_parts();
+    let (mut head, body) = response.into_parts();
+    bound_status(&mut head.headers, place.clone());
     let is_empty = body.is_end_stream();
     if let Ok(mut stream) = respond.send_response(Response::from_parts(head, ()), is_empty)
         && !is_empty

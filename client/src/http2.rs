@@ -11,7 +11,7 @@ mod task;
 
 pub(crate) use header_table::HeaderTable;
 pub(crate) use inbound::Inbound;
-pub(crate) use outbound::send_body;
+pub(crate) use outbound::{bound_status, send_body};
 pub(crate) use task::Task;
 
 use h2::{Ping, PingPong};

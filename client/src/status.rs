@@ -3,6 +3,7 @@
 use crate::error::ClientError;
 use crate::wire;
 use crate::wire::refusal::Reason;
+use http::HeaderMap;
 use prost::Message;
 use std::error::Error;
 use std::time::Duration;
@@ -30,6 +31,23 @@ pub fn refusal(reason: Reason, message: impl Into<String>) -> wire::Refusal {
 pub fn shortened(mut refusal: wire::Refusal) -> wire::Refusal {
     refusal.message = refusal.message.chars().take(MAX_MESSAGE_CHARS).collect();
     refusal
+}
+
+/// Cuts the message of the status in these headers or trailers to 1000 characters, if there is one.
+pub(crate) fn shorten_message(headers: &mut HeaderMap) {
+    const MESSAGE: &str = "grpc-message";
+    if headers
+        .get(MESSAGE)
+        .is_some_and(|text| text.len() > MAX_MESSAGE_CHARS)
+        && let Some(status) = Status::from_header_map(headers)
+    {
+        let text: String = status.message().chars().take(MAX_MESSAGE_CHARS).collect();
+        // tonic does the percent-encoding.
+        let short = Status::new(status.code(), text).into_http::<()>();
+        if let Some(text) = short.headers().get(MESSAGE) {
+            headers.insert(MESSAGE, text.clone());
+        }
+    }
 }
 
 /// The status with which a server refuses a whole call. The refusal travels with it whole, and

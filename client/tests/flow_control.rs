@@ -59,6 +59,29 @@ async fn an_answer_that_waits_for_a_window_keeps_its_place() {
 }
 
 #[tokio::test]
+async fn an_error_repeats_only_the_beginning_of_a_long_question() {
+    let network = Network::new(&["provider"]);
+    let peer = TestPeer::start(&network, "provider");
+    let target = Target::new(
+        &peer.socket.to_string(),
+        network.client("provider", "client", "wordy"),
+    )
+    .unwrap();
+    let mut client = LedgerClient::new(connect_lazy(&target));
+    // More calls than a member has places, so each must give its place back.
+    for _ in 0..20 {
+        let query = wire::QueryRequest {
+            function: "ü\u{1}".repeat(100_000),
+            ..Default::default()
+        };
+        let status = timeout(PATIENCE, client.query(query)).await.unwrap().unwrap_err();
+        assert_eq!(status.code(), tonic::Code::NotFound);
+        assert!(status.message().starts_with("no function `ü\u{1}ü"));
+        assert_eq!(status.message().chars().count(), 1000);
+    }
+}
+
+#[tokio::test]
 async fn only_so_many_calls_of_a_member_wait() {
     let network = Network::new(&["provider"]);
     let peer = TestPeer::start(&network, "provider");

@@ -1,13 +1,15 @@
 //! The body that this side sends.
 
+use crate::status::shorten_message;
 use bytes::Bytes;
 use h2::{Reason, SendStream};
+use http::{HeaderMap, HeaderValue};
 use hyper::body::Body as _;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::Poll;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::Semaphore;
 use tonic::body::Body;
 
 /// Bytes of short messages that a stream may have queued. A longer message is queued alone.
@@ -18,13 +20,31 @@ const OVERHEAD: usize = 512;
 /// Bytes in `h2`'s queue. It drops them when the socket has taken them, or the stream has ended.
 struct Queued<P> {
     bytes: Bytes,
-    _room: OwnedSemaphorePermit,
-    _place: P,
+    _held: P,
 }
 
 impl<P> AsRef<[u8]> for Queued<P> {
     fn as_ref(&self) -> &[u8] {
         &self.bytes
+    }
+}
+
+/// Prepares headers or trailers that may carry a status. An error can repeat megabytes of its question, so its text is cut. The status
+/// keeps `place` until it has left `h2`'s queue.
+pub(crate) fn bound_status<P: Send + 'static>(headers: &mut HeaderMap, place: P) {
+    shorten_message(headers);
+    let Some(code) = headers.get_mut("grpc-status") else {
+        return;
+    };
+    let queued = Queued {
+        bytes: Bytes::copy_from_slice(code.as_bytes()),
+        _held: place,
+    };
+    // The bytes come from a header, so they are valid.
+    if let Ok(same) = HeaderValue::from_maybe_shared(Bytes::from_owner(queued)) {
+        *code = same;
+        // Otherwise HPACK's table would keep the value, and the place with it.
+        code.set_sensitive(true);
     }
 }
 
@@ -60,7 +80,11 @@ async fn send_all<P: Clone + Send + 'static>(
         };
         let bytes = match frame.ok()?.into_data() {
             Ok(bytes) => bytes,
-            Err(frame) => return stream.send_trailers(frame.into_trailers().ok()?).ok(),
+            Err(frame) => {
+                let mut trailers = frame.into_trailers().ok()?;
+                bound_status(&mut trailers, place);
+                return stream.send_trailers(trailers).ok();
+            }
         };
         let weight = u32::try_from(QUEUED.min(bytes.len() + OVERHEAD)).ok()?;
         let taken = unless_reset(stream, room.clone().acquire_many_owned(weight)).await?;
@@ -69,8 +93,7 @@ async fn send_all<P: Clone + Send + 'static>(
         }
         let queued = Queued {
             bytes,
-            _room: taken.ok()?,
-            _place: place.clone(),
+            _held: (taken.ok()?, place.clone()),
         };
         stream.send_data(Bytes::from_owner(queued), false).ok()?;
     }
