@@ -1,6 +1,7 @@
 //! Serves one call within its caller's share: how much of its question may wait, and how many answers may wait to be taken.
 
 use crate::caller::Caller;
+use crate::framing::{Framing, has_streamed_answer, has_streamed_question};
 use crate::http2::{Inbound, bound_status, send_body};
 use crate::serve::MAX_MESSAGE_BYTES;
 use crate::share::{PLACE, Place};
@@ -21,8 +22,6 @@ use tonic::body::Body;
 use tonic::service::Routes;
 use tower::ServiceExt;
 
-/// Calls whose answer is a stream.
-const STREAMS: [&str; 4] = ["/Submit", "/Events", "/Announce", "/FetchBlocks"];
 /// A stream whose buffer has more KiB is ended when buffers are scarce.
 const LARGE_KIB: usize = 64;
 /// How long such a stream lives at least, so that its caller gets work done. After that it is looked at this often.
@@ -44,7 +43,7 @@ pub(crate) async fn serve_call(
     request: Request<RecvStream>,
     mut respond: SendResponse<Bytes>,
 ) {
-    let is_stream = STREAMS.iter().any(|name| request.uri().path().ends_with(name));
+    let is_stream = has_streamed_answer(request.uri().path());
     let (place, kind) = match is_stream {
         true => (caller.share.stream(), "streams"),
         false => (caller.share.call(), "calls"),
@@ -90,52 +89,11 @@ fn question(request: Request<RecvStream>, caller: Caller, place: &Place) -> Requ
         body: Inbound::new(stream, Some(caller.share.room())),
         place: place.clone(),
         longest: longest_message(head.uri.path()),
-        framing: Framing::default(),
+        framing: Framing::new(has_streamed_question(head.uri.path())),
         turns: None,
     };
     head.extensions.insert(caller);
     Request::from_parts(head, Body::new(body))
-}
-
-/// gRPC's frames: a byte, a length, and as many bytes.
-#[derive(Debug, Default)]
-struct Framing {
-    head: [u8; 5],
-    known: usize,
-    left: usize,
-}
-
-impl Framing {
-    /// Goes on over a piece. Returns the length of the longest message that begins in it, or 0.
-    fn pass(&mut self, mut piece: &[u8]) -> usize {
-        let mut longest = 0;
-        while !piece.is_empty() {
-            let passed = if self.left > 0 {
-                let passed = self.left.min(piece.len());
-                self.left -= passed;
-                passed
-            } else {
-                let passed = piece.len().min(self.head.len() - self.known);
-                for (to, from) in self.head.iter_mut().skip(self.known).zip(piece) {
-                    *to = *from;
-                }
-                self.known += passed;
-                if self.known == self.head.len() {
-                    let [_, length @ ..] = self.head;
-                    self.left = u32::from_be_bytes(length) as usize;
-                    self.known = 0;
-                    longest = longest.max(self.left);
-                }
-                passed
-            };
-            piece = &piece[passed..];
-        }
-        longest
-    }
-
-    fn is_between_messages(&self) -> bool {
-        self.left == 0 && self.known == 0
-    }
 }
 
 /// What a caller sends. The gRPC library reserves a buffer for a message at its first byte, and never shrinks the buffer of a call. So a
@@ -152,7 +110,7 @@ struct Question {
 
 impl Question {
     fn pass(&mut self, piece: &[u8]) -> Result<(), Status> {
-        let bytes = self.framing.pass(piece);
+        let bytes = self.framing.pass(piece)?;
         if bytes > self.longest {
             return Err(Status::out_of_range(format!(
                 "the message is too large: it has {bytes} bytes, the limit is: {} bytes",
@@ -199,24 +157,5 @@ impl HttpBody for Question {
             return Poll::Ready(Some(Err(refused)));
         }
         Poll::Ready(frame)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_message_is_known_by_its_first_bytes_however_it_is_cut() {
-        let message = |length: u8| [&[0, 0, 0, 0, length][..], &vec![7; usize::from(length)]].concat();
-        let all = [message(3), message(0), message(200)].concat();
-        for size in 1..=all.len() {
-            let mut framing = Framing::default();
-            let lengths = all.chunks(size).map(|piece| framing.pass(piece));
-            let begun: Vec<usize> = lengths.filter(|length| *length > 0).collect();
-            assert!(framing.is_between_messages());
-            assert!(begun.contains(&200), "{size}: {begun:?}");
-            assert!(size > 1 || begun == [3, 200], "{begun:?}");
-        }
     }
 }

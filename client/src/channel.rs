@@ -1,6 +1,7 @@
 //! A gRPC channel to one peer, which may be malicious.
 
 use crate::error::ClientError;
+use crate::framing::{Framing, has_streamed_answer};
 use crate::http2::{
     Inbound, LARGE_WINDOW, MAX_KEPT_STREAMS, MAX_STREAMS, Task, broken, keep_alive, send_body,
 };
@@ -15,7 +16,7 @@ use hyper::body::Frame;
 use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tonic::Status;
@@ -109,6 +110,7 @@ impl Dialer {
 
     async fn call(self: Arc<Self>, request: Request<Body>) -> Result<Response<Answer>, Status> {
         let (mut head, body) = request.into_parts();
+        let framing = Framing::new(has_streamed_answer(head.uri.path()));
         head.uri = self.target.uri(head.uri.path())?;
         let connection = self.connection().await.map_err(unreachable)?;
         let (response, mut question) = connection.begin(Request::from_parts(head, ())).await?;
@@ -124,6 +126,7 @@ impl Dialer {
         let response = answer.await.map_err(|_| unreachable(STOPPING.to_owned()))??;
         Ok(response.map(|body| Answer {
             body,
+            framing,
             _call: Box::new((sending, connection)),
         }))
     }
@@ -212,6 +215,7 @@ impl Drop for Question {
 /// The body of an answer. Dropping it ends the call.
 pub struct Answer {
     body: Inbound,
+    framing: Framing,
     /// The task that sends the question, and the connection.
     _call: Box<dyn Send>,
 }
@@ -224,6 +228,10 @@ impl hyper::body::Body for Answer {
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        Pin::new(&mut self.body).poll_frame(cx)
+        let frame = ready!(Pin::new(&mut self.body).poll_frame(cx)?);
+        if let Some(data) = frame.as_ref().and_then(Frame::data_ref) {
+            self.framing.pass(data)?;
+        }
+        Poll::Ready(frame.map(Ok))
     }
 }

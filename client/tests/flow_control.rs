@@ -263,6 +263,34 @@ async fn a_question_that_was_answered_before_it_was_read_is_discarded() {
 }
 
 #[tokio::test]
+async fn a_second_message_fails_a_call_that_has_only_one() {
+    let two_empty = || Bytes::from_static(&[0; 10]);
+    let (server, mut client) = BareServer::start().await;
+    tokio::spawn(async move {
+        let mut connection = server.accept().await;
+        let (_question, mut respond) = connection.accept().await.unwrap().unwrap();
+        let mut answer = respond.send_response(http::Response::new(()), false).unwrap();
+        answer.send_data(two_empty(), false).unwrap();
+        connection.accept().await;
+    });
+    let answer = timeout(PATIENCE, client.status(wire::StatusRequest {})).await;
+    assert!(answer.unwrap().unwrap_err().message().contains("second message"));
+
+    let network = Network::new(&["provider"]);
+    let peer = TestPeer::start(&network, "provider");
+    let mut sender = raw::connect(
+        &peer,
+        network.client("provider", "client", "twice"),
+        &Builder::new(),
+    )
+    .await;
+    let (response, mut question) = open(&mut sender, "Status").await;
+    question.send_data(two_empty(), false).unwrap();
+    let response = timeout(PATIENCE, response).await.unwrap().unwrap();
+    assert_eq!(response.headers()["grpc-status"], "13");
+}
+
+#[tokio::test]
 async fn a_connection_that_was_told_to_go_away_does_not_stay_for_an_unread_question() {
     let (server, client) = BareServer::start().await;
     let asking = ask_much(client);

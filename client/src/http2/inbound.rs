@@ -12,6 +12,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker, ready};
 use tokio::runtime::Handle;
+use tokio::task::coop;
 use tonic::Status;
 
 /// Frames are joined until a piece has so many bytes.
@@ -143,8 +144,11 @@ impl Body for Inbound {
     type Error = Status;
 
     fn poll_frame(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        // Another thread can refill the queue without end. The reader must yield all the same, or its thread runs nothing else.
+        let budget = ready!(coop::poll_proceed(cx));
         let mut queue = lock(&self.queue);
         if let Some(piece) = queue.pop() {
+            budget.made_progress();
             return Poll::Ready(Some(Ok(Frame::data(piece))));
         }
         if !queue.has_ended {

@@ -16,12 +16,13 @@ use crate::participation::{Participation, SharedParticipation};
 use crate::refused_leaders::RefusedLeaders;
 use crate::state_machine::Progress;
 use crate::terms::highest_term;
+use crate::turns::Turns;
 use crate::types::{TypeConfig, decode, log_id};
 use e2l_store::RaftLog;
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use openraft::{Entry, LeaderId, LogId, Vote};
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
@@ -42,8 +43,8 @@ pub struct Guard {
     electorate: AtomicU64,
     /// The last leader that has shown who voted for it.
     elected: Mutex<Option<LeaderId<u64>>>,
-    /// By Raft id: locked while blocks are fetched for a pointer of that leader.
-    fetching: Mutex<BTreeMap<u64, Arc<tokio::sync::Mutex<()>>>>,
+    /// Held while blocks are fetched for a pointer of a leader.
+    fetching: Turns,
 }
 
 /// Entries for Raft, and how many of the message's were left out.
@@ -74,7 +75,7 @@ impl Guard {
             participation: node.participation.clone(),
             electorate: AtomicU64::new(0),
             elected: Mutex::default(),
-            fetching: Mutex::default(),
+            fetching: Turns::default(),
         }
     }
 
@@ -188,8 +189,7 @@ impl Guard {
     /// One sender's pointers take turns, because each fetch may hold a large answer in memory. Another sender's pointer does not wait for them.
     pub async fn point(&self, message: &SnapshotMessage) -> Result<LogId<u64>, HandleError> {
         let sender = message.vote.leader_id;
-        let fetching = self.fetching.lock().entry(sender.node_id).or_default().clone();
-        let _turn = fetching.lock().await;
+        let _turn = self.fetching.take(sender.node_id).await;
         let (height, header) = (message.pointer.height, message.pointer.header);
         let checked = self.application.catch_up(height, header).await;
         let last = log_id(&checked.map_err(|why| HandleError::Pointer { height, why })?);

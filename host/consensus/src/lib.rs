@@ -41,6 +41,7 @@ mod state_machine;
 mod tasks;
 mod terms;
 mod transport;
+mod turns;
 mod types;
 mod window;
 

@@ -75,8 +75,9 @@ pub struct Network {
 pub struct Connection {
     network: Network,
     target: u64,
-    /// Whether the node has refused the last entries: it is not sent them again before it takes a heartbeat.
-    refused: bool,
+    /// Whether the node must take a heartbeat before it is sent entries: at first, and after it has refused some. It then knows its
+    /// leader although it refuses the entries, and can fetch that leader's blocks.
+    needs_heartbeat: bool,
     window: Window,
 }
 
@@ -87,7 +88,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
         Connection {
             network: self.clone(),
             target,
-            refused: false,
+            needs_heartbeat: true,
             window: Window::default(),
         }
     }
@@ -219,7 +220,7 @@ impl Connection {
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
     ) -> Result<AppendEntriesResponse<u64>, CallError> {
-        if self.refused && !request.entries.is_empty() {
+        if self.needs_heartbeat && !request.entries.is_empty() {
             self.heartbeat(request.vote).await?;
         }
         match self.beside_heartbeats(request.vote, self.append(request)).await? {
@@ -253,8 +254,9 @@ impl RaftNetwork<TypeConfig> for Connection {
         let is_cut = rpc.entries.len() > self.window.entries();
         rpc.entries.truncate(self.window.entries());
         let answer = self.append_beside_heartbeats(&rpc).await;
-        self.refused = matches!(answer, Err(CallError::Transport(TransportError::Refused(_))));
-        if self.refused {
+        let is_refused = matches!(answer, Err(CallError::Transport(TransportError::Refused(_))));
+        self.needs_heartbeat = is_refused || (self.needs_heartbeat && answer.is_err());
+        if is_refused {
             (self.network.followers).has_refused(self.target, &rpc.vote, Instant::now());
         }
         let Some(last) = rpc.entries.last() else {
@@ -262,7 +264,7 @@ impl RaftNetwork<TypeConfig> for Connection {
         };
         let taken = answer.as_ref().ok().and_then(|answer| taken(&rpc, answer));
         // A follower that is still executing takes nothing for a while, and has nothing against the entries.
-        let refuses = self.refused || (taken == Some(0) && !self.network.application.is_behind(self.target));
+        let refuses = is_refused || (taken == Some(0) && !self.network.application.is_behind(self.target));
         (self.network.followers).refuses(self.target, &rpc.vote, refuses, Instant::now());
         if let Some(taken) = taken {
             self.window.note(taken, rpc.entries.len());

@@ -21,6 +21,7 @@ use crate::rewind::NOBODY;
 use crate::state_machine::Progress;
 use crate::tasks::Proposed;
 use crate::transport::Transport;
+use crate::turns::Turns;
 use crate::types::{Payload, TypeConfig};
 use bytes::Bytes;
 use e2l_store::RaftLog;
@@ -58,6 +59,8 @@ pub struct RaftNode {
     guard: Arc<Guard>,
     /// Held while a message with entries is judged and appended, a snapshot is installed, or openraft is restarted.
     appending: Arc<Mutex<()>>,
+    /// Held while a sender's request for a vote, or its bare heartbeat, is in openraft's queue. That queue has no limit of its own.
+    queueing: Turns,
     /// Whether this node was shut down. Held while openraft is restarted.
     is_shut_down: Mutex<bool>,
     /// How long a leader counts as heard or followed after the last sign of it.
@@ -124,6 +127,7 @@ impl RaftNode {
             instance: RwLock::new(Arc::new(instance)),
             guard,
             appending: Arc::default(),
+            queueing: Turns::default(),
             is_shut_down: Mutex::default(),
             lease,
         })

@@ -8,6 +8,7 @@ use crate::support;
 use bytes::Bytes;
 use e2l_consensus::conformance::{Marker, Payload, Pointer, SnapshotMessage, TypeConfig, encode};
 use e2l_consensus::{HandleError, MessageKind, RaftNode, RaftOptions, Reached};
+use futures::FutureExt;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Membership, Vote};
 use std::collections::BTreeSet;
@@ -168,6 +169,39 @@ async fn nobody_asks_for_votes_for_another_or_in_a_far_term() {
     let error = handle(has_won).await.unwrap_err();
     assert!(matches!(error, HandleError::Malformed(_)), "{error}");
     handle(ask(3, 2)).await.unwrap();
+}
+
+#[tokio::test]
+async fn messages_whose_sender_hangs_up_do_not_pile_up_in_raft() {
+    let follower = Follower::new().await;
+    let send = |kind, body: Vec<u8>| follower.node.handle(3, 3, kind, body.into());
+    let ask = |term| {
+        let request = VoteRequest::new(Vote::new(term, 3), Some(log_id(1, 1, 3)));
+        send(MessageKind::Vote, encode(&request).unwrap())
+    };
+    let term = |answer: Bytes| {
+        let answer: VoteResponse<u64> = e2l_consensus::conformance::decode(&answer).unwrap();
+        answer.vote.leader_id.term
+    };
+    eventually("it hears no leader any more", || async {
+        term(ask(10).await.unwrap()) >= 10
+    })
+    .await;
+    // This runtime has one thread, so nothing is worked off meanwhile.
+    for term in 100..200 {
+        assert!(ask(term).now_or_never().is_none());
+    }
+    assert_eq!(term(ask(10).await.unwrap()), 100);
+
+    for term in 300..400 {
+        let heartbeat = e2l_consensus::forge::heartbeat(term, 3).unwrap();
+        assert!(
+            send(MessageKind::AppendEntries, heartbeat.into())
+                .now_or_never()
+                .is_none()
+        );
+    }
+    assert_eq!(term(ask(10).await.unwrap()), 300);
 }
 
 #[tokio::test]

@@ -17,11 +17,13 @@ fn restart(stage: &mut Stage, actor: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restarted_leader_with_an_unfinal_block_brings_up_a_peer_behind_its_log() {
     let mut stage = Stage::set("majority").await;
-    stage.network.stop_peer(HONEST[1]);
     stage.network.configure_peer(HONEST[0], |settings| {
         format!("{settings}\n[raft]\npurge_after = 5\nkeep = 2\n")
     });
+    // The other peer runs meanwhile. A leader that nobody follows for 5 s would stand again, and its story would not fit its log.
     restart(&mut stage, HONEST[0]);
+    stage.liar.others_vote().await;
+    stage.network.stop_peer(HONEST[1]);
     let mut story = stage.liar.beginning.clone();
     for height in 1..=20 {
         stage.order(&mut story, 1).await;

@@ -11,6 +11,7 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotRespon
 use std::fmt;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use tokio::sync::OwnedMutexGuard;
 
 /// Bytes of entries up to which judging them takes less than handing them to another thread. Raft's own task waits for the
 /// same log besides.
@@ -46,26 +47,7 @@ impl RaftNode {
                 self.count_message(!is_bare);
                 encode(&answer?)
             }
-            MessageKind::Vote => {
-                let request = self.guard.vote(authenticated, &body)?;
-                // Who stands has asked before, and a majority has answered that it hears no leader. Who stands all the same would only end a
-                // lead.
-                if self.is_led() {
-                    let (vote, last) = (
-                        self.raft().server_metrics().borrow().vote,
-                        self.raft().data_metrics().borrow().last_log,
-                    );
-                    encode(&VoteResponse::new(vote, last, false))
-                } else {
-                    let vote = request.vote;
-                    let answer = self.raft().vote(request).await.map_err(stopped)?;
-                    if answer.vote_granted {
-                        self.lasting.network.reached.note(&vote, None);
-                        self.lasting.elections.voted();
-                    }
-                    encode(&answer)
-                }
-            }
+            MessageKind::Vote => encode(&self.vote(authenticated, &body).await?),
             MessageKind::Poll => {
                 let poll = self.guard.poll(authenticated, &body)?;
                 encode(&(!self.is_led() && poll.last >= self.raft().data_metrics().borrow().last_log))
@@ -89,6 +71,28 @@ impl RaftNode {
         messages.fetch_add(u64::from(is_about_log), Ordering::Relaxed);
     }
 
+    /// Judges a request for a vote, and gives it to Raft.
+    async fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteResponse<u64>, HandleError> {
+        let turn = self.queueing.take(sender).await;
+        let (request, raft) = (self.guard.vote(sender, body)?, self.raft());
+        // An honest candidate has first asked a majority whether it hears a leader. Any other would only end a lead.
+        if self.is_led() {
+            let vote = raft.server_metrics().borrow().vote;
+            return Ok(VoteResponse::new(
+                vote,
+                raft.data_metrics().borrow().last_log,
+                false,
+            ));
+        }
+        let vote = request.vote;
+        let answer = keeping(turn, async move { raft.vote(request).await }).await?;
+        if answer.vote_granted {
+            self.lasting.network.reached.note(&vote, None);
+            self.lasting.elections.voted();
+        }
+        Ok(answer)
+    }
+
     /// Judges entries and gives them to Raft, one message at a time: the log must not change between the two steps.
     async fn append(
         &self,
@@ -98,8 +102,8 @@ impl RaftNode {
     ) -> Result<AppendEntriesResponse<u64>, HandleError> {
         let is_small = body.len() <= JUDGED_AT_ONCE;
         let turn = match is_bare {
-            true => None,
-            false => Some(self.appending.clone().lock_owned().await),
+            true => self.queueing.take(sender).await,
+            false => self.appending.clone().lock_owned().await,
         };
         // A message begins with its sender's vote.
         if !is_bare && let Ok((vote, _)) = postcard::take_from_bytes(&body) {
@@ -115,16 +119,15 @@ impl RaftNode {
         let (vote, partial, reaches) = (judged.request.vote, judged.is_partial, judged.reaches());
         self.heard(&vote);
         let (raft, guard) = (self.raft(), self.guard.clone());
-        let answer = tokio::spawn(async move {
+        let appended = keeping(turn, async move {
             let commit = judged.request.leader_commit;
-            let answer = raft.append_entries(judged.request).await.map_err(stopped);
+            let answer = raft.append_entries(judged.request).await;
             if matches!(answer, Ok(AppendEntriesResponse::Success)) {
                 guard.saw_commit(commit);
             }
-            drop(turn);
             answer
         });
-        let answer = answer.await.map_err(stopped)??;
+        let answer = appended.await?;
         if answer == AppendEntriesResponse::Success {
             self.lasting.network.reached.note(&vote, reaches);
             if partial {
@@ -149,13 +152,11 @@ impl RaftNode {
         self.follow(sender, message.vote).await?;
         self.guard.check_snapshot(last, &message.vote)?;
         let instance = self.instance();
-        let installed = tokio::spawn(async move {
+        let installed = keeping(turn, async move {
             let snapshot = snapshot(message.pointer, last, instance.members.stored());
-            let installed = instance.raft.install_full_snapshot(message.vote, snapshot).await;
-            drop(turn);
-            installed.map_err(stopped)
+            instance.raft.install_full_snapshot(message.vote, snapshot).await
         });
-        installed.await.map_err(stopped)?
+        installed.await
     }
 
     /// Ends this node's own lead or candidacy before a later leader's message is judged. Otherwise it could commit entries after the verdict.
@@ -172,8 +173,9 @@ impl RaftNode {
             entries: Vec::new(),
             leader_commit: None,
         };
-        let answer = self.raft().append_entries(heartbeat).await;
-        answer.map(drop).map_err(stopped)
+        let (turn, raft) = (self.queueing.take(sender).await, self.raft());
+        let answer = keeping(turn, async move { raft.append_entries(heartbeat).await });
+        answer.await.map(drop)
     }
 
     /// Whether this node leads and is followed, or has heard a leader lately. One that leads nobody must not keep another from being elected.
@@ -189,6 +191,18 @@ impl RaftNode {
             self.lasting.elections.heard_leader();
         }
     }
+}
+
+/// Keeps a turn until openraft has answered, also if the sender hangs up. Its message would stay in openraft's queue.
+async fn keeping<T: Send + 'static, E: fmt::Display>(
+    turn: OwnedMutexGuard<()>,
+    call: impl Future<Output = Result<T, E>> + Send + 'static,
+) -> Result<T, HandleError> {
+    let answer = tokio::spawn(async move {
+        let _turn = turn;
+        call.await.map_err(stopped)
+    });
+    answer.await.map_err(stopped)?
 }
 
 fn stopped(error: impl fmt::Display) -> HandleError {

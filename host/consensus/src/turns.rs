@@ -1,0 +1,18 @@
+//! Lets each other node have one piece of work under way at a time.
+
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::sync::OwnedMutexGuard;
+
+/// One lock for each Raft id. Only configured peers are senders, so their number is bounded.
+#[derive(Default)]
+pub(crate) struct Turns(Mutex<BTreeMap<u64, Arc<tokio::sync::Mutex<()>>>>);
+
+impl Turns {
+    /// Waits until the sender's earlier work has dropped its turn. Other senders do not wait for it.
+    pub async fn take(&self, sender: u64) -> OwnedMutexGuard<()> {
+        let turn = self.0.lock().entry(sender).or_default().clone();
+        turn.lock_owned().await
+    }
+}
