@@ -1,6 +1,7 @@
 //! Protobuf with a bound on the number of fields. An empty element of a list takes two bytes on the wire and up to some hundred in memory,
 //! so a limit on a message's length does not bound what decoding it costs.
 
+use crate::share::make_room;
 use bytes::{Buf, Bytes};
 use prost::Message;
 use std::marker::PhantomData;
@@ -10,6 +11,8 @@ use tonic_prost::ProstEncoder;
 
 /// Most reads of one message. A field takes two or three: its tag, its length and its content.
 const MAX_READS: usize = 1 << 21;
+/// Most memory that one read leaves in the decoded message, bytes, besides the content.
+const BYTES_PER_READ: usize = 64;
 /// No Protobuf tag begins like this.
 const NO_TAG: [u8; 16] = [0xff; 16];
 
@@ -46,6 +49,7 @@ impl<T, U: Message + Default> Decoder for BoundedCodec<T, U> {
     }
 }
 
+/// Decodes a message. Its fields count against the caller that this task works for: the message may have to wait for its handler.
 fn decode<U: Message + Default>(bytes: impl Buf) -> Result<U, Status> {
     let mut counted = Counted { bytes, reads: 0 };
     let message = U::decode(&mut counted);
@@ -54,6 +58,7 @@ fn decode<U: Message + Default>(bytes: impl Buf) -> Result<U, Status> {
             "the message has too many fields: send shorter lists",
         ));
     }
+    make_room(counted.reads * BYTES_PER_READ)?;
     message.map_err(|error| Status::internal(error.to_string()))
 }
 

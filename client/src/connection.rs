@@ -14,6 +14,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
+use tokio::sync::watch;
 use tokio_rustls::server::TlsStream;
 
 /// A caller is given up when it has sent nothing for so long, or has taken nothing of what waits for it. On a slow line its answer to a
@@ -25,6 +26,8 @@ pub struct TlsConnection {
     inner: TlsStream<TcpStream>,
     caller: Caller,
     _admitted: Admitted,
+    /// Says whether the server is stopping, once it serves this connection.
+    stopping: Option<watch::Receiver<bool>>,
     hearing: Hearing,
     taking: Taking,
     header_table: HeaderTable,
@@ -43,6 +46,7 @@ impl TlsConnection {
             inner,
             caller,
             _admitted: admitted,
+            stopping: None,
             hearing: Hearing::new(SILENCE),
             taking: Taking::new(SILENCE),
             header_table: HeaderTable::default(),
@@ -65,6 +69,11 @@ impl TlsConnection {
         self.caller.share = share;
     }
 
+    /// Lets the system deliver the last answers if the connection is closed while `stopping` is true.
+    pub(crate) fn linger_when(&mut self, stopping: watch::Receiver<bool>) {
+        self.stopping = Some(stopping);
+    }
+
     /// Has the current runtime watch the socket, in place of the one that accepted it. That saves a change of threads for each message.
     pub(crate) fn on_this_runtime(mut self) -> Self {
         let socket = self.inner.get_mut().0;
@@ -77,6 +86,16 @@ impl TlsConnection {
             *socket = copy;
         }
         self
+    }
+}
+
+impl Drop for TlsConnection {
+    /// Discards unsent bytes. The system would keep them for as long as the caller does not read, and they would count against nothing.
+    fn drop(&mut self) {
+        if !self.stopping.as_ref().is_some_and(|stopping| *stopping.borrow()) {
+            // It fails only if the socket is gone already.
+            let _ = self.inner.get_ref().0.set_zero_linger();
+        }
     }
 }
 

@@ -107,6 +107,7 @@ impl ActorServer {
         if let Some(share) = &self.urgent_share {
             connection.set_share(share.clone());
         }
+        connection.linger_when(self.stopping.subscribe());
         let served = serve_connection(self.routes.clone(), connection, self.stopping.subscribe());
         // The number of connections is bounded where they are accepted.
         self.threads.handle().spawn(async move {

@@ -88,7 +88,7 @@ impl Quota {
 
     /// Of an actor's urgent connections. They carry only short calls with one answer.
     pub(crate) fn of_urgent() -> Arc<Self> {
-        Self::new(16, 0, 2, 0)
+        Self::new(16, 0, 2, 4)
     }
 
     pub(crate) fn of_group(kind: Kind) -> Arc<Self> {
@@ -319,7 +319,12 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
 /// # Errors
 /// `BUSY`: the caller's calls hold too much already.
 pub fn make_room_for(answer: &impl prost::Message) -> Result<(), Status> {
-    Place::current().map_or(Ok(()), |place| place.make_room(answer.encoded_len()))
+    make_room(answer.encoded_len())
+}
+
+/// Like [`Place::make_room`], for the call that this task works for, if any.
+pub(crate) fn make_room(bytes: usize) -> Result<(), Status> {
+    Place::current().map_or(Ok(()), |place| place.make_room(bytes))
 }
 
 /// Memory that counts against a caller's quota until this is dropped.

@@ -188,6 +188,76 @@ async fn streams_that_are_reset_while_they_wait_for_a_window_end_their_connectio
     panic!("the server keeps 2,000 streams that nobody waits for");
 }
 
+#[tokio::test]
+async fn the_fields_of_a_decoded_message_count_while_it_waits_for_the_end_of_its_stream() {
+    let network = Network::new(&["provider"]);
+    let peer = TestPeer::start(&network, "provider");
+    let mut sender = raw::connect(
+        &peer,
+        network.client("provider", "client", "lister"),
+        &Builder::new(),
+    )
+    .await;
+    // Half a megabyte on the wire, and eight in memory.
+    let lists = framed(&wire::GetLogPageRequest {
+        more_logs: vec![Bytes::new(); 250_000],
+        ..Default::default()
+    });
+    let mut begun = Vec::new();
+    for _ in 0..16 {
+        let (response, mut question) = open(&mut sender, "GetLogPage").await;
+        question.send_data(lists.clone(), false).unwrap();
+        begun.push((Box::pin(is_busy(response)), question));
+    }
+    let (answers, _questions): (Vec<_>, Vec<_>) = begun.into_iter().unzip();
+    assert!(timeout(PATIENCE, select_all(answers)).await.expect("a refusal").0);
+}
+
+/// Bytes that the system keeps unsent on the connection between two local ports.
+fn unsent(from: u16, to: u16) -> u64 {
+    let (from, to) = (format!(":{from:04X}"), format!(":{to:04X}"));
+    let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap();
+    let mut rows = sockets
+        .lines()
+        .map(|line| line.split_whitespace().collect::<Vec<_>>());
+    let row = rows.find(|row| row[1].ends_with(&from) && row[2].ends_with(&to));
+    row.map_or(0, |row| u64::from_str_radix(&row[4][..8], 16).unwrap())
+}
+
+#[tokio::test]
+async fn a_closed_connection_leaves_no_unsent_bytes_in_the_system() {
+    let network = Network::new(&["provider"]);
+    let peer = TestPeer::start(&network, "provider");
+    let tcp = std::net::TcpStream::connect(peer.socket).unwrap();
+    tcp.set_nonblocking(true).unwrap();
+    let copy = TcpStream::from_std(tcp.try_clone().unwrap()).unwrap();
+    let tls = raw::secure(copy, network.client("provider", "client", "deaf")).await;
+    let mut settings = Builder::new();
+    settings
+        .initial_window_size(1 << 20)
+        .initial_connection_window_size(1 << 20);
+    let (mut sender, mut connection) = settings.handshake(tls).await.unwrap();
+    let _answer = call(
+        &mut sender,
+        "GetBlock",
+        &wire::GetBlockRequest { height: 900_000 },
+    )
+    .await;
+    // The connection runs for one turn, which sends the question. Then it reads nothing more.
+    assert!(futures::poll!(&mut connection).is_pending());
+    let until = async |has_unsent: bool| {
+        while (unsent(peer.socket.port(), tcp.local_addr().unwrap().port()) > 0) != has_unsent {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    timeout(PATIENCE, until(true)).await.expect("the answer waits");
+    tcp.shutdown(std::net::Shutdown::Write).unwrap();
+    // A server that cannot write its last bytes gives up after 70 s.
+    timeout(3 * PATIENCE, until(false))
+        .await
+        .expect("the answer is discarded");
+}
+
 type ServerConnection = h2::server::Connection<TlsStream<TcpStream>, Bytes>;
 
 /// A server whose connections the test drives itself.

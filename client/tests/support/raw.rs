@@ -8,15 +8,20 @@ use prost::Message;
 use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::ClientConfig;
 use tokio_rustls::rustls::pki_types::ServerName;
+
+/// Does the TLS handshake.
+pub async fn secure(tcp: TcpStream, tls: Arc<ClientConfig>) -> TlsStream<TcpStream> {
+    let name = ServerName::try_from("127.0.0.1").unwrap();
+    TlsConnector::from(tls).connect(name, tcp).await.unwrap()
+}
 
 /// Opens a connection with these settings.
 pub async fn connect(peer: &TestPeer, tls: Arc<ClientConfig>, settings: &Builder) -> SendRequest<Bytes> {
     let tcp = TcpStream::connect(peer.socket).await.unwrap();
-    let name = ServerName::try_from("127.0.0.1").unwrap();
-    let tls = TlsConnector::from(tls).connect(name, tcp).await.unwrap();
-    let (sender, connection) = settings.handshake(tls).await.unwrap();
+    let (sender, connection) = settings.handshake(secure(tcp, tls).await).await.unwrap();
     tokio::spawn(connection);
     sender
 }
