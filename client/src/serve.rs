@@ -1,6 +1,7 @@
 //! The serving side's settings, the counterpart of those in `channel`.
 
 use crate::bounded::serve_call;
+use crate::caller::Caller;
 use crate::connection::TlsConnection;
 use crate::http2::{LARGE_WINDOW, MAX_KEPT_STREAMS, MAX_STREAMS, keep_alive};
 use crate::incoming::TlsIncoming;
@@ -8,11 +9,14 @@ use crate::share::{Quota, Share};
 use crate::threads::Threads;
 use crate::wire::ledger_server::{Ledger, LedgerServer};
 use crate::wire::peering_server::{Peering, PeeringServer};
+use bytes::Bytes;
 use futures::StreamExt;
 use futures::future::join_all;
 use std::collections::hash_map::{Entry, HashMap};
+use std::future::poll_fn;
 use std::io;
 use std::pin::pin;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -151,13 +155,7 @@ async fn serve_connection(
     let mut is_stopping = false;
     loop {
         tokio::select! {
-            call = connection.accept() => {
-                let Some((request, respond)) = call.transpose()? else { return Ok(()) };
-                if connection.num_wired_streams() > MAX_KEPT_STREAMS {
-                    return Err(h2::Reason::ENHANCE_YOUR_CALM.into());
-                }
-                tokio::spawn(serve_call(routes.clone(), caller.clone(), request, respond));
-            }
+            end = poll_fn(|cx| poll_calls(&mut connection, cx, &routes, &caller)) => return end,
             _ = stopping.wait_for(|stopping| *stopping), if !is_stopping => {
                 is_stopping = true;
                 connection.graceful_shutdown();
@@ -165,4 +163,22 @@ async fn serve_connection(
             () = &mut pings => {}
         }
     }
+}
+
+/// Starts a task for every call that has arrived. Ready when the connection has ended.
+///
+/// It must not yield while calls wait. Their frames would stay in `h2`, where they count against nothing.
+fn poll_calls(
+    connection: &mut h2::server::Connection<TlsConnection, Bytes>,
+    cx: &mut Context<'_>,
+    routes: &Routes,
+    caller: &Caller,
+) -> Poll<Result<(), h2::Error>> {
+    while let Some((request, respond)) = ready!(connection.poll_accept(cx)?) {
+        if connection.num_wired_streams() > MAX_KEPT_STREAMS {
+            return Poll::Ready(Err(h2::Reason::ENHANCE_YOUR_CALM.into()));
+        }
+        tokio::spawn(serve_call(routes.clone(), caller.clone(), request, respond));
+    }
+    Poll::Ready(Ok(()))
 }
