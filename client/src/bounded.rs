@@ -4,7 +4,7 @@ use crate::caller::Caller;
 use crate::framing::{Framing, has_streamed_answer, has_streamed_question};
 use crate::http2::{Inbound, bound_status, send_body};
 use crate::serve::MAX_MESSAGE_BYTES;
-use crate::share::{PLACE, Place};
+use crate::share::Place;
 use crate::status::{refusal, refusal_status};
 use crate::wire::refusal::Reason;
 use bytes::Bytes;
@@ -66,7 +66,7 @@ pub(crate) async fn serve_call(
     let Ok(response) = tokio::select! {
         biased;
         _ = poll_fn(|cx| respond.poll_reset(cx)) => return,
-        response = PLACE.scope(place.clone(), answer) => response,
+        response = place.scope(answer) => response,
     };
     let (mut head, body) = response.into_parts();
     bound_status(&mut head.headers, place.clone());
@@ -74,9 +74,7 @@ pub(crate) async fn serve_call(
     if let Ok(mut stream) = respond.send_response(Response::from_parts(head, ()), is_empty)
         && !is_empty
     {
-        PLACE
-            .scope(place.clone(), send_body(body, &mut stream, place))
-            .await;
+        place.scope(send_body(body, &mut stream, place.clone())).await;
     }
 }
 

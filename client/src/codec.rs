@@ -11,7 +11,7 @@ use tonic_prost::ProstEncoder;
 
 /// Most reads of one message. A field takes two or three: its tag, its length and its content.
 const MAX_READS: usize = 1 << 21;
-/// Most memory that one read leaves in the decoded message, bytes, besides the content.
+/// About the memory that one read leaves in the decoded message, bytes, besides the content.
 const BYTES_PER_READ: usize = 64;
 /// No Protobuf tag begins like this.
 const NO_TAG: [u8; 16] = [0xff; 16];
@@ -51,6 +51,7 @@ impl<T, U: Message + Default> Decoder for BoundedCodec<T, U> {
 
 /// Decodes a message. Its fields count against the caller that this task works for: the message may have to wait for its handler.
 fn decode<U: Message + Default>(bytes: impl Buf) -> Result<U, Status> {
+    let length = bytes.remaining();
     let mut counted = Counted { bytes, reads: 0 };
     let message = U::decode(&mut counted);
     if counted.reads > MAX_READS {
@@ -58,7 +59,7 @@ fn decode<U: Message + Default>(bytes: impl Buf) -> Result<U, Status> {
             "the message has too many fields: send shorter lists",
         ));
     }
-    make_room(counted.reads * BYTES_PER_READ)?;
+    make_room(length + counted.reads * BYTES_PER_READ)?;
     message.map_err(|error| Status::internal(error.to_string()))
 }
 

@@ -86,7 +86,7 @@ impl Quota {
         Self::new(16, 64, 2, 80)
     }
 
-    /// Of an actor's urgent connections. They carry only short calls with one answer.
+    /// Of an actor's urgent connections. They carry only short calls with one answer. A full cross-check counts as about 60 KiB.
     pub(crate) fn of_urgent() -> Arc<Self> {
         Self::new(16, 0, 2, 4)
     }
@@ -211,7 +211,7 @@ impl Room {
 
 tokio::task_local! {
     /// Of the call that a task works for.
-    pub(crate) static PLACE: Place;
+    static PLACE: Option<Place>;
 }
 
 /// A call's place among those of its caller. It is free again when the caller has taken the answer, or has gone, and nothing is
@@ -270,7 +270,12 @@ impl Place {
     /// That of the call which this task works for, if it works for one. Work that a caller who goes does not end must hold it until
     /// it is done: otherwise calls that are made and dropped pile up.
     fn current() -> Option<Self> {
-        PLACE.try_with(Clone::clone).ok()
+        PLACE.try_with(Clone::clone).ok().flatten()
+    }
+
+    /// Runs `work` for this call.
+    pub(crate) fn scope<F: Future>(&self, work: F) -> impl Future<Output = F::Output> + use<F> {
+        PLACE.scope(Some(self.clone()), work)
     }
 
     /// Waits for one of the threads that its caller may occupy.
@@ -346,8 +351,10 @@ pub fn reserve(bytes: usize) -> Result<Reserved, Refusal> {
 
 /// Starts a task that works for the call which this one works for.
 pub fn spawn_for_call(work: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
-    match Place::current() {
-        Some(place) => tokio::spawn(PLACE.scope(place, work)),
-        None => tokio::spawn(work),
-    }
+    tokio::spawn(PLACE.scope(Place::current(), work))
+}
+
+/// Runs `work` so that it does not count against the caller. Use it where a third peer's answers decide what the work costs.
+pub fn outside_call<F: Future>(work: F) -> impl Future<Output = F::Output> {
+    PLACE.scope(None, work)
 }

@@ -220,10 +220,13 @@ impl Connection {
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
     ) -> Result<AppendEntriesResponse<u64>, CallError> {
-        if self.needs_heartbeat && !request.entries.is_empty() {
-            self.heartbeat(request.vote).await?;
-        }
-        match self.beside_heartbeats(request.vote, self.append(request)).await? {
+        let call = async {
+            if self.needs_heartbeat && !request.entries.is_empty() {
+                self.heartbeat(request.vote).await?;
+            }
+            self.append(request).await
+        };
+        match self.beside_heartbeats(request.vote, call).await? {
             Ended::Answered(answer) => Ok(answer),
             Ended::Outvoted(vote) => Ok(AppendEntriesResponse::HigherVote(vote)),
         }

@@ -60,6 +60,7 @@ pub struct RaftNode {
     /// Held while a message with entries is judged and appended, a snapshot is installed, or openraft is restarted.
     appending: Arc<Mutex<()>>,
     /// Held while a sender's request for a vote, or its bare heartbeat, is in openraft's queue. That queue has no limit of its own.
+    /// Do not wait for `appending` while holding it.
     queueing: Turns,
     /// Whether this node was shut down. Held while openraft is restarted.
     is_shut_down: Mutex<bool>,

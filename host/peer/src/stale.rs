@@ -19,7 +19,8 @@ use tokio::sync::watch;
 /// How often the pool is searched.
 const TICK: Duration = Duration::from_secs(1);
 
-/// Runs until the process ends. Followers need it: no block tells them what the leader has dropped.
+/// Runs until the process ends. Every peer forgets callers that have gone. Followers also drop expired envelopes, because no block
+/// tells them what the leader has dropped.
 ///
 /// A leader checks envelopes when it cuts them. It must not drop what it has proposed: the sender could then bring other batches
 /// with the same numbers, and the leader would pay for their refusal.

@@ -209,7 +209,7 @@ fn stopped(error: impl fmt::Display) -> HandleError {
     HandleError::Stopped(error.to_string())
 }
 
-/// Whether a message says nothing about the log. Leaders send these beside slow messages, so they must not wait.
+/// Whether a message says nothing about the log. Leaders send these beside slow messages, so they must not wait for those.
 fn is_bare_heartbeat(body: &[u8]) -> bool {
     decode::<AppendEntriesRequest<TypeConfig>>(body)
         .is_ok_and(|request| request.prev_log_id.is_none() && request.entries.is_empty())

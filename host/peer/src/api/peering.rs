@@ -20,7 +20,7 @@ use e2l_client::wire::{
     FetchLogRequest, FetchProposalReply, FetchProposalRequest, ForwardReply, ForwardRequest,
     ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal, StandingReply, StandingRequest,
 };
-use e2l_client::{blocking, caller, refusal, refusal_status};
+use e2l_client::{blocking, caller, outside_call, refusal, refusal_status};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, RaftNode};
 use e2l_identity::LogLimit;
 use e2l_ledger::{Canonical, Certificate, Envelope, Signer, StateKey};
@@ -164,9 +164,8 @@ impl Peering for PeeringApi {
         let kind = MessageKind::try_from(kind)
             .map_err(|error| Status::invalid_argument(format!("unknown Raft message: {error}")))?;
         self.node.standing.show(authenticated, election);
-        let body = self
-            .raft
-            .handle(authenticated, sender, kind, body)
+        // A pointer makes this peer fetch blocks from others. Their answers must not use up the leader's quota.
+        let body = outside_call(self.raft.handle(authenticated, sender, kind, body))
             .await
             .map_err(|error| {
                 if let Some(suppressed) = self.log.admit("raft") {
