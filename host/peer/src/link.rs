@@ -81,14 +81,20 @@ pub struct Link {
     lines: watch::Sender<Lines>,
     /// When it last let somebody wait for a block.
     slow: Mutex<Option<Instant>>,
+    /// Runs this connection for cross-checks alone. On a shared thread one peer could keep the others' answers from being read.
+    _thread: Threads,
 }
 
 impl Link {
-    /// To an actor's peer; connects when it is first used. The connection for cross-checks runs on `threads`.
-    pub fn to(actor: &ActorConfig, peer: &PeerConfig, target: Target, threads: &Threads) -> Self {
-        let urgent = target.clone().for_urgent_calls(threads);
+    /// To an actor's peer; connects when it is first used.
+    ///
+    /// # Errors
+    /// The system gives no thread.
+    pub fn to(actor: &ActorConfig, peer: &PeerConfig, target: Target) -> std::io::Result<Self> {
+        let thread = Threads::one("ask-urgent")?;
+        let urgent = target.clone().for_urgent_calls(&thread);
         let bulk = target.clone().for_large_messages();
-        Self {
+        Ok(Self {
             actor: actor.name.clone(),
             peer: peer.clone(),
             lines: watch::Sender::new(Lines::to(&urgent, &target, &bulk)),
@@ -96,7 +102,8 @@ impl Link {
             urgent,
             bulk,
             slow: Mutex::default(),
-        }
+            _thread: thread,
+        })
     }
 
     /// Whether it leads to this peer of this actor.

@@ -5,14 +5,15 @@ pub use crate::link::Link;
 use crate::election::hear_vote;
 use crate::node::Node;
 use bytes::Bytes;
+use e2l_client::Target;
 use e2l_client::wire::RaftRequest;
-use e2l_client::{ClientError, Target, Threads};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, Transport, TransportError};
 use e2l_ledger::{ActorConfig, Member, PeerConfig};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::ClientConfig;
@@ -27,8 +28,6 @@ pub struct Links {
     node: Arc<Node>,
     tls: Arc<ClientConfig>,
     peers: RwLock<Peers>,
-    /// Runs the connections for cross-checks, and nothing else.
-    urgent: Threads,
 }
 
 #[derive(Default)]
@@ -41,19 +40,15 @@ struct Peers {
 
 impl Links {
     /// Prepares a link to every other voting peer of the configuration; each connects when it is first used.
-    ///
-    /// # Errors
-    /// The system gives no thread.
-    pub fn new(node: &Arc<Node>, tls: &Arc<ClientConfig>) -> std::io::Result<Arc<Self>> {
+    pub fn new(node: &Arc<Node>, tls: &Arc<ClientConfig>) -> Arc<Self> {
         let links = Self {
             node: node.clone(),
             tls: tls.clone(),
             peers: RwLock::default(),
             fetches: Arc::default(),
-            urgent: Threads::one("ask-urgent")?,
         };
         links.follow_configuration();
-        Ok(Arc::new(links))
+        Arc::new(links)
     }
 
     /// Links to the peers that vote, and to those whose votes are still needed, no others. Those that stay where they are
@@ -95,12 +90,12 @@ impl Links {
         };
     }
 
-    fn link(&self, actor: &ActorConfig, peer: &PeerConfig) -> Result<Arc<Link>, ClientError> {
+    fn link(&self, actor: &ActorConfig, peer: &PeerConfig) -> Result<Arc<Link>, Box<dyn Error>> {
         let member = Member::peer(&actor.name, &peer.name);
         let target = Target::new(&peer.address, self.tls.clone())?
             .expecting(member)
             .following(self.node.clone());
-        Ok(Arc::new(Link::to(actor, peer, target, &self.urgent)))
+        Ok(Arc::new(Link::to(actor, peer, target)?))
     }
 
     /// The link to a Raft id.
