@@ -108,7 +108,8 @@ impl Stage {
         for _ in 0..blocks {
             let batch = self.batch(0);
             let payload = self.liar.continue_story(story, batch);
-            self.liar.raft.propose(payload).await.unwrap();
+            let committed = tokio::time::timeout(e2l_tests::PATIENCE, self.liar.raft.propose(payload));
+            committed.await.expect("it is committed in time").unwrap();
         }
     }
 

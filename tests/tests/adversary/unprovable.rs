@@ -148,12 +148,14 @@ pub fn endorsement_of(stage: &Stage, actor: &str, height: u64) -> Vote {
 /// The second honest peer is down, so the first needs the leader's endorsements. The leader gives none.
 async fn pile_up_at_first_peer() -> (Stage, Story) {
     let mut stage = Stage::set("majority").await;
-    stage.network.stop_peer(HONEST[1]);
     stage.network.configure_peer(HONEST[0], |settings| {
         format!("{settings}\n[raft]\npurge_after = 5\nkeep = 2\n")
     });
+    // The other peer runs meanwhile. A leader that nobody follows for 5 s would stand again, and its story would not fit its log.
     stage.network.stop_peer(HONEST[0]);
     stage.network.start_peer(HONEST[0]);
+    stage.liar.others_vote().await;
+    stage.network.stop_peer(HONEST[1]);
     stage.liar.sign_no_votes();
     let mut story = stage.liar.beginning.clone();
     stage.order(&mut story, FULL_PILE - 1).await;
