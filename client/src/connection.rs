@@ -17,8 +17,8 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::server::TlsStream;
 
-/// A caller is given up when it has sent nothing for so long, or has taken nothing of what waits for it. On a slow line its answer to a
-/// ping can take a minute.
+/// A connection is closed when its caller has sent nothing, or read nothing, for this long. On a slow line the answer to a ping can take
+/// a minute.
 const SILENCE: Duration = Duration::from_secs(70);
 
 /// A TLS connection whose handshake is done; requests on it carry its [`Caller`].

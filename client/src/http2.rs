@@ -23,8 +23,9 @@ use tonic::Status;
 pub(crate) const PING_PAUSE: Duration = Duration::from_secs(5);
 /// Most calls that one connection has open.
 pub(crate) const MAX_STREAMS: u32 = 128;
-/// A connection is given up when `h2` keeps more streams than this. It never frees one that was reset while it waited for the
-/// connection's window, so the other side could pile them up.
+/// Most streams of one connection that `h2` may keep in memory. With more, the connection is closed or replaced.
+///
+/// `h2` never frees a stream that was reset while it waited for the connection's window. An attacker could pile up such streams.
 pub(crate) const MAX_KEPT_STREAMS: usize = 512;
 /// Bytes that may be under way on a stream that carries whole blocks over a long line.
 pub(crate) const LARGE_WINDOW: u32 = 4 << 20;

@@ -52,7 +52,7 @@ const STEP_KIB: usize = 16;
 const GROUP_BUFFERS_MIB: usize = 256;
 /// How long a caller should wait when its buffers are full, in milliseconds.
 const RETRY_MS: u64 = 200;
-/// So many calls may be open for each one that is served. The others wait.
+/// The limit on open calls is this multiple of the limit on served calls. An open call waits until it can be served.
 const OPEN_PER_SERVED: usize = 16;
 
 /// What one member, or one group, may take at once.

@@ -26,9 +26,9 @@ use tonic::Status;
 
 /// Longest wait for TCP, and again for TLS.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// A peer is given up that has not answered a ping for so long, and has sent nothing else.
+/// How long a peer may stay silent after a ping before its connection is closed.
 const FROZEN: Duration = Duration::from_secs(5);
-/// The same where large messages travel: on a slow line a ping waits behind them.
+/// Replaces [`FROZEN`] on connections for large messages. On a slow line the ping waits behind those messages.
 const FROZEN_OR_BUSY: Duration = Duration::from_secs(60);
 
 /// A peer to connect to, and how.
@@ -122,7 +122,7 @@ impl Target {
         &self.address
     }
 
-    /// The same peer, over TLS of another configuration.
+    /// A copy of this target that connects with another TLS configuration.
     pub(crate) fn over(&self, tls: Arc<ClientConfig>) -> Self {
         Self {
             tls,

@@ -105,7 +105,7 @@ impl Queue {
                 None => ready!(stream.poll_trailers(cx)),
             };
             return Poll::Ready(match end {
-                // RFC 9113, 8.1: the other side has said all, and needs no more of ours.
+                // RFC 9113, 8.1: the other side has finished, and does not need the rest of our body.
                 Err(error) if error.is_reset() && error.reason() == Some(Reason::NO_ERROR) => Ok(None),
                 end => end.map_err(broken),
             });

@@ -145,7 +145,7 @@ async fn a_refused_batch_is_answered_whichever_key_has_signed_it() {
     assert!(matches!(answer, Some((1, Outcome::Refusal(_)))), "{answer:?}");
 }
 
-/// The same reply, with the liar's endorsement signed by another of its keys.
+/// Copies `reply`, and signs the liar's endorsement in it again with `key`.
 fn endorsed_by(key: &Identity, liar: &Identity, reply: &GetBlockReply) -> GetBlockReply {
     let mut proof = FinalHeaderProof::decode(&reply.finality).unwrap();
     let is_liars = |der: &Vec<u8>| der == liar.certificate().der();

@@ -22,12 +22,12 @@ use tonic::{Status, Streaming};
 
 /// Envelopes of one stream that wait for their blocks at once; the next is read when one is answered.
 const MAX_WAITING: usize = 1024;
-/// Memory for a caller that waits, bytes, besides one for the code of each transaction.
+/// Bytes of memory that a waiting caller takes. Its answer adds one byte for each transaction.
 const WAITER_BYTES: usize = 768;
 
 /// The sending end of a stream's answers.
 type Replies = mpsc::Sender<Result<SubmitReply, Status>>;
-/// The tag of an envelope in the pool, and where its answer will come from, and the memory that waiting takes.
+/// An envelope in the pool: its tag, the receiver of its answer, and the memory that is reserved while it waits.
 type Waiting = (u64, oneshot::Receiver<Answer>, Reserved);
 
 /// The stream ends, and nothing more is answered.
