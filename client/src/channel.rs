@@ -159,6 +159,7 @@ impl Connection {
             .initial_connection_window_size(CONNECTION_WINDOW)
             .initial_max_send_streams(MAX_STREAMS as usize)
             .max_header_list_size(MAX_HEAD)
+            .header_table_size(0)
             .enable_push(false)
             .handshake(target.open().await?);
         let (sender, mut connection) = handshake.await.map_err(|error| {

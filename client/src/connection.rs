@@ -3,7 +3,7 @@
 use crate::admission::Admitted;
 use crate::caller::Caller;
 use crate::hearing::{Hearing, Taking};
-use crate::http2::HeaderTable;
+use crate::http2::FrameRules;
 use crate::share::Share;
 use e2l_identity::URGENT_ALPN;
 use futures::future::BoxFuture;
@@ -30,7 +30,7 @@ pub struct TlsConnection {
     stopping: Option<watch::Receiver<bool>>,
     hearing: Hearing,
     taking: Taking,
-    header_table: HeaderTable,
+    rules: FrameRules,
     /// Ends when the caller is no longer trusted.
     distrust: BoxFuture<'static, ()>,
 }
@@ -49,7 +49,7 @@ impl TlsConnection {
             stopping: None,
             hearing: Hearing::new(SILENCE),
             taking: Taking::new(SILENCE),
-            header_table: HeaderTable::default(),
+            rules: FrameRules::for_caller(),
             distrust,
         }
     }
@@ -67,6 +67,11 @@ impl TlsConnection {
     /// Makes its calls count against this share, in place of the caller's own.
     pub(crate) fn set_share(&mut self, share: Share) {
         self.caller.share = share;
+    }
+
+    /// A future that ends when the caller is no longer trusted. Whoever serves the connection must then drop it.
+    pub(crate) fn take_distrust(&mut self) -> BoxFuture<'static, ()> {
+        std::mem::replace(&mut self.distrust, Box::pin(std::future::pending()))
     }
 
     /// Lets the system deliver the last answers if the connection is closed while `stopping` is true.
@@ -113,19 +118,9 @@ impl AsyncRead for TlsConnection {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        // A server always reads, also while it waits: so this wakes it.
-        if self.distrust.as_mut().poll(cx).is_ready() {
-            return Poll::Ready(Err(io::Error::new(
-                io::ErrorKind::ConnectionAborted,
-                "the caller's certificate is not trusted any more",
-            )));
-        }
         let before = buffer.filled().len();
         let read = Pin::new(&mut self.inner).poll_read(cx, buffer);
-        if let Err(why) = self.header_table.pass(&buffer.filled()[before..]) {
-            buffer.set_filled(before);
-            return Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, why)));
-        }
+        self.rules.check(buffer, before)?;
         self.hearing.watch(cx, read)
     }
 }

@@ -4,6 +4,9 @@ use crate::remedy::refusal_remedy;
 use crate::wire::refusal::Reason;
 use std::time::Duration;
 
+/// Longest pause that a peer can ask for. An honest one asks for no more.
+const LONGEST_RETRY: Duration = Duration::from_secs(10);
+
 /// Why a call to a peer failed. Cheap enough to clone, so that one failure can be told to many waiters.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ClientError {
@@ -119,7 +122,7 @@ impl ClientError {
         }
     }
 
-    /// How long the peer asks to wait.
+    /// How long the peer asks to wait, 10 s at most.
     pub fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::Refused { retry_after, .. } => *retry_after,
@@ -132,7 +135,8 @@ impl ClientError {
         Self::Refused {
             reason: refusal.reason(),
             message: refusal.message.clone(),
-            retry_after: (refusal.retry_after_ms > 0).then(|| Duration::from_millis(refusal.retry_after_ms)),
+            retry_after: (refusal.retry_after_ms > 0)
+                .then(|| Duration::from_millis(refusal.retry_after_ms).min(LONGEST_RETRY)),
             expected_sequence: refusal.expected_sequence,
         }
     }

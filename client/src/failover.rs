@@ -68,7 +68,8 @@ impl Failover {
                     Err(error) => return Err(error),
                 }
             }
-            let asked = failures.iter().filter_map(ClientError::retry_after).min();
+            // One peer's long pause must not keep this client from the others.
+            let asked = failures.iter().map(ClientError::retry_after).min().flatten();
             let pause = pauses.fail().max(asked.unwrap_or_default());
             if Instant::now() + pause > deadline {
                 return Err(summary(failures));

@@ -4,12 +4,13 @@
 //! they were read into, and it forgets a message once that is queued for sending. These modules use the `h2` library directly, so that
 //! every byte that waits belongs to a call, and is dropped with it ([decision 42](../../docs/decisions/0042-own-the-streams.md)).
 
-mod header_table;
+mod frame_rules;
+mod frames;
 mod inbound;
 mod outbound;
 mod task;
 
-pub(crate) use header_table::HeaderTable;
+pub(crate) use frame_rules::FrameRules;
 pub(crate) use inbound::Inbound;
 pub(crate) use outbound::{bound_status, send_body};
 pub(crate) use task::Task;

@@ -112,11 +112,14 @@ impl ActorServer {
             connection.set_share(share.clone());
         }
         connection.linger_when(self.stopping.subscribe());
+        let distrusted = connection.take_distrust();
         let served = serve_connection(self.routes.clone(), connection, self.stopping.subscribe());
         // The number of connections is bounded where they are accepted.
         self.threads.handle().spawn(async move {
-            if let Err(error) = served.await {
-                tracing::trace!(%error, "a caller's connection has ended");
+            tokio::select! {
+                biased;
+                () = distrusted => {}
+                end = served => tracing::trace!(?end, "a caller's connection has ended"),
             }
         });
     }
@@ -174,11 +177,15 @@ fn poll_calls(
     routes: &Routes,
     caller: &Caller,
 ) -> Poll<Result<(), h2::Error>> {
-    while let Some((request, respond)) = ready!(connection.poll_accept(cx)?) {
+    loop {
+        let next = connection.poll_accept(cx)?;
+        // `h2` also keeps streams that it has refused itself, and of which no call comes.
         if connection.num_wired_streams() > MAX_KEPT_STREAMS {
             return Poll::Ready(Err(h2::Reason::ENHANCE_YOUR_CALM.into()));
         }
+        let Some((request, respond)) = ready!(next) else {
+            return Poll::Ready(Ok(()));
+        };
         tokio::spawn(serve_call(routes.clone(), caller.clone(), request, respond));
     }
-    Poll::Ready(Ok(()))
 }

@@ -1,6 +1,7 @@
 //! A client's TLS connection that remembers why it broke.
 
 use crate::hearing::{Hearing, Taking};
+use crate::http2::FrameRules;
 use crate::tls_reason::tls_reason;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -22,6 +23,7 @@ pub(crate) struct Trouble(Arc<Mutex<Noted>>);
 struct Noted {
     why: Option<String>,
     untrusted: bool,
+    is_down: bool,
 }
 
 impl Trouble {
@@ -43,6 +45,15 @@ impl Trouble {
         self.noted().untrusted
     }
 
+    /// Notes whether the last attempt to connect has shown that no peer runs at the address.
+    pub(crate) fn set_down(&self, is_down: bool) {
+        self.noted().is_down = is_down;
+    }
+
+    pub(crate) fn is_down(&self) -> bool {
+        self.noted().is_down
+    }
+
     pub(crate) fn clear(&self) {
         *self.noted() = Noted::default();
     }
@@ -60,6 +71,7 @@ pub(crate) struct WatchedStream {
     received: Arc<AtomicU64>,
     hearing: Hearing,
     taking: Taking,
+    rules: FrameRules,
     /// Ends when the peer is no longer trusted.
     distrust: BoxFuture<'static, ()>,
     lost_trust: bool,
@@ -81,6 +93,7 @@ impl WatchedStream {
             received,
             hearing: Hearing::new(silence),
             taking: Taking::new(silence),
+            rules: FrameRules::for_callee(),
             distrust,
             lost_trust: false,
             cut: None,
@@ -150,7 +163,10 @@ impl AsyncRead for WatchedStream {
         let poll = Pin::new(&mut self.inner).poll_read(cx, buffer);
         let read = buffer.filled().len().saturating_sub(before);
         self.received.fetch_add(read as u64, Ordering::Relaxed);
-        let poll = self.hearing.watch(cx, poll);
+        let poll = match self.rules.check(buffer, before) {
+            Ok(()) => self.hearing.watch(cx, poll),
+            broken => Poll::Ready(broken),
+        };
         self.note(poll)
     }
 }

@@ -196,3 +196,15 @@ async fn a_query_begins_anew_when_the_height_of_a_slow_answer_is_gone() {
     let agreed = client.query_agreed(2, "eventdb", "busy", bytes("")).await;
     assert_eq!(agreed.unwrap().height, 100);
 }
+
+#[test]
+fn no_peer_makes_its_caller_wait_for_long() {
+    let refusal = wire::Refusal {
+        retry_after_ms: u64::MAX,
+        ..e2l_client::refusal(Reason::Busy, "come back later")
+    };
+    assert_eq!(
+        ClientError::refused(&refusal).retry_after(),
+        Some(Duration::from_secs(10))
+    );
+}

@@ -1,5 +1,6 @@
 //! Bytes that wait below gRPC belong to a call, on both sides, however the other side uses HTTP/2.
 
+use crate::support::raw::frames::*;
 use crate::support::raw::{self, call, framed, open};
 use crate::support::{Network, TestPeer, client};
 use bytes::Bytes;
@@ -11,6 +12,7 @@ use h2::server::SendResponse;
 use h2::{Reason, RecvStream};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
@@ -258,6 +260,46 @@ async fn a_closed_connection_leaves_no_unsent_bytes_in_the_system() {
         .expect("the answer is discarded");
 }
 
+#[tokio::test]
+async fn streams_that_h2_refuses_itself_do_not_pile_up_behind_a_full_socket() {
+    const WINDOW: [u8; 4] = (1_u32 << 30).to_be_bytes();
+    let network = Network::new(&["provider"]);
+    let peer = TestPeer::start(&network, "provider");
+    let tcp = TcpStream::connect(peer.socket).await.unwrap();
+    let port = tcp.local_addr().unwrap().port();
+    let mut tls = raw::secure(tcp, network.client("provider", "client", "deaf")).await;
+    let mut first = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
+    first.extend(frame(SETTINGS, 0, 0, &[&[0, 4], &WINDOW[..]].concat()));
+    first.extend(frame(WINDOW_UPDATE, 0, 0, &WINDOW));
+    tls.write_all(&first).await.unwrap();
+    tls.read_u8().await.unwrap();
+    tls.write_all(&frame(SETTINGS, ACK, 0, &[])).await.unwrap();
+    // Answers of 32 MB in all, which nobody reads.
+    let head = b"\x20\x83\x86\x04\x20/event2ledger.v1.Ledger/GetBlock";
+    let question = framed(&wire::GetBlockRequest { height: 2 << 20 });
+    for stream in (1..32).step_by(2) {
+        let call = [
+            frame(HEADERS, END_HEADERS, stream, head),
+            frame(DATA, END_STREAM, stream, &question),
+        ];
+        tls.write_all(&call.concat()).await.unwrap();
+    }
+    while unsent(peer.socket.port(), port) == 0 {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    // Each of these heads is too long, so `h2` queues an answer itself. The reset frees the stream's place, and the answer stays.
+    let flood = async {
+        for stream in (33..2_000_000).step_by(2) {
+            let too_long = frame(HEADERS, END_STREAM | END_HEADERS, stream, &[0x90; 70]);
+            let reset = frame(RST_STREAM, 0, stream, &[0, 0, 0, 8]);
+            tls.write_all(&[too_long, reset].concat()).await?;
+        }
+        std::io::Result::Ok(())
+    };
+    let sent = timeout(PATIENCE, flood).await.expect("the server hangs up");
+    assert!(sent.is_err(), "the server has taken a million streams");
+}
+
 type ServerConnection = h2::server::Connection<TlsStream<TcpStream>, Bytes>;
 
 /// A server whose connections the test drives itself.
@@ -377,4 +419,18 @@ async fn a_connection_that_was_told_to_go_away_does_not_stay_for_an_unread_quest
     let _client = ask_much(client);
     let another = timeout(PATIENCE, server.accept()).await;
     assert!(another.is_ok(), "no other connection");
+}
+
+#[tokio::test]
+async fn a_server_that_sends_informational_headers_is_hung_up_on() {
+    let (server, mut client) = BareServer::start().await;
+    let asking = tokio::spawn(async move { (client.status(wire::StatusRequest {}).await, client) });
+    let mut connection = server.accept().await;
+    let (_question, mut respond) = connection.accept().await.unwrap().unwrap();
+    let hint = http::Response::builder().status(103).body(()).unwrap();
+    respond.send_informational(hint).unwrap();
+    let closed = async { while let Some(Ok(_)) = connection.accept().await {} };
+    timeout(PATIENCE, closed).await.expect("the client hangs up");
+    let failure = asking.await.unwrap().0.unwrap_err();
+    assert!(failure.message().contains("other than 200"), "{failure}");
 }

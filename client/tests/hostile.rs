@@ -372,7 +372,7 @@ async fn an_urgent_call_waits_neither_for_the_threads_nor_for_the_quota_of_its_c
 
     let threads = Threads::one("urgent").unwrap();
     let target = Target::new(&peer.socket.to_string(), tls).unwrap();
-    let channel = connect_lazy(&target.for_urgent_calls(&threads));
+    let channel = connect_lazy(&target.for_urgent_calls().running_on(&threads));
     let (answered, answer) = std::sync::mpsc::channel();
     std::thread::spawn(move || {
         let mut stub = wire::ledger_client::LedgerClient::new(channel);

@@ -5,7 +5,8 @@ mod stage;
 use e2l_client::ClientError;
 use e2l_client::wire::refusal::Reason;
 use e2l_tests::{
-    PATIENCE, collector_component, event, failing_collector_component, strict_collector_component, wait_until,
+    Network, PATIENCE, collector_component, event, failing_collector_component, strict_collector_component,
+    wait_until,
 };
 use serde_json::Value;
 use stage::Stage;
@@ -297,4 +298,41 @@ fn what_the_genesis_names_needs_no_approval_and_is_used_from_the_first_event() {
     );
     let batches = stage.batches();
     assert!(batches.iter().all(|batch| batch.header.component == Some(strict)));
+}
+
+#[test]
+fn one_peer_that_knows_no_change_does_not_bring_the_built_in_rules_back() {
+    let mut stage = Stage::set(1);
+    // The collector asks this peer first. It is behind, as a liar could pretend to be.
+    stage.network.stop_peer("provider");
+    stage.network.wait_for_leader();
+    let strict = stage.deploy(strict_collector_component());
+    assert!(stage.invents(0.0, 10).wait().unwrap().success());
+    for actor in ["developer", "user"] {
+        stage.network.stop_peer(actor);
+    }
+    stage.network.start_peer("provider");
+
+    std::fs::remove_file(stage.network.collector_home(1).join("stats.json")).unwrap();
+    let mut collector = stage.invents(0.0, 7);
+    wait_until("it has chosen its component", PATIENCE, || {
+        (stage.spooled_so_far() > 0).then_some(())
+    });
+    for actor in ["developer", "user"] {
+        stage.network.start_peer(actor);
+    }
+    assert!(collector.wait().unwrap().success());
+    let views = Network::actors().map(|actor| stage.network.view(actor).unwrap());
+    stage
+        .network
+        .wait_for_agreement(views.iter().map(|view| view.transactions).max().unwrap());
+    let recorded_by: Vec<_> = stage
+        .batches()
+        .iter()
+        .map(|batch| batch.header.component)
+        .collect();
+    assert!(
+        recorded_by.len() > 1 && recorded_by.iter().all(|by| *by == Some(strict)),
+        "{recorded_by:?}"
+    );
 }

@@ -324,10 +324,10 @@ fn a_peer_whose_address_nobody_can_use_is_away_and_stops_nobody() {
     let alarm = || {
         let status = status(&network, "developer");
         let alarms = status["alarms"].to_string();
-        alarms.contains("no usable address of them").then_some(alarms)
+        alarms.contains("no usable address of it").then_some(alarms)
     };
     let alarm = wait_until("it is said", PATIENCE, alarm);
-    assert!(alarm.contains("that of user"), "{alarm}");
+    assert!(alarm.contains("the peer of user cannot be called"), "{alarm}");
 
     network.stop_peer("developer");
     network.start_peer("developer");

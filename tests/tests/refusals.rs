@@ -117,3 +117,16 @@ fn peers_that_refuse_together_stop_it_and_are_named() {
     assert!(run(&network, 10).success(), "{}", network.collector_log(1));
     network.wait_for_agreement(10 + 7 + while_refused + 10);
 }
+
+#[test]
+fn a_peer_that_is_always_busy_keeps_no_collector_from_the_others() {
+    let mut network = Network::start(1);
+    let members = Members::of(&network).unwrap();
+    network.stop_peer("provider");
+    network.wait_for_leader();
+    let liar = RefusingPeer::start(&members, "provider", Reason::Busy).unwrap();
+    let ended = run(&network, 100);
+    assert!(ended.success(), "{ended}\n{}", network.collector_log(1));
+    assert!(liar.refused() > 0, "it was not asked");
+    network.wait_for_agreement(100);
+}

@@ -48,3 +48,21 @@ pub async fn call(sender: &mut SendRequest<Bytes>, method: &str, message: &impl 
     body.send_data(framed(message), true).unwrap();
     response
 }
+
+/// Frames that `h2` would not send.
+pub mod frames {
+    pub const DATA: u8 = 0x0;
+    pub const HEADERS: u8 = 0x1;
+    pub const RST_STREAM: u8 = 0x3;
+    pub const SETTINGS: u8 = 0x4;
+    pub const WINDOW_UPDATE: u8 = 0x8;
+
+    pub const ACK: u8 = 0x1;
+    pub const END_STREAM: u8 = 0x1;
+    pub const END_HEADERS: u8 = 0x4;
+
+    pub fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
+        let length = u32::try_from(payload.len()).unwrap().to_be_bytes();
+        [&length[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat()
+    }
+}

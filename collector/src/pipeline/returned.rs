@@ -146,7 +146,7 @@ impl Pipeline {
                 last,
                 events,
                 failures,
-                failed,
+                head,
             } = proven;
             if self.standstill.end(events.saturating_sub(failures.len() as u64)) {
                 self.stats.trouble(NOT_EXECUTED, false);
@@ -154,7 +154,7 @@ impl Pipeline {
             for failure in failures {
                 self.take_back(&failure)?;
             }
-            self.spool.finalize(last, failed);
+            self.spool.finalize(last, head.failed);
             self.standstill.forget_before(self.spool.first_unfinal());
         }
         Ok(())

@@ -3,14 +3,17 @@
 use super::component::Component;
 use super::store::{CodeError, CodeStore};
 use crate::stats::SharedStats;
+use crate::submit::{THE_REST, voting_actors};
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Digest, Limits, Member};
 use e2l_reader::learn_changes;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 /// Between two looks at the configuration that is known.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
@@ -18,6 +21,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 const RETRY: Duration = Duration::from_secs(3);
 /// How long a start waits for peers to say what is in force.
 const FIRST: Duration = Duration::from_secs(5);
+/// How long each later attempt waits for that.
+const LATER: Duration = Duration::from_secs(30);
 /// Said while it is so.
 const NOT_IN_USE: &str = "the component in force cannot be used: what is read is recorded by the one before";
 
@@ -45,6 +50,8 @@ pub struct CodeFollower {
     /// What is in use, and the limits that it was made ready with.
     used: Option<Digest>,
     limits: Limits,
+    /// Whether most peers have said since the start how the configuration has changed.
+    is_informed: bool,
 }
 
 impl CodeFollower {
@@ -64,18 +71,19 @@ impl CodeFollower {
             collector,
             stats,
             used,
+            is_informed: false,
         }
     }
 
-    /// What to begin with: what is in force, if a peer says so soon. Where it is not to be had, a spool that was `resumed` goes
-    /// on with what was recorded by last, and a new one waits.
+    /// The component to begin with: the one in force, if most peers say soon which that is. Otherwise a spool that was `resumed` goes on
+    /// with the one that it last recorded by, and a new spool waits.
     pub async fn first(&mut self, resumed: bool) -> Option<Component> {
         loop {
             // Peers that cannot be reached now are asked again while it runs.
-            let heard = timeout(FIRST, self.learn()).await.unwrap_or(false);
-            if heard || resumed {
+            self.is_informed = self.learn(FIRST).await;
+            if self.is_informed || resumed {
                 let newest = self.anchor.newest().collector_component();
-                let wanted = if heard { newest } else { self.used };
+                let wanted = if self.is_informed { newest } else { self.used };
                 match self.obtain(wanted).await {
                     Ok(NewCode(component)) => {
                         self.used = wanted;
@@ -95,11 +103,26 @@ impl CodeFollower {
         }
     }
 
-    /// Whether a peer has said how the configuration has changed.
-    async fn learn(&self) -> bool {
-        let actors: Vec<String> = self.client.peers().map(|peer| peer.actor.clone()).collect();
-        for peer in actors.iter().filter_map(|actor| self.client.only(actor)) {
-            if learn_changes(&peer, &self.anchor).await.is_ok() {
+    /// Asks all peers how the configuration has changed. Returns whether most voting peers have answered `within` that time: one alone
+    /// could hide a change.
+    async fn learn(&self, within: Duration) -> bool {
+        let latest = Instant::now() + within;
+        let mut answers = FuturesUnordered::new();
+        for peer in self.client.peers() {
+            answers.push(async move {
+                learn_changes(&self.client.only(&peer.actor)?, &self.anchor)
+                    .await
+                    .ok()?;
+                Some(peer.actor.as_str())
+            });
+        }
+        let mut heard = Vec::new();
+        while let Ok(Some(answer)) = timeout_at(latest, answers.next()).await {
+            heard.extend(answer);
+            let voters = voting_actors(&self.client, &self.anchor);
+            if 2 * voters.iter().filter(|actor| heard.contains(actor)).count() > voters.len() {
+                // One of them may lie while another is behind.
+                let _ = timeout(THE_REST, answers.count()).await;
                 return true;
             }
         }
@@ -108,6 +131,11 @@ impl CodeFollower {
 
     /// Gives every component that comes into force to `new`, once it is fetched, checked and compiled.
     pub async fn run(mut self, new: mpsc::UnboundedSender<NewCode>) {
+        // Until then the newest known configuration may be older than the component in use.
+        while !self.is_informed {
+            sleep(LOOK_EVERY).await;
+            self.is_informed = self.learn(LATER).await;
+        }
         loop {
             let config = self.anchor.newest();
             let wanted = config.collector_component();

@@ -2,10 +2,11 @@
 
 use super::{Progress, Refusal, Submitter};
 use crate::clock::now_nano;
+use crate::spool::Prepared;
 use crate::submit::peers::is_final;
 use e2l_client::VerifyError;
-use e2l_ledger::SenderHead;
 use e2l_ledger::proof::FinalHeader;
+use e2l_ledger::{InForce, SenderHead};
 use e2l_reader::{SenderPlace, learn_changes};
 
 impl Submitter {
@@ -22,6 +23,10 @@ impl Submitter {
                 let Ok(Some(SenderPlace { head, .. })) = self.ask_for_newest().await else {
                     return self.peers.is_behind(peer);
                 };
+                self.take_back();
+                if self.may_still_come(&head, &block) {
+                    return self.peers.is_behind(peer);
+                }
                 tracing::warn!(
                     incarnation = head.incarnation,
                     last_batch = head.sequence,
@@ -64,15 +69,11 @@ impl Submitter {
     /// A block's time never lies before that of the one below: what has run out stays so, unless the actors decide anew.
     fn is_given_up(&self, block: &FinalHeader) -> bool {
         let config = self.anchor.newest();
-        // Where nothing is taken there is no later block that would show the time; the peers' clocks are hardly further back.
-        let drift_nano = i64::try_from(config.limits.clock_drift_ms.saturating_mul(1_000_000));
-        let clock_nano = now_nano().saturating_sub(drift_nano.unwrap_or(i64::MAX));
-        let time_nano = block.header.time_nano.max(clock_nano);
-        let outdated = self.unfinal.iter().map(|unfinal| &unfinal.batch).any(|batch| {
-            !config.takes_component(batch.component, time_nano)
-                || !config.takes_executable(&batch.executable)
-                || !batch.is_within(&config.limits)
-        });
+        let time_nano = self.time_after(block);
+        let outdated = !self
+            .unfinal
+            .iter()
+            .all(|unfinal| is_taken(&unfinal.batch, &config, time_nano));
         // Every later block is executed under this configuration, or one that has come after it.
         let knows_newest = block.header.height.saturating_add(1) >= self.anchor.newest_from();
         if outdated && knows_newest && !self.code.is_taken(&config, time_nano) {
@@ -86,9 +87,45 @@ impl Submitter {
         outdated && knows_newest
     }
 
+    /// Whether the batch that follows `head` can still come onto the ledger, or is there already. Its events must then not be recorded anew.
+    fn may_still_come(&self, head: &SenderHead, block: &FinalHeader) -> bool {
+        let mut batches = self.unfinal.iter().map(|unfinal| &unfinal.batch);
+        let place = (head.incarnation, head.sequence);
+        batches
+            .find(|batch| (batch.incarnation, batch.sequence) > place)
+            .is_some_and(|next| {
+                match next.previous == head.digest {
+                    true => is_taken(next, &self.anchor.newest(), self.time_after(block)),
+                    // The batch before it was proven, so this head is an old one.
+                    false => next.sequence > 1,
+                }
+            })
+    }
+
+    /// The earliest time that a block after this one can have, nanoseconds since the Unix epoch.
+    fn time_after(&self, block: &FinalHeader) -> i64 {
+        // While nothing is taken no later block shows the time. The peers' clocks are at most `clock_drift_ms` behind this one.
+        let drift_nano = i64::try_from(
+            self.anchor
+                .newest()
+                .limits
+                .clock_drift_ms
+                .saturating_mul(1_000_000),
+        );
+        let clock_nano = now_nano().saturating_sub(drift_nano.unwrap_or(i64::MAX));
+        block.header.time_nano.max(clock_nano)
+    }
+
     fn last_incarnation(&self) -> u64 {
         self.unfinal
             .back()
             .map_or(self.given_up, |unfinal| unfinal.batch.incarnation)
     }
+}
+
+/// Whether a block of this time and configuration may contain the batch.
+fn is_taken(batch: &Prepared, config: &InForce, time_nano: i64) -> bool {
+    config.takes_component(batch.component, time_nano)
+        && config.takes_executable(&batch.executable)
+        && batch.is_within(&config.limits)
 }

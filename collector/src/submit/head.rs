@@ -16,9 +16,12 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 /// How long the other peers have to answer once most have: a batch may wait at one of them alone.
-const THE_REST: Duration = Duration::from_secs(2);
+pub const THE_REST: Duration = Duration::from_secs(2);
 /// How long a batch may wait at a peer beyond what the actors have agreed, before it is taken for one that never comes on the ledger.
 const ON_ITS_WAY: Duration = Duration::from_secs(60);
+/// Most incarnations that a waiting batch may be ahead of the ledger. The ledger accepts twice as many. Somebody with a former key of this
+/// collector could otherwise name an incarnation that no batch can follow.
+const FARTHEST: u64 = 512;
 /// Pause before it is looked whether it has come there.
 pub(super) const LOOK: Duration = Duration::from_secs(1);
 
@@ -56,7 +59,8 @@ fn newest(places: Vec<SenderPlace>) -> SenderPlace {
         .map(|place| (place.head, place.waiting))
         .unzip();
     let head = heads.into_iter().max_by_key(order).unwrap_or_default();
-    let waiting = waiting.into_iter().flatten().max_by_key(order);
+    let is_near = |waiting: &SenderHead| waiting.incarnation <= head.incarnation.saturating_add(FARTHEST);
+    let waiting = waiting.into_iter().flatten().filter(is_near).max_by_key(order);
     // At a peer that is behind there may wait what is on the ledger already.
     let waiting = waiting.filter(|waiting| order(waiting) > order(&head));
     SenderPlace { head, waiting }
@@ -126,47 +130,56 @@ pub async fn newest_place(
     }
 }
 
-/// The peers that vote by now, by their actors. Those that have left need not be there.
-fn voters<'a>(client: &'a LedgerClient, anchor: &Arc<Anchor>) -> Vec<(&'a str, Verifier)> {
+/// The actors whose peers vote now, of those that the client knows. If it knows none of them, all that it knows.
+pub fn voting_actors<'a>(client: &'a LedgerClient, anchor: &Anchor) -> Vec<&'a str> {
     let config = anchor.newest();
     let votes = |actor: &str| config.voters().any(|(voter, _)| voter.name == actor);
     let all: Vec<&str> = client.peers().map(|peer| peer.actor.as_str()).collect();
     let knows_voters = all.iter().any(|actor| votes(actor));
-    let named = all.into_iter().filter(|actor| !knows_voters || votes(actor));
-    let peers = named.filter_map(|actor| {
+    all.into_iter()
+        .filter(|actor| !knows_voters || votes(actor))
+        .collect()
+}
+
+/// A verifier for each voting peer, by its actor.
+fn voters<'a>(client: &'a LedgerClient, anchor: &Arc<Anchor>) -> Vec<(&'a str, Verifier)> {
+    let peers = voting_actors(client, anchor).into_iter().filter_map(|actor| {
         let peer = client.only(actor)?;
         Some((actor, Verifier::new(peer, Arc::clone(anchor))))
     });
     peers.collect()
 }
 
-/// What the ledger says that this collector never signed; `None` if the head is one of its batches or lies
-/// before them.
-pub fn contradiction(head: &SenderHead, unfinal: &[&Prepared]) -> Option<String> {
-    let (first, last) = (unfinal.first()?, unfinal.last()?);
-    let place = format!("batch {} of incarnation {}", head.sequence, head.incarnation);
-    if (head.incarnation, head.sequence) > (last.incarnation, last.sequence) {
-        return Some(format!(
-            "the ledger's last is {place}, which this spool never signed"
-        ));
-    }
-    if is_before_opening(head, unfinal) {
-        // Only now it is known which batch a new incarnation should have named.
-        return (first.previous != head.digest)
-            .then(|| format!("the ledger's last is {place}, this incarnation was opened after another one"));
-    }
-    let ours = unfinal
-        .iter()
-        .find(|batch| (batch.incarnation, batch.sequence) == (head.incarnation, head.sequence));
-    ours.filter(|batch| batch.digest != head.digest)
-        .map(|_| format!("the ledger holds another {place}"))
+/// What a proven head says about the batches that are being sent.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Fit {
+    /// It is one of them, or lies before them.
+    Fits,
+    /// It lies above them. Only the spool knows whether it has signed that batch.
+    Above,
+    /// The first of them opens an incarnation after another batch than this one.
+    OtherOpening,
+    /// The ledger has another batch under one of their numbers.
+    Conflict,
 }
 
-/// Whether the first waiting batch opens an incarnation that the ledger does not have yet.
-pub fn is_before_opening(head: &SenderHead, unfinal: &[&Prepared]) -> bool {
-    unfinal
-        .first()
-        .is_some_and(|first| head.incarnation < first.incarnation && first.sequence == 1)
+/// Compares a head with the batches that are being sent.
+pub fn fit(head: &SenderHead, unfinal: &[&Prepared]) -> Fit {
+    let (Some(first), Some(last)) = (unfinal.first(), unfinal.last()) else {
+        return Fit::Fits;
+    };
+    let place = (head.incarnation, head.sequence);
+    let is_other =
+        |batch: &&Prepared| (batch.incarnation, batch.sequence) == place && batch.digest != head.digest;
+    if place > (last.incarnation, last.sequence) {
+        Fit::Above
+    } else if head.incarnation < first.incarnation && first.sequence == 1 && first.previous != head.digest {
+        Fit::OtherOpening
+    } else if unfinal.iter().any(is_other) {
+        Fit::Conflict
+    } else {
+        Fit::Fits
+    }
 }
 
 #[cfg(test)]
@@ -193,5 +206,15 @@ mod tests {
         let found = newest(vec![place(head(2, 1), None), place(head(1, 1), Some(head(1, 9)))]);
         assert_eq!(found, place(head(2, 1), None));
         assert_eq!(newest(Vec::new()), SenderPlace::default());
+    }
+
+    #[test]
+    fn a_waiting_batch_that_no_incarnation_could_follow_is_ignored() {
+        let place = |waiting| SenderPlace {
+            head: head(1, 1),
+            waiting: Some(waiting),
+        };
+        let found = newest(vec![place(head(u64::MAX, 1)), place(head(1, 2))]);
+        assert_eq!(found, place(head(1, 2)));
     }
 }

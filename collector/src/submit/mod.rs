@@ -14,7 +14,7 @@ mod proving;
 mod standing;
 
 pub use error::SubmitError;
-pub use head::{newest_place, settled_place};
+pub use head::{THE_REST, newest_place, settled_place, voting_actors};
 pub use outcome::Failure;
 pub use place::{Asks, Placed};
 pub use proving::Proven;
@@ -27,8 +27,9 @@ use answers::Unfinal;
 use e2l_client::{ClientError, LedgerClient, Outcome, SubmitStream, VerifyError};
 use e2l_identity::{CurrentIdentity, Identity};
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{Digest, SenderHead, Signer};
+use e2l_ledger::{SenderHead, Signer};
 use e2l_reader::{SenderPlace, learn_changes};
+use head::Fit;
 use peers::{Peers, is_final};
 use proving::{Owing, Proving};
 use standing::Refusal;
@@ -126,8 +127,10 @@ pub struct Submitter {
     hidden: BTreeMap<u64, BTreeSet<usize>>,
     client: LedgerClient,
     asks: Asks,
-    /// Digest of the last head that has made this collector ask most peers again.
-    asked_again_at: Option<Digest>,
+    /// Since when batches wait at the peer in use, and none was proven.
+    waiting_since: Instant,
+    /// Incarnation and number of the last batch that any peer has proven to be on the ledger.
+    highest_head: (u64, u64),
 }
 
 impl Submitter {
@@ -160,7 +163,8 @@ impl Submitter {
             hidden: BTreeMap::new(),
             client: client.clone(),
             asks,
-            asked_again_at: None,
+            waiting_since: Instant::now(),
+            highest_head: (0, 0),
         }
     }
 
@@ -178,6 +182,7 @@ impl Submitter {
                 return Ok(());
             };
             sleep_until(free).await;
+            self.waiting_since = Instant::now();
             match self.stream(peer).await {
                 Ended::Done => return Ok(()),
                 Ended::Return | Ended::NewIdentity | Ended::Renewed => {}
@@ -202,6 +207,9 @@ impl Submitter {
                         self.distrust(peer, &why);
                     }
                 }
+            }
+            if !self.is_idle() {
+                self.peers.has_wasted(peer, self.waiting_since.elapsed());
             }
             if let Err(error) = self.check_standing() {
                 self.wait_for_identity(error).await?;
@@ -292,11 +300,26 @@ impl Submitter {
         }
     }
 
-    fn proven(&mut self, peer: usize, proven: Proven) {
+    /// Tells the spool what is proven. `Some`: the proof shows that the spool is an older copy.
+    async fn proven(&mut self, peer: usize, proven: Proven) -> Option<Ended> {
+        // A head above the proven batches proves them only if it follows them, which is certain if this spool has signed it.
+        let is_sent = |unfinal: &Unfinal| unfinal.batch.digest == proven.head.digest;
+        if proven.last < proven.head.sequence && !self.unfinal.iter().any(is_sent) {
+            let place = SenderPlace {
+                head: proven.head.clone(),
+                waiting: None,
+            };
+            if let Some(ended) = self.compare_with_one(place).await {
+                return Some(ended);
+            }
+        }
+        self.note_head(&proven.head);
         self.peers.worked(peer);
+        self.waiting_since = Instant::now();
         self.hidden.clear();
         // Nobody listens only when the collector stops.
         let _ = self.progress.send(Progress::Proven(proven));
+        None
     }
 
     /// Stops when no peer is left that might take what is to be submitted.
@@ -365,11 +388,12 @@ impl Submitter {
             }
         }
         let back = self.peers.return_at(peer);
-        let mut heard = Instant::now();
-        loop {
+        let (mut heard, mut is_closed) = (Instant::now(), false);
+        while !(is_closed && self.is_idle()) {
+            let has_room = self.unfinal.len() < self.window && !self.proving.is_full();
             tokio::select! {
                 reply = stream.recv() => {
-                    heard = Instant::now();
+                    let unanswered = self.unfinal.len();
                     match reply {
                         Ok(Some((sequence, Outcome::Final(done)))) => {
                             if let Some(ended) = self.settle(sequence, &done) {
@@ -384,17 +408,26 @@ impl Submitter {
                         Ok(None) => return Ended::NextPeer("it ended the stream".to_owned(), None),
                         Err(error) => return Self::failed(error),
                     }
+                    // Other answers are no sign of life, or a peer could keep this collector with them.
+                    if self.unfinal.len() < unanswered {
+                        heard = Instant::now();
+                    }
                 }
                 proven = self.proving.next(self.peers.client(peer)) => match proven {
-                    Ok(proven) => self.proven(peer, proven),
+                    Ok(proven) => if let Some(ended) = self.proven(peer, proven).await {
+                        return ended;
+                    },
                     Err(owing) => return Self::owing(owing),
                 },
-                batch = self.batches.recv(), if self.unfinal.len() < self.window && !self.proving.is_full() => match batch {
+                batch = self.batches.recv(), if has_room && !is_closed => match batch {
                     Some(batch) if batch.incarnation <= self.given_up => {}
                     Some(mut batch) => {
                         Self::sign(&mut batch, &self.shown);
                         if self.unfinal.is_empty() {
                             heard = Instant::now();
+                        }
+                        if self.is_idle() {
+                            self.waiting_since = Instant::now();
                         }
                         let sent = send(&stream, &batch, &self.stats).await;
                         self.unfinal.push_back(Unfinal::new(batch));
@@ -402,9 +435,7 @@ impl Submitter {
                             return ended;
                         }
                     }
-                    None if self.is_idle() => return Ended::Done,
-                    // What is under way is still to be answered; without this the closed channel would spin.
-                    None => return self.finish(stream, peer).await,
+                    None => is_closed = true,
                 },
                 () = sleep_until(heard + SILENCE), if !self.unfinal.is_empty() => {
                     let why = format!("no answer for {} s", SILENCE.as_secs());
@@ -412,37 +443,6 @@ impl Submitter {
                 }
                 () = until(back) => return Ended::Return,
                 Ok(()) = self.identity.changed() => return Ended::NewIdentity,
-            }
-        }
-    }
-
-    /// Waits for the last answers; no more batches come.
-    async fn finish(&mut self, mut stream: SubmitStream, peer: usize) -> Ended {
-        while !self.is_idle() {
-            let answer = tokio::select! {
-                answer = tokio::time::timeout(SILENCE, stream.recv()), if !self.unfinal.is_empty() => answer,
-                proven = self.proving.next(self.peers.client(peer)) => match proven {
-                    Ok(proven) => {
-                        self.proven(peer, proven);
-                        continue;
-                    }
-                    Err(owing) => return Self::owing(owing),
-                },
-            };
-            match answer {
-                Ok(Ok(Some((sequence, Outcome::Final(done))))) => {
-                    if let Some(ended) = self.settle(sequence, &done) {
-                        return ended;
-                    }
-                }
-                Ok(Ok(Some((sequence, Outcome::Refusal(refusal))))) => {
-                    if let Some(ended) = self.refused(sequence, &refusal) {
-                        return ended;
-                    }
-                }
-                Ok(Ok(None)) => return Ended::NextPeer("it ended the stream".to_owned(), None),
-                Ok(Err(error)) => return Self::failed(error),
-                Err(_) => return Ended::NextPeer("it does not answer".to_owned(), None),
             }
         }
         Ended::Done
@@ -478,18 +478,21 @@ impl Submitter {
             }
         };
         let batches: Vec<&Prepared> = self.unfinal.iter().map(|unfinal| &unfinal.batch).collect();
-        match head::contradiction(&head, &batches) {
-            // A leader may have ordered a batch after this collector gave it up. Go on behind it, as after a restart.
-            Some(_)
-                if head::is_before_opening(&head, &batches) && self.asked_again_at != Some(head.digest) =>
-            {
-                (self.asks, self.asked_again_at) = (Asks::Most, Some(head.digest));
-                self.peers.is_behind(peer);
+        match head::fit(&head, &batches) {
+            Fit::Conflict => {
+                let why = format!(
+                    "the ledger holds another batch {} of incarnation {}",
+                    head.sequence, head.incarnation
+                );
+                return self.refused_by(peer, Refusal::Conflict(why));
             }
-            Some(why) => self.refused_by(peer, Refusal::Conflict(why)),
+            // This peer may be behind. Or a leader has ordered a batch after this collector gave it up: most peers know.
+            Fit::OtherOpening => self.asks = Asks::Most,
+            Fit::Above => self.asks = Asks::One,
             // It is behind, or its queue has lost what came before: another may know more, and it will itself.
-            None => self.peers.is_behind(peer),
+            Fit::Fits => {}
         }
+        self.peers.is_behind(peer);
     }
 }
 

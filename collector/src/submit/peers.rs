@@ -1,5 +1,6 @@
 //! Which peer to use: the preferred one unless it failed a moment ago.
 
+use super::SILENCE;
 use super::standing::{Refusal, Standings};
 use crate::backoff::Backoff;
 use e2l_client::{ClientError, LedgerClient};
@@ -17,6 +18,10 @@ struct Peer {
     rest: Backoff,
     refusal_rest: Backoff,
     until: Instant,
+    /// How long batches have waited at it in vain.
+    wasted: Duration,
+    /// Until then it is used only if all others rest, or are avoided for longer.
+    avoided_until: Instant,
 }
 
 /// The peers, in order of preference.
@@ -35,6 +40,8 @@ impl Peers {
                 rest: Backoff::new(REST.0, REST.1),
                 refusal_rest: Backoff::new(REFUSAL_REST.0, REFUSAL_REST.1),
                 until: Instant::now(),
+                wasted: Duration::ZERO,
+                avoided_until: Instant::now(),
             })
         });
         let all: Vec<Peer> = peers.collect();
@@ -42,15 +49,23 @@ impl Peers {
         Self { all, standings }
     }
 
-    /// The first that does not rest, or the one that rests shortest, and until when.
+    /// The peer to use next, and until when it rests. Peers that do not rest come first, and among them those that are not avoided.
     pub fn choose(&self) -> Option<(usize, Instant)> {
         let now = Instant::now();
-        let peers = self
-            .all
-            .iter()
-            .enumerate()
-            .map(|(index, peer)| (index, peer.until));
-        peers.min_by_key(|(index, until)| ((*until).max(now), *index))
+        let peers = self.all.iter().enumerate();
+        let best = peers.min_by_key(|(_, peer)| (peer.until.max(now), peer.avoided_until.max(now)));
+        best.map(|(index, peer)| (index, peer.until))
+    }
+
+    /// Batches have waited at a peer for this time, and none was proven. When that adds up to [`SILENCE`], the peer is avoided until
+    /// all others have had as much time. So a peer that proves nothing cannot keep this collector from the others.
+    pub fn has_wasted(&mut self, index: usize, time: Duration) {
+        let round = SILENCE.saturating_mul(u32::try_from(self.all.len()).unwrap_or(u32::MAX));
+        let peer = &mut self.all[index];
+        peer.wasted += time;
+        if peer.wasted >= SILENCE {
+            (peer.wasted, peer.avoided_until) = (Duration::ZERO, Instant::now() + round);
+        }
     }
 
     /// A client of that peer alone.
@@ -98,6 +113,7 @@ impl Peers {
         peer.rest.reset();
         peer.refusal_rest.reset();
         peer.until = Instant::now();
+        (peer.wasted, peer.avoided_until) = (Duration::ZERO, peer.until);
         self.standings.accepted();
     }
 
@@ -125,7 +141,13 @@ impl Peers {
 
     /// When the preferred peer may be tried again, if another is in use.
     pub fn return_at(&self, used: usize) -> Option<Instant> {
-        (used > 0).then(|| self.all[0].until.max(Instant::now() + REST.1))
+        let preferred = self.all.first().filter(|_| used > 0)?;
+        Some(
+            preferred
+                .until
+                .max(preferred.avoided_until)
+                .max(Instant::now() + REST.1),
+        )
     }
 
     fn rest(&mut self, index: usize, least: Option<Duration>) {

@@ -5,6 +5,7 @@ use super::head::{LOOK, on_its_way_until};
 use super::peers::is_final;
 use super::{Ended, Progress, Refusal, SubmitError, Submitter, newest_place};
 use e2l_client::VerifyError;
+use e2l_ledger::SenderHead;
 use e2l_reader::SenderPlace;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
@@ -48,12 +49,26 @@ impl Submitter {
         Ok(())
     }
 
-    /// `None` when the collector stops.
+    /// Where most peers say that the collector stands; `None` when the collector stops.
     pub(super) async fn ask_for_newest(&mut self) -> Result<Option<SenderPlace>, SubmitError> {
-        tokio::select! {
-            asked = newest_place(&self.client, &self.anchor, self.proving.sender()) => asked.map(Some),
-            () = self.progress.closed() => Ok(None),
+        loop {
+            let place = tokio::select! {
+                asked = newest_place(&self.client, &self.anchor, self.proving.sender()) => asked?,
+                () = self.progress.closed() => return Ok(None),
+            };
+            // A liar and a peer that is behind are a majority too.
+            if self.note_head(&place.head) {
+                return Ok(Some(place));
+            }
+            sleep(LOOK).await;
         }
+    }
+
+    /// Remembers a proven head. Returns false if a later one was proven before.
+    pub(super) fn note_head(&mut self, head: &SenderHead) -> bool {
+        let place = (head.incarnation, head.sequence);
+        self.highest_head = self.highest_head.max(place);
+        self.highest_head == place
     }
 
     /// Before anything is sent on a new connection. `Some`: nothing is to be sent now.
@@ -63,14 +78,19 @@ impl Submitter {
         }
         let verifier = self.proving.verifier(self.peers.client(peer));
         match verifier.sender_place(self.proving.sender()).await {
-            Ok(place) => match self.compare(place, false).await {
-                Ok(is_given_up) => {
-                    self.asks = Asks::Nobody;
-                    is_given_up.then_some(Ended::Renewed)
-                }
-                Err(error) => Some(Ended::NextPeer(error.to_string(), None)),
-            },
+            Ok(place) => self.compare_with_one(place).await,
             Err(VerifyError::Client(error)) if is_final(&error) => Some(Ended::Refused(Refusal::of(&error))),
+            Err(error) => Some(Ended::NextPeer(error.to_string(), None)),
+        }
+    }
+
+    /// Compares the spool with the place that one peer has proven. `Some`: nothing is to be sent now.
+    pub(super) async fn compare_with_one(&mut self, place: SenderPlace) -> Option<Ended> {
+        match self.compare(place, false).await {
+            Ok(is_given_up) => {
+                self.asks = Asks::Nobody;
+                is_given_up.then_some(Ended::Renewed)
+            }
             Err(error) => Some(Ended::NextPeer(error.to_string(), None)),
         }
     }

@@ -54,8 +54,8 @@ pub struct Proven {
     pub events: u64,
     /// Those that were not executed, in order.
     pub failures: Vec<Failure>,
-    /// Calls of this collector that have failed up to there, of all incarnations.
-    pub failed: u64,
+    /// The place on the ledger that proves them. It may lie above the last of them.
+    pub head: SenderHead,
 }
 
 /// See the module.
@@ -167,7 +167,7 @@ impl Proving {
                     Covered::All(proven) => {
                         self.owed_since = None;
                         self.due = Instant::now() + EVERY;
-                        self.failed = proven.failed;
+                        self.failed = proven.head.failed;
                         return Ok(proven);
                     }
                     Covered::Not(why) => self.owe(Owing::Lie(why))?,
@@ -238,7 +238,7 @@ fn cover(batches: &mut VecDeque<Called>, failed: u64, head: &SenderHead) -> Resu
         last,
         events,
         failures,
-        failed: head.failed,
+        head: head.clone(),
     }))
 }
 

@@ -165,6 +165,11 @@ pub trait Application: Send + Sync + 'static {
     /// Whether the block of a height was made from this payload.
     fn is_proposal_of(&self, height: u64, payload: &[u8]) -> bool;
 
+    /// Whether this node has acknowledged this payload as its next block, and has not executed it. That happens only at a crash.
+    fn has_acknowledged(&self, _payload: &[u8]) -> bool {
+        false
+    }
+
     /// Stores a marker that no applied entry has brought. Durable when it is done.
     ///
     /// # Errors

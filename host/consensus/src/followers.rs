@@ -16,8 +16,8 @@ const DOUBT: Duration = Duration::from_secs(10);
 struct Follower {
     /// When it last followed, and by which vote.
     followed: Option<(Vote<u64>, Instant)>,
-    /// Since when it names a later vote.
-    dissents: Option<Instant>,
+    /// Since when it names a later vote, and by which vote this node leads.
+    dissents: Option<(Vote<u64>, Instant)>,
     /// Since when it takes none of the entries that it is sent, and by which vote they are sent.
     refuses: Option<(Vote<u64>, Instant)>,
     /// Since when it takes no message at all, not even a heartbeat, and by which vote they are sent.
@@ -128,13 +128,9 @@ impl Followers {
         if 2 * voters.intersection(&follow).count() <= voters.len() {
             return true;
         }
-        let dissenter = nodes.entry(node).or_default();
-        let since = *dissenter.dissents.get_or_insert(now);
-        if now.saturating_duration_since(since) < DOUBT {
-            return false;
-        }
-        dissenter.dissents = None;
-        true
+        let dissents = &mut nodes.entry(node).or_default().dissents;
+        let (_, since) = *dissents.insert(dissents.filter(|(by, _)| by == vote).unwrap_or((*vote, now)));
+        now.saturating_duration_since(since) >= DOUBT
     }
 }
 
@@ -168,14 +164,20 @@ mod tests {
             "nobody else follows"
         );
         // Node 2 follows all the time, and node 3 dissents all the time.
-        let believed = (0..60).filter(|second| {
-            let now = start + Duration::from_secs(*second);
-            followers.follows(2, &vote, now);
-            followers.believes(3, &vote, &voters, now)
-        });
-        let believed: Vec<u64> = believed.collect();
-        assert_eq!(believed, [10, 21, 32, 43, 54], "the wait does not grow");
+        let is_believed = |vote: &Vote<u64>, second: u64| {
+            let now = start + Duration::from_secs(second);
+            followers.follows(2, vote, now);
+            followers.believes(3, vote, &voters, now)
+        };
+        let earlier = Vote::new_committed(1, 1);
+        assert_eq!(
+            [0, 9, 10, 11].map(|at| is_believed(&earlier, at)),
+            [false, false, true, true]
+        );
+        let again = [12, 21, 22].map(|at| is_believed(&vote, at));
+        assert_eq!(again, [false, false, true], "each lead has the same wait");
         let later = start + Duration::from_secs(60);
+        followers.follows(3, &vote, later);
         assert!(followers.believes(3, &vote, &voters, later), "node 2 is silent");
         followers.follows(2, &Vote::new_committed(2, 1), later);
         assert!(

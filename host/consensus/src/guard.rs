@@ -101,6 +101,11 @@ impl Guard {
         }
     }
 
+    /// The leaders whose messages are refused.
+    pub(crate) fn refused(&self) -> &RefusedLeaders {
+        &self.refused
+    }
+
     fn electorates(&self) -> Electorates {
         Electorates(self.application.electorates())
     }
@@ -319,7 +324,7 @@ impl Guard {
     }
 
     fn check_heard(&self, leader: u64, term: u64) -> Result<(), HandleError> {
-        if self.refused.has(leader, term, Instant::now()) {
+        if self.refused.refuses(leader, term, Instant::now()) {
             return Err(HandleError::RefusedLeader { leader, term });
         }
         Ok(())

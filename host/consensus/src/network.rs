@@ -221,8 +221,11 @@ impl Connection {
         request: &AppendEntriesRequest<TypeConfig>,
     ) -> Result<AppendEntriesResponse<u64>, CallError> {
         let call = async {
-            if self.needs_heartbeat && !request.entries.is_empty() {
-                self.heartbeat(request.vote).await?;
+            if self.needs_heartbeat
+                && !request.entries.is_empty()
+                && let later @ AppendEntriesResponse::HigherVote(_) = self.heartbeat(request.vote).await?
+            {
+                return Ok(later);
             }
             self.append(request).await
         };

@@ -11,7 +11,7 @@ use crate::followers::Followers;
 use crate::guard::Guard;
 use crate::instance::{Instance, Lasting};
 use crate::leadership::{Leadership, RaftRole};
-use crate::log_standing::step_down;
+use crate::log_standing::{forget_commit_above, step_down};
 use crate::members::Members;
 use crate::network::Network;
 use crate::options::RaftOptions;
@@ -96,6 +96,8 @@ impl RaftNode {
             .map_err(|error| ConsensusError::Settings(error.to_string()))?;
         let log = RaftLog::open(&options.dir)?;
         step_down(&log, options.node_id)?;
+        let newest = application.newest_block().ordered.index;
+        forget_commit_above(&log, newest, |payload| application.has_acknowledged(payload))?;
         log.note_height(options.height)?;
         let [lease, shortest] =
             [options.election_timeout_max_ms, options.election_timeout_min_ms].map(Duration::from_millis);

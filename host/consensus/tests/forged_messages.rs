@@ -676,3 +676,13 @@ async fn a_leader_sends_a_few_hundred_entries_at_once_at_most() {
     let error = Follower::new().await.refused(&request).await;
     assert!(matches!(error, HandleError::TooMany(996)), "{error}");
 }
+
+/// Otherwise the node could be elected in a term between the two while it judges, and the verdict would be about another log.
+#[tokio::test]
+async fn a_later_leaders_vote_is_adopted_before_its_entries_are_judged() {
+    let follower = Follower::new().await;
+    let with_gap = append(3, Some(log_id(1, 1, 3)), vec![proposal(3, 5, "next")], None);
+    follower.refused(&with_gap).await;
+    let answer = follower.append(&Follower::heartbeat(1)).await.unwrap();
+    assert_eq!(answer, AppendEntriesResponse::HigherVote(with_gap.vote));
+}

@@ -4,9 +4,9 @@
 use crate::support;
 
 use bytes::Bytes;
-use e2l_consensus::Electorate;
 use e2l_consensus::conformance::encode;
-use openraft::raft::AppendEntriesResponse;
+use e2l_consensus::{Electorate, MessageKind};
+use openraft::raft::{AppendEntriesResponse, VoteRequest};
 use openraft::{CommittedLeaderId, LogId, Vote};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -343,4 +343,34 @@ async fn a_leader_gives_up_entries_that_the_only_other_node_refuses() {
     group.node(leader).rewind().await;
     propose_all(&group, 1..2).await;
     assert!(is_in_order(&group.agreed(2).await));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_has_voted_in_a_later_term_than_a_new_leaders_takes_part_again() {
+    const LATER: u64 = 1000;
+    let mut group = Group::found().await;
+    let first = group.leader().await;
+    let others: Vec<u64> = group.ids().into_iter().filter(|id| *id != first).collect();
+    let (outsider, liar) = (others[0], others[1]);
+    for other in [first, liar] {
+        group.wires.cut((outsider, other), true);
+    }
+    let last = LogId::new(CommittedLeaderId::new(LATER - 1, liar), 9);
+    let request = Bytes::from(encode(&VoteRequest::new(Vote::new(LATER, liar), Some(last))).unwrap());
+    support::eventually("it votes in the later term", || async {
+        let node = group.node(outsider);
+        node.handle(liar, liar, MessageKind::Vote, request.clone())
+            .await
+            .unwrap();
+        node.leadership().borrow().term == LATER
+    })
+    .await;
+    // The next leader has entries for it from the start, and has never reached it.
+    group.stop(first).await;
+    group.start(first).await;
+    propose_all(&group, 0..1).await;
+    for other in [first, liar] {
+        group.wires.cut((outsider, other), false);
+    }
+    group.agreed(1).await;
 }

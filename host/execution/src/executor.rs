@@ -133,11 +133,7 @@ impl Executor {
         after: Option<&StateKey>,
         limit: usize,
     ) -> Result<Option<StateKey>, ExecutionError> {
-        let first = after.map_or_else(
-            || StateKey::from_bytes(Vec::new()),
-            |after| StateKey::from_bytes([after.as_bytes(), &[0]].concat()),
-        );
-        let pairs = view.scan(&first, &StateKey::from_bytes(vec![u8::MAX]), limit)?;
+        let pairs = view.next_state(after, limit)?;
         let height = view.height();
         for (key, value) in &pairs {
             self.check_values(height, [(key, &Some(Domain::Value.hash(value)))])?;

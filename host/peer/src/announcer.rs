@@ -71,8 +71,8 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
                 told.evidence += passed_on;
                 told.applied = reply.applied_height;
                 hear(&node, &link, &reply);
-                // New votes go out at once, together with all that came up meanwhile.
-                if node.votes.since(told.votes).votes.is_empty() {
+                // New votes and further evidence go out at once.
+                if node.votes.since(told.votes).votes.is_empty() && passed_on == 0 {
                     let _ = tokio::time::timeout(IDLE, newest.changed()).await;
                 }
             }

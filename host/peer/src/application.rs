@@ -13,7 +13,7 @@ use crate::links::Links;
 use crate::node::{Executed, Node};
 use crate::proposal_budget::{Charge, Progress, ProposalBudgets};
 use crate::proposal_cache::Kept;
-use crate::unfinal::{FullPile, check_pile};
+use crate::unfinal::{FullPile, check_pile, peers_of_actor};
 use e2l_consensus::{
     Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal, Retry,
     SnapshotPoint,
@@ -54,7 +54,7 @@ fn comes_next(header: &ProposalHeader, newest: u64) -> bool {
     header.height == newest.saturating_add(1)
 }
 
-/// Executes committed entries, each proposal after the other peers were asked about it.
+/// Executes committed entries, each proposal after the other peers were asked about it. It may never return once the peer is stopping.
 ///
 /// # Errors
 /// The store or the engine failed.
@@ -68,6 +68,8 @@ pub(crate) async fn execute(
         let executed = chain.run(move |chain| chain.apply(entries));
         match executed.await.map_err(|_| ChainError::Stopped)?? {
             None => return Ok(Applied::All),
+            // The rest is executed after the next start.
+            Some(_) if node.stopping.has_begun() => return std::future::pending().await,
             Some(rest) if contested == Some(rest.first) => return Ok(Applied::Contested),
             Some(rest) => entries = rest.entries,
         }
@@ -148,7 +150,15 @@ impl LedgerApplication {
             block: self.node.newest().ordered.index,
             applied: entry.applied,
         };
-        if self.budgets.has_room(leader, charge, progress, Instant::now()) {
+        // All peers of one actor share a budget, or each replacement would bring a new one.
+        let first_peer = peers_of_actor(&self.node, leader)
+            .first()
+            .copied()
+            .unwrap_or(leader);
+        if self
+            .budgets
+            .has_room(first_peer, charge, progress, Instant::now())
+        {
             return Ok(());
         }
         Err(early(
@@ -350,6 +360,13 @@ impl Application for LedgerApplication {
             })?;
         }
         Ok(())
+    }
+
+    fn has_acknowledged(&self, payload: &[u8]) -> bool {
+        PackedProposal::decode(payload).is_ok_and(|PackedProposal { header, .. }| {
+            comes_next(&header, self.node.newest().header.height)
+                && self.node.store.signed().ack == Some((header.height, header.digest()))
+        })
     }
 
     fn contradiction(&self, held: &[u8], sent: &[u8]) {

@@ -224,13 +224,9 @@ pub(crate) async fn fetch_up_to(
             }
             keep_endorsements(node, &proof)?;
             taken += 1;
-            match chain.run(move |chain| chain.import(block)).await {
-                Ok(Ok(())) => {}
-                Ok(Err(ChainError::Foreign { height, why })) => {
-                    return Ok(Err(format!("block {height}: {why}")));
-                }
-                Ok(Err(error)) => return Err(error),
-                Err(_) => return Err(ChainError::Stopped),
+            match chain.import(block).await {
+                Err(ChainError::Foreign { height, why }) => return Ok(Err(format!("block {height}: {why}"))),
+                imported => imported?,
             }
             if is_overtaken {
                 return Ok(Err("others send blocks sooner".to_owned()));

@@ -127,7 +127,8 @@ impl Chain {
         })
     }
 
-    /// Executes committed entries in order. Stops before the first valid proposal that the cross-check has not cleared.
+    /// Executes committed entries in order. Stops before the first valid proposal that the cross-check has not cleared, and before
+    /// any when the peer is stopping.
     ///
     /// # Errors
     /// The store or the engine failed; the peer must stop.
@@ -136,7 +137,10 @@ impl Chain {
         while let Some(entry) = entries.next() {
             let valid = self.valid_proposal(&entry)?;
             let digest = valid.as_ref().map(|valid| valid.proposal.header.digest());
-            if let Some(first) = digest.filter(|digest| !self.node.intentions.is_cleared(digest)) {
+            // Other peers take a closed port for a peer that executes nothing.
+            let may_execute =
+                |digest| self.node.intentions.is_cleared(digest) && !self.node.stopping.has_begun();
+            if let Some(first) = digest.as_ref().filter(|digest| !may_execute(digest)).copied() {
                 let entries = [entry].into_iter().chain(entries).collect();
                 unchecked = Some(Unchecked { first, entries });
                 break;

@@ -2,6 +2,7 @@
 
 use crate::chain::{Chain, ChainError};
 use e2l_client::Thread;
+use e2l_ledger::Block;
 use std::sync::{Arc, mpsc};
 use tokio::sync::{Semaphore, oneshot};
 
@@ -15,6 +16,8 @@ type Job = Box<dyn FnOnce(&mut Chain) + Send>;
 pub struct ChainThread {
     jobs: mpsc::Sender<Job>,
     questions: Arc<Semaphore>,
+    /// The one place for a fetched block.
+    import: Arc<Semaphore>,
 }
 
 impl ChainThread {
@@ -35,6 +38,7 @@ impl ChainThread {
         Ok(Self {
             jobs,
             questions: Arc::new(Semaphore::new(QUESTIONS)),
+            import: Arc::new(Semaphore::new(1)),
         })
     }
 
@@ -62,6 +66,19 @@ impl ChainThread {
         let answer = answer.await;
         drop(asked);
         answer.map_err(|_| ChainError::Stopped)?
+    }
+
+    /// Executes a fetched block. Only one is queued at a time, so fetches that are cancelled leave no pile of blocks behind.
+    ///
+    /// # Errors
+    /// [`ChainError::Stopped`], or as [`Chain::import`].
+    pub async fn import(&self, block: Block) -> Result<(), ChainError> {
+        let place = self.import.clone().acquire_owned().await;
+        let imported = self.run(move |chain| {
+            let _until_executed = place;
+            chain.import(block)
+        });
+        imported.await.map_err(|_| ChainError::Stopped)?
     }
 
     /// Runs `work` on the thread after all that was sent before.

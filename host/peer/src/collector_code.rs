@@ -1,12 +1,15 @@
 //! What collectors record by, with proof that the actors have approved it.
 
+use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
 use crate::node::Node;
 use crate::proofs::{self, NoProof};
 use crate::soundness::{Unsound, sound_block};
+use e2l_client::blocking;
 use e2l_ledger::governance::{ProposalRecord, ProposalStatus, decided_by};
 use e2l_ledger::proof::{CollectorApproval, StateValueProof, last_collector_change};
 use e2l_ledger::{COLLECTOR, Canonical, ChaincodeDefinition, Digest, Envelope, StateKey};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// See the module.
@@ -39,22 +42,43 @@ async fn approval(
     from_height: u64,
     component: Option<Digest>,
 ) -> Result<Option<CollectorApproval>, Unsound> {
-    for id in decided_at(node, from_height.saturating_sub(1))? {
-        let record = proofs::state_value(node, chain, StateKey::proposal(&id)).await?;
-        let Some(Ok(proposal)) = record.value.as_deref().map(ProposalRecord::decode) else {
-            continue;
-        };
-        let is_it = proposal.outcome == ProposalStatus::Active { from_height }
-            && proposal.proposal.collector() == Some(component);
-        if is_it {
-            return with_receipts(node, &proposal, record).map(Some);
+    let reader = node.clone();
+    let deciding = blocking(move || deciding_proposal(&reader, from_height, component));
+    let Some(id) = deciding.await.map_err(|_| ChainError::Stopped)?? else {
+        return Ok(None);
+    };
+    let record = proofs::state_value(node, chain, StateKey::proposal(&id)).await?;
+    let Some(Ok(proposal)) = record.value.as_deref().map(ProposalRecord::decode) else {
+        return Ok(None);
+    };
+    let node = node.clone();
+    let approval = blocking(move || with_receipts(&node, &proposal, record));
+    approval.await.map_err(|_| ChainError::Stopped)?.map(Some)
+}
+
+/// The proposal that has brought this component into force. Nothing is proven here, because a proof waits for a final block, and a
+/// leader can put a thousand refused approvals beside the true one.
+fn deciding_proposal(
+    node: &Node,
+    from_height: u64,
+    component: Option<Digest>,
+) -> Result<Option<Digest>, Unsound> {
+    let approved = decided_at(node, from_height.saturating_sub(1))?;
+    let newest = node.newest();
+    for id in approved {
+        let record = newest.view.get(&StateKey::proposal(&id))?;
+        if let Some(Ok(record)) = record.as_deref().map(ProposalRecord::decode)
+            && record.outcome == (ProposalStatus::Active { from_height })
+            && record.proposal.collector() == Some(component)
+        {
+            return Ok(Some(id));
         }
     }
     Ok(None)
 }
 
 /// Proposals that a block's calls have approved.
-fn decided_at(node: &Node, height: u64) -> Result<Vec<Digest>, Unsound> {
+fn decided_at(node: &Node, height: u64) -> Result<BTreeSet<Digest>, Unsound> {
     let Some((block, _)) = sound_block(node, height)? else {
         return Err(NoProof::NotFinal(height).into());
     };

@@ -7,6 +7,8 @@ use e2l_ledger::{Canonical, Domain, Member, Role};
 use e2l_store::{LedgerStore, StoreError};
 use parking_lot::Mutex;
 
+/// Bytes of evidence that fill a message. Votes travel with it, and a liar can pad each piece against itself to 17 KB.
+const MESSAGE_BYTES: usize = 8 << 10;
 /// Pieces kept about one member: one is enough to act on, and a liar must not fill the disk.
 const MAX_PER_MEMBER: usize = 16;
 /// Pieces kept about all members of one actor, which can make as many as it likes.
@@ -132,10 +134,14 @@ impl EvidenceBook {
         }
     }
 
-    /// At most `limit` pieces after the first `told`.
+    /// The pieces for the next message: at most `limit` after the first `told`. They end with the one that fills [`MESSAGE_BYTES`].
     pub fn after(&self, told: usize, limit: usize) -> Vec<Bytes> {
-        let pieces = self.pieces.lock();
-        let more = pieces.iter().skip(told).take(limit);
+        let (pieces, mut bytes) = (self.pieces.lock(), 0);
+        let more = pieces.iter().skip(told).take(limit).take_while(|piece| {
+            let has_room = bytes < MESSAGE_BYTES;
+            bytes += piece.bytes.len();
+            has_room
+        });
         more.map(|piece| piece.bytes.clone()).collect()
     }
 
@@ -196,6 +202,22 @@ mod tests {
             all.ends_with("and 125 more contradictions of liar's members"),
             "{all}"
         );
+    }
+
+    #[test]
+    fn padded_pieces_are_passed_on_one_at_a_time() {
+        let book = EvidenceBook::default();
+        for number in 0..3 {
+            let bytes = vec![0; 17 << 10].into();
+            assert!(kept(
+                &book,
+                Piece {
+                    bytes,
+                    ..piece("liar", "one", number)
+                }
+            ));
+        }
+        assert_eq!([0, 2, 3].map(|told| book.after(told, 16).len()), [1, 1, 0]);
     }
 
     #[test]

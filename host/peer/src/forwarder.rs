@@ -1,7 +1,7 @@
 //! Sends what this peer has taken to the leader, in order, and again to the next leader. A leader that does not reach this peer
 //! can still be reached from here: the others say who it is.
 
-use crate::admission::{Brought, QUOTA_RETRY_MS, check};
+use crate::admission::QUOTA_RETRY_MS;
 use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::outlook::named_by_others;
@@ -143,6 +143,7 @@ async fn forward_some(
             return false;
         }
     };
+    let is_complete = reply.outcomes.len() >= waiting.len();
     // What follows a batch that was not taken cannot be taken either; other senders are not held up.
     let mut held_up: HashSet<Member> = HashSet::new();
     gaps.retain(|_, since| since.elapsed() < TAKEN_FOR);
@@ -175,31 +176,23 @@ async fn forward_some(
             }
             _ => {
                 gaps.remove(sender);
-                refuse(node, pooled, &own_verdict(node, pooled, &outcome));
+                refuse(node, pooled, &send_again(&outcome));
                 held_up.insert(sender.clone());
             }
         }
     }
-    held_up.is_empty()
+    is_complete && held_up.is_empty()
 }
 
-/// What this peer says of an envelope that the leader refuses. A leader may lie: a collector that believed it would give up. What is wrong with an
-/// envelope this peer finds itself, now or when it has executed more.
-fn own_verdict(node: &Node, pooled: &Pooled, leaders: &Refusal) -> Refusal {
-    let brought = Brought::Packed(pooled.packed().encode().into());
-    let Err(own) = check(node, &brought, pooled.certificate.clone()) else {
-        return Refusal {
-            retry_after_ms: AGAIN_MS,
-            ..refusal(
-                Reason::Unavailable,
-                format!(
-                    "the leader refuses it, and this peer sees no reason: {}",
-                    leaders.message
-                ),
-            )
-        };
-    };
-    own
+/// What the senders of an envelope are told when the leader refuses it: to send it again, so that this peer judges it anew.
+///
+/// It is never a final refusal. The leader may lie, and a sender may have signed the envelope again with a newer certificate.
+fn send_again(leaders: &Refusal) -> Refusal {
+    let why = format!("the leader refuses it: {}", leaders.message);
+    Refusal {
+        retry_after_ms: AGAIN_MS,
+        ..refusal(Reason::Unavailable, why)
+    }
 }
 
 /// Since when the leader lacks what comes before this sender's batch.

@@ -61,7 +61,7 @@ impl LeaderBlocks {
     ) -> Result<(), ChainError> {
         // As with every fetched block, Raft's place stays where it is.
         let marker = node.store.tip()?.raft_applied.unwrap_or_default();
-        let (began, stopping) = (Instant::now(), node.stopping.begun());
+        let began = Instant::now();
         loop {
             let before = node.newest().header.height;
             let entries = self.run.drain(..).map(|(ordered, proposal)| Committed {
@@ -72,7 +72,8 @@ impl LeaderBlocks {
             let entries = entries.collect();
             node.intentions.withdraw(before);
             execute((node, links, chain), entries, Vec::new()).await?;
-            if node.newest().header.height == before || began.elapsed() >= TAKING || *stopping.borrow() {
+            if node.newest().header.height == before || began.elapsed() >= TAKING || node.stopping.has_begun()
+            {
                 return Ok(());
             }
             // Whatever ends the run, the blocks that have come are executed.

@@ -62,6 +62,7 @@ mod leader_blocks;
 mod left_out;
 mod link;
 mod links;
+mod log_references;
 mod log_roots;
 mod lone_dispute;
 mod long_proofs;

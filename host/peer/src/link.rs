@@ -15,7 +15,7 @@ use e2l_ledger::{ActorConfig, PeerConfig, StateKey};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
@@ -25,6 +25,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 const SLOWEST_LINE: usize = 32 << 10;
 /// Bytes a second that must come of a block: several answers may share a line.
 const HARDLY_ANYTHING: u64 = 8 << 10;
+/// Longest time that an answer other than a block may take to arrive.
+const LONG_ANSWER: Duration = Duration::from_secs(30);
 /// How long a peer that was slow is asked last.
 const SLOW_FOR: Duration = Duration::from_secs(600);
 /// Messages between Raft nodes up to this size go with those that must not wait.
@@ -35,10 +37,10 @@ const MAX_SHORT_ANSWER: usize = 64 << 10;
 /// Longest wait until what was submitted is final.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Between two attempts to move to a new connection.
+/// Pause between two attempts to move to new connections.
 const RENEWAL_PAUSE: Duration = Duration::from_millis(250);
-/// How many there are.
-const RENEWAL_TRIES: u32 = 240;
+/// Longest time of one such attempt. It includes the handshakes.
+const RENEWAL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Longest wait for the answer to a message of so many bytes.
 fn patience(bytes: usize) -> Duration {
@@ -79,10 +81,15 @@ pub struct Link {
     /// How the connection for large messages is opened.
     bulk: Target,
     lines: watch::Sender<Lines>,
+    /// Notified when this peer has a new certificate.
+    renewal: Notify,
+    /// The votes for this peer that the other one has taken last.
+    shown_election: Mutex<Vec<Bytes>>,
     /// When it last let somebody wait for a block.
     slow: Mutex<Option<Instant>>,
-    /// Runs this connection for cross-checks alone. On a shared thread one peer could keep the others' answers from being read.
-    _thread: Threads,
+    /// One thread runs the connection for cross-checks, and one the other two. On a shared thread one peer could keep the others'
+    /// answers from being read.
+    _threads: [Threads; 2],
 }
 
 impl Link {
@@ -91,8 +98,9 @@ impl Link {
     /// # Errors
     /// The system gives no thread.
     pub fn to(actor: &ActorConfig, peer: &PeerConfig, target: Target) -> std::io::Result<Self> {
-        let thread = Threads::one("ask-urgent")?;
-        let urgent = target.clone().for_urgent_calls(&thread);
+        let threads = [Threads::one("ask-urgent")?, Threads::one("ask")?];
+        let urgent = target.clone().for_urgent_calls().running_on(&threads[0]);
+        let target = target.running_on(&threads[1]);
         let bulk = target.clone().for_large_messages();
         Ok(Self {
             actor: actor.name.clone(),
@@ -101,8 +109,10 @@ impl Link {
             target,
             urgent,
             bulk,
+            renewal: Notify::new(),
+            shown_election: Mutex::default(),
             slow: Mutex::default(),
-            _thread: thread,
+            _threads: threads,
         })
     }
 
@@ -131,29 +141,32 @@ impl Link {
         self.lines.subscribe()
     }
 
-    /// Moves to new connections, which show this peer's new certificate, once the other side answers there: it may still
-    /// have to execute the block from which on it trusts it. Calls under way end on the old ones.
-    pub async fn renew(self: Arc<Self>) {
-        for _ in 0..RENEWAL_TRIES {
-            let lines = Lines::to(&self.urgent, &self.target, &self.bulk);
-            let (mut quick, mut urgent) = (peering(&lines.quick), with_short_answers(&lines.urgent));
-            let answer = tokio::try_join!(
-                within(CALL_TIMEOUT, quick.standing(StandingRequest {})),
-                within(CALL_TIMEOUT, urgent.cross_check(CrossCheckRequest::default())),
-            );
-            match answer {
-                Ok(_) => {
-                    self.lines.send_replace(lines);
-                    return;
-                }
-                Err(status) => {
-                    tracing::debug!(peer = %self.actor, status = %status.message(), "no new connection yet");
-                }
+    /// Asks [`keep_renewed`](Self::keep_renewed) to move to new connections, which show this peer's new certificate.
+    pub fn renew(&self) {
+        self.renewal.notify_one();
+    }
+
+    /// Moves to new connections whenever that is asked for, as soon as the other side answers on them. It may first have to execute the
+    /// block that makes it trust the new certificate. Calls under way end on the old connections. It never returns.
+    pub async fn keep_renewed(self: Arc<Self>) {
+        loop {
+            self.renewal.notified().await;
+            while let Err(status) = self.reconnect().await {
+                tracing::debug!(peer = %self.actor, status = %status.message(), "no new connection yet");
+                tokio::time::sleep(RENEWAL_PAUSE).await;
             }
-            tokio::time::sleep(RENEWAL_PAUSE).await;
         }
-        // It is away: when it is back, whatever connects shows the new certificate.
-        tracing::debug!(peer = %self.actor, "the old connection stays until it breaks");
+    }
+
+    async fn reconnect(&self) -> Result<(), Status> {
+        let lines = Lines::to(&self.urgent, &self.target, &self.bulk);
+        let (mut quick, mut urgent) = (peering(&lines.quick), with_short_answers(&lines.urgent));
+        tokio::try_join!(
+            within(RENEWAL_TIMEOUT, quick.standing(StandingRequest {})),
+            within(RENEWAL_TIMEOUT, urgent.cross_check(CrossCheckRequest::default())),
+        )?;
+        self.lines.send_replace(lines);
+        Ok(())
     }
 
     fn urgent(&self) -> PeeringClient<Channel> {
@@ -196,17 +209,29 @@ impl Link {
         Ok(Announcements { requests, replies })
     }
 
-    /// Sends a message of one Raft node to another, and waits at most `limit` for its answer.
+    /// Sends a message of one Raft node to another, and waits at most `limit` for its answer. An election that the peer has taken
+    /// is left out: it keeps the last one, and a liar's vote can have 8 KB.
     ///
     /// # Errors
     /// No link, or the other side refuses.
-    pub async fn raft(&self, request: RaftRequest, limit: Duration) -> Result<RaftReply, Status> {
+    pub async fn raft(&self, mut request: RaftRequest, limit: Duration) -> Result<RaftReply, Status> {
         let mut stub = if request.body.len() <= SMALL_MESSAGE {
             self.quick()
         } else {
             self.bulk()
         };
-        within(limit, stub.raft(request)).await
+        if *self.shown_election.lock() == request.election {
+            request.election.clear();
+        }
+        let election = request.election.clone();
+        let answer = within(limit, stub.raft(request)).await;
+        match &answer {
+            Ok(_) if election.is_empty() => {}
+            Ok(_) => *self.shown_election.lock() = election,
+            // It may have restarted.
+            Err(_) => self.shown_election.lock().clear(),
+        }
+        answer
     }
 
     /// Sends envelopes to the leader.
@@ -289,7 +314,8 @@ impl Link {
     /// No link, or the other side refuses.
     pub async fn config_changes(&self, after: u64) -> Result<ConfigChangesReply, Status> {
         let request = ConfigChangesRequest { after };
-        within(CALL_TIMEOUT, self.ledger().config_changes(request)).await
+        self.while_it_comes(CALL_TIMEOUT, self.ledger().config_changes(request))
+            .await
     }
 
     /// Submits an envelope, and waits until the peer calls it final or refuses it.
@@ -322,7 +348,8 @@ impl Link {
     pub async fn fetch_log(&self, log: &StateKey, from: u64, limit: u32) -> Result<FetchLogReply, Status> {
         let log = log.as_bytes().to_vec().into();
         let request = FetchLogRequest { log, from, limit };
-        within(CALL_TIMEOUT, self.bulk().fetch_log(request)).await
+        self.while_it_comes(CALL_TIMEOUT, self.bulk().fetch_log(request))
+            .await
     }
 
     /// Asks what the other side knows of itself and of this peer.
@@ -350,7 +377,29 @@ impl Link {
     /// # Errors
     /// No link, or the other side has nothing, or not yet.
     pub async fn fetch_proposal(&self, request: FetchProposalRequest) -> Result<FetchProposalReply, Status> {
-        within(CALL_TIMEOUT, self.bulk().fetch_proposal(request)).await
+        let first = patience(request.votes.iter().map(Bytes::len).sum());
+        self.while_it_comes(first, self.bulk().fetch_proposal(request))
+            .await
+    }
+
+    /// Waits for an answer whose size a third actor may have chosen: for `first`, and then while bytes come, up to [`LONG_ANSWER`].
+    async fn while_it_comes<T>(
+        &self,
+        first: Duration,
+        call: impl Future<Output = Result<tonic::Response<T>, Status>>,
+    ) -> Result<T, Status> {
+        let stalled = async {
+            let (latest, mut before) = (Instant::now() + first + LONG_ANSWER, self.bulk.received());
+            tokio::time::sleep(first).await;
+            while self.bulk.received() >= before + HARDLY_ANYTHING && Instant::now() < latest {
+                before = self.bulk.received();
+                tokio::time::sleep(CALL_TIMEOUT).await;
+            }
+        };
+        tokio::select! {
+            answer = call => answer.map(tonic::Response::into_inner),
+            () = stalled => Err(Status::deadline_exceeded("no answer in time")),
+        }
     }
 }
 
@@ -366,13 +415,21 @@ impl Announcements {
     /// # Errors
     /// The link is gone, or the other side refuses.
     pub async fn announce(&mut self, request: AnnounceRequest) -> Result<AnnounceReply, Status> {
+        let limit = patience(
+            request
+                .evidence
+                .iter()
+                .chain(&request.votes)
+                .map(Bytes::len)
+                .sum(),
+        );
         let answer = async {
             // Why nothing can be sent stands in the answer.
             let _ = self.requests.send(request).await;
             let reply = self.replies.message().await?;
             reply.ok_or_else(|| Status::unavailable("it hears no more"))
         };
-        tokio::time::timeout(CALL_TIMEOUT, answer)
+        tokio::time::timeout(limit, answer)
             .await
             .unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer in time")))
     }

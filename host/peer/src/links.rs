@@ -13,13 +13,12 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
-use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::ClientConfig;
 
-/// Cause of the alarm about addresses.
-const NO_ADDRESS: &str = "no address";
+/// Cause of the alarm about peers that have no link.
+const NO_LINK: &str = "no link";
 
 /// Links to the voting peers of the other actors. They follow the configuration.
 pub struct Links {
@@ -34,8 +33,8 @@ pub struct Links {
 struct Peers {
     /// By Raft id.
     links: BTreeMap<u64, Arc<Link>>,
-    /// How many there are besides, whose addresses cannot be used.
-    without_address: usize,
+    /// How many other peers have no link, for example because their addresses cannot be used.
+    without_link: usize,
 }
 
 impl Links {
@@ -67,35 +66,40 @@ impl Links {
                     links.insert(peer.raft_id, link);
                 }
                 Err(error) => {
-                    unusable.insert(peer.raft_id, format!("that of {}: {error}", actor.name));
+                    unusable.insert(peer.raft_id, error);
                 }
             }
         }
         // Of a peer that has moved the newest address counts, and the one before as long as that is all there is.
         unusable.retain(|raft_id, _| !links.contains_key(raft_id));
         if unusable.is_empty() {
-            self.node.alarms.end(NO_ADDRESS);
+            self.node.alarms.end(NO_LINK);
         } else {
             let named: Vec<String> = unusable.values().cloned().collect();
-            let alarm = format!(
-                "peers cannot be called, because the configuration has no usable address of them: {}; their actors correct it \
-                 with `e2l peer move`",
-                named.join(", ")
-            );
-            self.node.alarms.tell(NO_ADDRESS, alarm);
+            self.node.alarms.tell(NO_LINK, named.join(". "));
         }
         *self.peers.write() = Peers {
             links,
-            without_address: unusable.len(),
+            without_link: unusable.len(),
         };
     }
 
-    fn link(&self, actor: &ActorConfig, peer: &PeerConfig) -> Result<Arc<Link>, Box<dyn Error>> {
-        let member = Member::peer(&actor.name, &peer.name);
-        let target = Target::new(&peer.address, self.tls.clone())?
-            .expecting(member)
+    /// The error is a sentence for the alarm.
+    fn link(&self, actor: &ActorConfig, peer: &PeerConfig) -> Result<Arc<Link>, String> {
+        let cannot = |why: String| format!("the peer of {} cannot be called, because {why}", actor.name);
+        let target = Target::new(&peer.address, self.tls.clone()).map_err(|error| {
+            cannot(format!(
+                "the configuration has no usable address of it: {error}; its actor corrects that with `e2l peer move`"
+            ))
+        })?;
+        let target = target
+            .expecting(Member::peer(&actor.name, &peer.name))
             .following(self.node.clone());
-        Ok(Arc::new(Link::to(actor, peer, target)?))
+        Link::to(actor, peer, target).map(Arc::new).map_err(|error| {
+            cannot(format!(
+                "the system gives no thread for it: {error}; raise this process's limits of threads and open files"
+            ))
+        })
     }
 
     /// The link to a Raft id.
@@ -106,7 +110,7 @@ impl Links {
     /// Moves every link to a new connection, each as soon as the other side takes one.
     pub fn renew(&self) {
         for link in self.all() {
-            tokio::spawn(link.renew());
+            link.renew();
         }
     }
 
@@ -135,7 +139,7 @@ impl Links {
     /// How many other peers there are, those among them that cannot be called.
     pub fn count(&self) -> usize {
         let peers = self.peers.read();
-        peers.links.len() + peers.without_address
+        peers.links.len() + peers.without_link
     }
 }
 

@@ -12,9 +12,11 @@ use crate::node::Node;
 use e2l_client::wire::FetchProposalRequest;
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Certificate, Vote};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tokio::task::spawn_blocking;
 
 /// How long a dispute lasts before it can end so. Peers pass on in less what they have heard.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -22,24 +24,40 @@ const PATIENCE: Duration = Duration::from_secs(20);
 const TICK: Duration = Duration::from_secs(1);
 /// How long this peer waits until it has executed what the other has heard votes about.
 const EXECUTES_WITHIN: Duration = Duration::from_secs(5);
+/// Longest wait for the other peer's answer. All disputes wait meanwhile.
+const ANSWERS_WITHIN: Duration = Duration::from_secs(4);
+/// How long an acknowledgement counts after the other peer has last shown it. That peer may be restarting, or it is the liar and has gone.
+/// After a crash an honest peer may have acknowledged a block that it has not executed. It never endorses one, so endorsements do not lapse.
+const REMEMBERED: Duration = Duration::from_secs(30);
 /// For how many heights what the other says about proposals stops nothing more. Twice as many each time.
 const HEIGHTS: u64 = 1000;
 /// How often that doubles.
 const MOST_DOUBLINGS: u32 = 20;
 
+/// What is known of a dispute since this process has seen it.
+struct Watched {
+    began: Instant,
+    /// The lowest vote for the other story, and when the other peer last showed it. By actor, and by whether it is an endorsement.
+    two_faced: BTreeMap<(String, bool), (Signed<Vote>, Instant)>,
+}
+
 /// Runs until the process ends.
 pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
-    let mut since: BTreeMap<String, Instant> = BTreeMap::new();
+    let mut watched: BTreeMap<String, Watched> = BTreeMap::new();
     let mut ended: BTreeMap<String, u32> = BTreeMap::new();
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
         let disputes = open_disputes(&node);
-        since.retain(|actor, _| disputes.contains_key(actor));
+        watched.retain(|actor, _| disputes.contains_key(actor));
         for (actor, dispute) in disputes {
-            let began = *since.entry(actor.clone()).or_insert_with(Instant::now);
-            if began.elapsed() < PATIENCE || !is_alone(&node, &links, &dispute).await {
+            let watched = watched.entry(actor.clone()).or_insert_with(|| Watched {
+                began: Instant::now(),
+                two_faced: BTreeMap::new(),
+            });
+            watched.learn(&node, heard_by(&links, &dispute).await).await;
+            if watched.began.elapsed() < PATIENCE || !watched.is_alone(&node, dispute.height).await {
                 continue;
             }
             let times = ended.entry(actor.clone()).or_default();
@@ -64,31 +82,60 @@ fn open_disputes(node: &Node) -> BTreeMap<String, Divergence> {
     })
 }
 
-/// Whether so many are on this peer's side, and there alone, that the height can be final without the other actor.
-async fn is_alone(node: &Arc<Node>, links: &Links, dispute: &Divergence) -> bool {
-    let heard = heard_by(links, dispute).await;
-    let newest = heard.iter().map(|vote| vote.statement.height()).max();
-    let began = Instant::now();
-    while newest.is_some_and(|newest| node.newest().header.height < newest)
-        && began.elapsed() < EXECUTES_WITHIN
-    {
-        tokio::time::sleep(EXECUTES_WITHIN / 50).await;
-    }
-    let (shared, height) = (node.clone(), dispute.height);
-    let judged = tokio::task::spawn_blocking(move || {
-        let two_faced: Vec<String> = heard
-            .iter()
-            .filter_map(|vote| contradictor(&shared, vote))
+impl Watched {
+    /// Adds the votes that the other peer has heard. All are judged anew, because a vote above this peer's chain may fit it later.
+    async fn learn(&mut self, node: &Arc<Node>, heard: Vec<Signed<Vote>>) {
+        let newest = heard.iter().map(|vote| vote.statement.height()).max();
+        let began = Instant::now();
+        while newest.is_some_and(|newest| node.newest().header.height < newest)
+            && began.elapsed() < EXECUTES_WITHIN
+        {
+            tokio::time::sleep(EXECUTES_WITHIN / 50).await;
+        }
+        let kept = self
+            .two_faced
+            .values()
+            .filter(|(vote, shown)| is_endorsement(vote) || shown.elapsed() < REMEMBERED);
+        let mut votes: Vec<_> = kept
+            .cloned()
+            .chain(heard.into_iter().map(|vote| (vote, began)))
             .collect();
-        // The liar chooses the height, and its voters may be gone. An endorsement of a later height covers it too.
-        let final_height = shared.with_finality(Finality::final_height);
-        let heights = [height, final_height, final_height.saturating_add(1)];
-        heights
-            .into_iter()
-            .any(|later| later >= height && has_quorum(&shared, later, &two_faced))
-    });
-    // The process ends.
-    judged.await.unwrap_or(false)
+        // Of each actor and kind the last one is kept. A liar must not replace a real contradiction with a higher vote that fits later.
+        votes.sort_by_key(|(vote, _)| Reverse(vote.statement.height()));
+        let node = node.clone();
+        let judge = move |(vote, shown)| {
+            Some((
+                (contradictor(&node, &vote)?, is_endorsement(&vote)),
+                (vote, shown),
+            ))
+        };
+        // It fails only when the process ends.
+        if let Ok(judged) = spawn_blocking(move || votes.into_iter().filter_map(judge).collect()).await {
+            self.two_faced = judged;
+        }
+    }
+
+    /// Whether so many are on this peer's side, and there alone, that the height can be final without the other actor.
+    async fn is_alone(&self, node: &Arc<Node>, height: u64) -> bool {
+        let (node, two_faced) = (
+            node.clone(),
+            Vec::from_iter(self.two_faced.keys().map(|(actor, _)| actor.clone())),
+        );
+        let judged = spawn_blocking(move || {
+            // The liar chooses the height, and its voters may be gone. An endorsement of a later height covers it too.
+            let final_height = node.with_finality(Finality::final_height);
+            let heights = [height, final_height, final_height.saturating_add(1)];
+            heights
+                .into_iter()
+                .any(|later| later >= height && has_quorum(&node, later, &two_faced))
+        });
+        // It fails only when the process ends.
+        judged.await.unwrap_or(false)
+    }
+}
+
+fn is_endorsement(vote: &Signed<Vote>) -> bool {
+    matches!(vote.statement, Vote::Endorsement(_))
 }
 
 /// Whether enough actors have endorsed this peer's block at a height, without those that have signed both stories.
@@ -136,11 +183,10 @@ async fn heard_by(links: &Links, dispute: &Divergence) -> Vec<Signed<Vote>> {
         height: dispute.height,
         votes: Vec::new(),
     };
-    let reply = link.fetch_proposal(request).await;
-    reply
-        .ok()
-        .and_then(|reply| decode(&reply.votes).ok())
-        .unwrap_or_default()
+    match tokio::time::timeout(ANSWERS_WITHIN, link.fetch_proposal(request)).await {
+        Ok(Ok(reply)) => decode(&reply.votes).unwrap_or_default(),
+        _ => Vec::new(),
+    }
 }
 
 /// The actor whose peer has signed a vote that does not fit this peer's chain. What lies above it does not fit either: it might be of the other one.

@@ -27,11 +27,13 @@ const LINGER: Duration = Duration::from_secs(5);
 const FAREWELL: Duration = Duration::from_secs(30);
 /// How long a peer knows no leader before it asks the others for what became final without it.
 const LEADERLESS: Duration = Duration::from_secs(2);
+/// Pause before a link that could not be made is tried again.
+const RELINK: Duration = Duration::from_secs(5);
 
 /// The tasks that one link has. A peer that answers slowly holds up only its own.
 struct Company {
     link: Arc<Link>,
-    tasks: [AbortHandle; 4],
+    tasks: [AbortHandle; 5],
 }
 
 impl Company {
@@ -41,6 +43,7 @@ impl Company {
             node.run(inquire(node.clone(), link.clone())),
             node.run(stay_in_touch(node.clone(), link.clone())),
             node.run(learn_finality(node.clone(), link.clone())),
+            node.run(link.clone().keep_renewed()),
         ];
         Self {
             link,
@@ -85,6 +88,7 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
             tokio::select! {
                 changed = config.changed() => changed,
                 changed = finalized.changed(), if changing => changed,
+                () = tokio::time::sleep(RELINK), if wanted.len() < links.count() => Ok(()),
             }
         };
         if changed.await.is_err() {

@@ -89,6 +89,16 @@ async fn missed_block(node: &Node, raft: &RaftNode, links: &Links, awaited: &mut
         let newest = node.newest();
         let height = newest.header.height;
         tokio::time::sleep(STANDSTILL).await;
+        // An honest leader may have inherited a log that does not fit this one. The others would keep it in office for ever.
+        if raft.participation() == Participation::Voting
+            && raft.refuses_leader_in_office(STUCK)
+            && raft.ends_before(&newest.ordered)
+        {
+            return (
+                format!("it has refused the leader, and fetched block {height} from another peer"),
+                None,
+            );
+        }
         if raft.participation() == Participation::Waiting || node.newest().header.height != height {
             continue;
         }

@@ -271,7 +271,8 @@ impl Peer {
         served.await?;
         let failure = raft.fatal().borrow().clone();
         let damage = node.stopping.reason().borrow().clone();
-        raft.shutdown().await;
+        // A restart of openraft may be waiting for entries that are not executed any more.
+        let _ = tokio::time::timeout(GRACE, raft.shutdown()).await;
         drop(node);
         match (failure.or(out_of_role), damage) {
             (_, Some(why)) => bail!(why),

@@ -66,18 +66,14 @@ async fn on_chain<T: Send + 'static>(
 /// all are looked at.
 async fn check_keys(chain: &ChainThread, at: &Arc<Executed>) -> Result<(), Unsound> {
     let height = at.header.height;
-    let (mut next, end) = (
-        StateKey::from_bytes(Vec::new()),
-        StateKey::from_bytes(vec![u8::MAX]),
-    );
-    let mut found = 0;
+    let (mut after, mut found): (Option<StateKey>, _) = (None, 0);
     loop {
-        let (view, from, end) = (at.view.clone(), next, end.clone());
-        let read = blocking(move || view.scan(&from, &end, AT_ONCE));
+        let view = at.view.clone();
+        let read = blocking(move || view.next_state(after.as_ref(), AT_ONCE));
         let pairs = read.await.map_err(|_| ChainError::Stopped)??;
         let keys: Vec<StateKey> = pairs.into_iter().map(|(key, _)| key).collect();
         let Some(last) = keys.last() else { break };
-        next = StateKey::from_bytes([last.as_bytes(), &[0]].concat());
+        after = Some(last.clone());
         found += keys.len();
         on_chain(chain, move |chain| chain.check_keys(height, &keys)).await?;
     }

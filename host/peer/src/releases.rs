@@ -46,7 +46,11 @@ fn tell(node: &Node, releases: &[PathBuf]) -> Result<(), String> {
     });
     let engines = Engines::of(engines).encode();
     let nothing = Engines::default().encode();
-    if known.unwrap_or(nothing) == engines {
+    // A leader can keep requests back. More of them would take the room of this actor's administrators.
+    let waiting = node
+        .pool
+        .waiting(|pooled| pooled.envelope.sender() == node.me.member());
+    if known.unwrap_or(nothing) == engines || !waiting.is_empty() {
         return Ok(());
     }
     let request = own_request(node, function::CAN_EXECUTE, engines);

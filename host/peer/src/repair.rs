@@ -3,25 +3,26 @@
 
 use crate::catch_up::{fetch_block, keep_endorsements};
 use crate::incident_log::IncidentLog;
-use crate::links::{Link, Links};
+use crate::links::Links;
+use crate::log_references::fetch_references;
 use crate::node::Node;
+use crate::off_workers::off_workers;
 use crate::proofs::NoProof;
 use crate::soundness::{Unsound, check_block, sound_block, vote_holds};
 use crate::votes_in::now_nano;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, Digest, StateKey};
-use e2l_store::{StoreError, View};
+use e2l_store::StoreError;
 use parking_lot::Mutex;
 use std::collections::HashSet;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
+use tokio::task::block_in_place;
 
 /// Pause before all peers are asked again.
 const PAUSE: Duration = Duration::from_secs(1);
-/// References of a log asked for at once. An honest peer sends so many, unless its log ends.
-const REFERENCES: u32 = 16 * 1024;
 /// Stands in an incident for whoever repaired what nobody can.
 const NOBODY: &str = "nobody";
 
@@ -256,9 +257,9 @@ impl Repairer {
             }
             for link in self.links.all() {
                 let view = self.node.store.view();
-                match self.fetch_log(&link, &view, key).await {
+                match off_workers(fetch_references(&link, &view, key)).await {
                     Ok(references) => {
-                        if self.node.store.rewrite_log(&view, key, &references)? {
+                        if block_in_place(|| self.node.store.rewrite_log(&view, key, &references))? {
                             // The view from before still sees what was there.
                             let kept = self.node.store.quarantine_log(&view, key, &case(damage))?;
                             self.node.heights.renew_views();
@@ -277,24 +278,6 @@ impl Repairer {
             }
             tokio::time::sleep(PAUSE).await;
         }
-    }
-
-    /// What the entries of a log refer to at another peer, as many as this peer's view has.
-    async fn fetch_log(&self, link: &Link, view: &View, key: &StateKey) -> Result<Vec<Vec<u8>>, String> {
-        let length = view.log_head(key).map_err(|error| error.to_string())?.length;
-        let mut references: Vec<Vec<u8>> = Vec::new();
-        while (references.len() as u64) < length {
-            let from = references.len() as u64;
-            let limit = u32::try_from(length - from).unwrap_or(u32::MAX).min(REFERENCES);
-            let reply = link.fetch_log(key, from, limit).await;
-            let page = reply.map_err(|status| status.message().to_owned())?.references;
-            if page.len() != limit as usize {
-                let ends = from + page.len() as u64;
-                return Err(format!("its log ends at {ends} of {length} entries"));
-            }
-            references.extend(page.iter().map(|reference| reference.to_vec()));
-        }
-        Ok(references)
     }
 
     /// A certificate that is still in memory is written anew. Of what else happened only this peer knew.

@@ -70,7 +70,7 @@ fn pile_of(node: &Node, leader: u64, endorsed: u64) -> u64 {
 }
 
 /// Raft ids of all peers that the actor of this one has ever had. An actor can replace its peer by itself.
-fn peers_of_actor(node: &Node, raft_id: u64) -> BTreeSet<u64> {
+pub fn peers_of_actor(node: &Node, raft_id: u64) -> BTreeSet<u64> {
     let epochs = node.anchor.epochs();
     let peers = || epochs.iter().flat_map(|epoch| epoch.config.voters());
     let actor = peers()

@@ -160,11 +160,11 @@ pub fn answers(block: &Block) -> Vec<(&Envelope, Answer)> {
         let (envelope, results) = (outcome.envelope, outcome.results);
         if let (true, Some(result)) = (outcome.refused, results.first()) {
             let message = String::from_utf8_lossy(&result.output).into_owned();
-            // A leader can cause this refusal, by leaving out the certificate or by dating the block back. So the collector must not give
-            // up. If its certificate is bad, this peer finds that itself when the batch comes again.
-            let reason = match (envelope, result.code) {
-                (Envelope::Batch(_), ValidationCode::BadCreatorSignature) => Reason::Unavailable,
-                (_, code) => reason_of(code),
+            // A leader can cause this refusal, by leaving out the certificate or by dating the block back, and can still order the
+            // envelope later. So the sender must not give up. If its certificate is bad, this peer finds that when it comes again.
+            let reason = match result.code {
+                ValidationCode::BadCreatorSignature => Reason::Unavailable,
+                code => reason_of(code),
             };
             answers.push((envelope, Err(refusal(reason, message))));
             continue;

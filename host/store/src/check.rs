@@ -8,16 +8,46 @@ use crate::log_node::LogNode;
 use crate::log_read::LogReference;
 use crate::log_run::{self, LogItem};
 use crate::records::Skeleton;
-use crate::view::View;
+use crate::view::{PIECE_BYTES, View};
 use crate::write::BlockWrite;
 use borsh::BorshDeserialize;
-use e2l_ledger::{Block, Envelope, KeyPrefix, LogHead, StateKey};
+use e2l_ledger::{Block, Digest, Envelope, KeyPrefix, LogHead, StateKey};
 use rocksdb::WriteBatch;
 
 /// Log entries read at a time.
 const STRIDE: usize = 1024;
 
 impl View {
+    /// Appends to `head` the entries that another peer's references stand for. Returns false if one of them stands for none.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub fn append_references(&self, head: &mut LogHead, references: &[Vec<u8>]) -> Result<bool, StoreError> {
+        for record in references {
+            let Some((_, digest)) = self.follow_reference(head.length, record)? else {
+                return Ok(false);
+            };
+            head.append_with(digest, |_, _| {});
+        }
+        Ok(true)
+    }
+
+    /// Decodes a reference, and computes the digest of its entry. `None` if it stands for no entry.
+    fn follow_reference(
+        &self,
+        position: u64,
+        record: &[u8],
+    ) -> Result<Option<(LogReference, Digest)>, StoreError> {
+        let Ok(reference) = LogReference::try_from_slice(record) else {
+            return Ok(None);
+        };
+        match self.resolve_reference(position, reference.clone()) {
+            Ok(entry) => Ok(Some((reference, entry.own_digest()))),
+            Err(error) if error.is_damage() => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
     /// What does not hold of the index entries of a sound block: a transaction or batch that is not found, or is
     /// said to stand elsewhere; `None` if all hold.
     ///
@@ -91,7 +121,7 @@ impl View {
         Ok(())
     }
 
-    /// Reads the next thousand entries of a log after those in `found`; says whether the end was reached, and the
+    /// Reads the next entries of a log after those in `found`: 1,024 or 1 MiB at most. Says whether the end was reached, and the
     /// whole is what the head commits to. The log may have grown since `found` was begun.
     ///
     /// # Errors
@@ -103,7 +133,7 @@ impl View {
             Err(self.database().corrupt(LOGS, name, why))
         };
         let mut nodes = Vec::new();
-        for entry in self.log_read(log, found.length, STRIDE)? {
+        for entry in self.log_read_within(log, found.length, STRIDE, PIECE_BYTES)? {
             found.append_with(entry.own_digest(), |level, root| {
                 nodes.extend(LogNode::kept(level, entry.position, root));
             });
@@ -196,16 +226,12 @@ impl LedgerStore {
         let mut runs: Vec<(u64, u64, Vec<LogItem>)> = Vec::new();
         let mut nodes = Vec::new();
         for (record, position) in references.iter().zip(0..) {
-            let Ok(reference) = LogReference::try_from_slice(record) else {
+            let Some((reference, digest)) = view.follow_reference(position, record)? else {
                 return Ok(false);
             };
-            match view.resolve_reference(position, reference.clone()) {
-                Ok(entry) => found.append_with(entry.own_digest(), |level, root| {
-                    nodes.extend(LogNode::kept(level, position, root));
-                }),
-                Err(error) if error.is_damage() => return Ok(false),
-                Err(error) => return Err(error),
-            };
+            found.append_with(digest, |level, root| {
+                nodes.extend(LogNode::kept(level, position, root));
+            });
             let LogReference { height, item } = reference;
             match runs.last_mut().filter(|(_, last, _)| *last == height) {
                 Some((_, _, items)) => items.push(item),

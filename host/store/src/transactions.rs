@@ -186,9 +186,14 @@ impl<'a, F: FnMut(&[u8], &[u8])> TransactionWriter<'a, F> {
 
     /// Adds calls with one result, which are packed here.
     fn single(&mut self, calls: &'a [Call], count: u32, result: &TransactionResult) {
+        let length = calls.iter().map(Call::size).sum();
+        // Otherwise a leader could make a small event costly to read, by ordering a large forgery after it.
+        if length >= SHARES {
+            self.close();
+        }
         self.packed = None;
         self.outcome(count, result);
-        self.hold(calls, calls.iter().map(Call::size).sum());
+        self.hold(calls, length);
     }
 
     fn hold(&mut self, calls: &'a [Call], length: usize) {
@@ -331,6 +336,13 @@ mod tests {
         let one = (calls(1, 600), results(1, 3), false);
         let sizes = check(&vec![one; 100]);
         assert!(sizes.len() < 8, "{sizes:?}");
+    }
+
+    #[test]
+    fn a_small_event_shares_no_record_with_a_large_forgery() {
+        let event = (calls(1, 600), results(1, 0), false);
+        let forgery = (calls(1, 1 << 20), results(1, 40), true);
+        assert_eq!(check(&[event, forgery]), [1, 1]);
     }
 
     #[test]

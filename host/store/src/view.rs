@@ -28,6 +28,9 @@ pub struct BatchPlace {
     pub digest: Digest,
 }
 
+/// Bytes of values after which one step of a long walk ends. A member can make values large, so their number is no bound.
+pub(crate) const PIECE_BYTES: usize = 1 << 20;
+
 /// The ledger as it was right after the block of one height, whatever is written meanwhile. A cheap handle.
 /// While it lives it keeps the database open, and the disk space of what it can still see.
 #[derive(Clone)]
@@ -159,14 +162,43 @@ impl View {
         end: &StateKey,
         limit: usize,
     ) -> Result<Vec<(StateKey, Vec<u8>)>, StoreError> {
+        self.scan_within(start, end, limit, usize::MAX)
+    }
+
+    /// The next piece of a walk over the whole state: at most `limit` pairs after the key `after`. It is empty at the end.
+    ///
+    /// A value can have megabytes, so the piece also ends when its values have 1 MiB.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub fn next_state(
+        &self,
+        after: Option<&StateKey>,
+        limit: usize,
+    ) -> Result<Vec<(StateKey, Vec<u8>)>, StoreError> {
+        let start = after.map_or_else(Vec::new, |after| [after.as_bytes(), &[0]].concat());
+        // Keys start with a small prefix byte.
+        let end = StateKey::from_bytes(vec![u8::MAX]);
+        self.scan_within(&StateKey::from_bytes(start), &end, limit, PIECE_BYTES)
+    }
+
+    fn scan_within(
+        &self,
+        start: &StateKey,
+        end: &StateKey,
+        limit: usize,
+        mut bytes: usize,
+    ) -> Result<Vec<(StateKey, Vec<u8>)>, StoreError> {
         let mut pairs = Vec::new();
         if start >= end {
             return Ok(pairs);
         }
         let mut iterator = self.iterate(STATE, start.as_bytes(), end.as_bytes())?;
         while pairs.len() < limit
+            && bytes > 0
             && let Some((key, value)) = iterator.item()
         {
+            bytes = bytes.saturating_sub(value.len());
             pairs.push((StateKey::from_bytes(key.to_vec()), value.to_vec()));
             iterator.next();
         }
@@ -198,18 +230,9 @@ impl View {
         after: Option<&StateKey>,
         limit: usize,
     ) -> Result<(Option<StateKey>, usize), StoreError> {
-        let first = after.map_or_else(Vec::new, |after| [after.as_bytes(), &[0]].concat());
-        let mut iterator = self.iterate(STATE, &first, &[0xff])?;
-        let (mut last, mut count) = (None, 0);
-        while count < limit
-            && let Some((key, _)) = iterator.item()
-        {
-            last = Some(StateKey::from_bytes(key.to_vec()));
-            count += 1;
-            iterator.next();
-        }
-        self.finish(STATE, &iterator)?;
-        Ok((last, count))
+        let mut pairs = self.next_state(after, limit)?;
+        let count = pairs.len();
+        Ok((pairs.pop().map(|(key, _)| key), count))
     }
 
     /// Head of a log; the empty head where there is none.

@@ -380,6 +380,29 @@ fn state_is_scanned_and_walked_in_order() {
 }
 
 #[test]
+fn a_step_of_a_long_walk_is_short_where_values_are_large() {
+    let dir = tempfile::tempdir().unwrap();
+    let (store, mut chain) = new(dir.path());
+    let mut prepared = chain.events(&store.tip().unwrap(), 8, 200 << 10);
+    let large = |number| (StateKey::value("events", &[number]), Some(vec![number; 1 << 20]));
+    prepared.state.extend((0..8).map(large));
+    prepared.write(&store);
+    let view = store.view();
+
+    let mut head = e2l_ledger::LogHead::default();
+    assert!(!view.check_log_further(&all_log(), &mut head).unwrap());
+    assert!(view.check_log_further(&all_log(), &mut head).unwrap());
+
+    let (mut after, mut bytes) = (None, Vec::new());
+    while let piece @ [.., (last, _)] = &view.next_state(after.as_ref(), 256).unwrap()[..] {
+        bytes.push(piece.iter().map(|(_, value)| value.len()).sum::<usize>());
+        after = Some(last.clone());
+    }
+    assert!(bytes.iter().all(|bytes| *bytes < 2 << 20), "{bytes:?}");
+    assert!(bytes.iter().sum::<usize>() > 8 << 20, "{bytes:?}");
+}
+
+#[test]
 fn a_time_finds_its_height() {
     let dir = tempfile::tempdir().unwrap();
     let (store, mut chain) = new(dir.path());

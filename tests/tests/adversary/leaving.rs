@@ -3,10 +3,11 @@
 use super::malicious_peer::{ACTOR, Story};
 use super::stage::{HONEST, Stage};
 use super::unprovable::{endorsement_of, tell};
+use e2l_client::wire::CrossCheckRequest;
 use e2l_ledger::governance::{
     Change, Decision, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function,
 };
-use e2l_ledger::{Call, Canonical, Envelope, Role, SignedRequest, Signer};
+use e2l_ledger::{Call, Canonical, Envelope, PeerPlace, Role, SignedRequest, Signer};
 use e2l_tests::{PATIENCE, wait_until};
 
 const STAYING: usize = 0;
@@ -120,4 +121,35 @@ async fn the_loss_of_a_vote_is_not_final_by_an_endorsement_of_a_later_block() {
     tell(&stage, HONEST[STAYING], &stage.liar.identity, &of_change).await;
     let are_final = |status: &e2l_client::wire::StatusReply| status.final_height == change + 1;
     stage.until_one(STAYING, "both blocks are final", are_final).await;
+}
+
+/// Otherwise a leader could commit the replacement at one peer, and a rival at the replaced one.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replaced_peer_is_still_told_which_block_has_replaced_it() {
+    let stage = Stage::set("majority").await;
+    let peer = PeerPlace {
+        name: "successor".to_owned(),
+        address: "127.0.0.1:1".to_owned(),
+    };
+    let actor = ACTOR.to_owned();
+    let height = decide(&stage, Change::ReplacePeer { actor, peer }, &[])
+        .await
+        .height;
+    stage
+        .until_one(STAYING, "it is final", |status| status.final_height == height)
+        .await;
+    assert!(has_change(&stage, STAYING));
+    let ask = async |height| {
+        let proposals = vec![vec![7; 32].into()];
+        stage
+            .liar
+            .stub(HONEST[STAYING])
+            .cross_check(CrossCheckRequest { height, proposals })
+            .await
+    };
+    assert!(ask(height).await.unwrap().into_inner().executed);
+    assert_eq!(
+        ask(height + 1).await.unwrap_err().code(),
+        tonic::Code::PermissionDenied
+    );
 }

@@ -8,7 +8,7 @@ use e2l_consensus::{MessageKind, forge};
 use e2l_ledger::{
     Acknowledgement, Call, Digest, Endorsement, Envelope, Role, SignedRequest, SignedVote, Signer, Vote,
 };
-use e2l_tests::{PATIENCE, event};
+use e2l_tests::{PATIENCE, event, wait_until};
 use std::time::Duration;
 
 /// The next proposal of a story, with a request of the liar's admin.
@@ -85,6 +85,16 @@ async fn a_peer_that_was_away_catches_up_with_many_costly_blocks() {
         .until_one(1, "it has them", |status| status.applied_height == 80)
         .await;
     stage.the_honest_go_on(1).await;
+}
+
+/// A liar's vote can have 8 KB. With every heartbeat it would fill a slow line for the whole term.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_does_not_repeat_its_election_in_every_message() {
+    let stage = Stage::set("majority").await;
+    HONEST.iter().for_each(|actor| stage.liar.be_silent_to(actor));
+    wait_until("the next leader's heartbeats have no votes", PATIENCE, || {
+        (stage.liar.appends_without_election() >= 10).then_some(())
+    });
 }
 
 async fn tell_both(stage: &Stage, vote: Vote) {

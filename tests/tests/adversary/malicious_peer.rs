@@ -77,6 +77,10 @@ struct Lies {
     standing: Mutex<Option<(StandingReply, usize)>>,
     /// What it answers to every cross-check.
     rival: Mutex<CrossCheckReply>,
+    /// Whether it leaves cross-checks of proposals unanswered, and how many have come since.
+    unanswered: Mutex<Option<usize>>,
+    /// How many `AppendEntries` have come since the last one that showed an election.
+    without_election: Mutex<usize>,
 }
 
 impl Lies {
@@ -200,6 +204,7 @@ impl MaliciousPeer {
         peer.others_vote().await;
         peer.raft.initialize().await.unwrap();
         if peer.wins().await {
+            peer.others_follow().await;
             return Some(peer);
         }
         peer.stop().await;
@@ -220,6 +225,23 @@ impl MaliciousPeer {
             })
             .await
             .unwrap();
+        }
+    }
+
+    /// Waits until both honest peers have its first entry and know that it runs. It has won with one of them, and both have found its port
+    /// closed when they started.
+    async fn others_follow(&self) {
+        for channel in self.lines.channels.values() {
+            let follows = || async {
+                let mut stub = PeeringClient::new(channel.clone());
+                stub.cross_check(CrossCheckRequest::default()).await?;
+                let standing = stub.standing(StandingRequest {}).await?.into_inner();
+                anyhow::ensure!(standing.last >= self.beginning.entry, "{standing:?}");
+                Ok(())
+            };
+            eventually("the honest peers follow", PATIENCE, follows)
+                .await
+                .unwrap();
         }
     }
 
@@ -352,6 +374,19 @@ impl MaliciousPeer {
             .unwrap()
             .as_ref()
             .map_or(0, |(_, told)| *told)
+    }
+
+    /// From now on it answers no cross-check of a proposal, and counts them.
+    pub fn hold_cross_checks(&self) {
+        *self.lies.unanswered.lock().unwrap() = Some(0);
+    }
+
+    pub fn cross_checks_held(&self) -> usize {
+        self.lies.unanswered.lock().unwrap().unwrap()
+    }
+
+    pub fn appends_without_election(&self) -> usize {
+        *self.lies.without_election.lock().unwrap()
     }
 
     /// Says in every cross-check that it has executed this proposal.
@@ -629,6 +664,14 @@ impl Peering for Service {
     async fn raft(&self, request: Request<RaftRequest>) -> Result<Response<RaftReply>, Status> {
         let request = request.into_inner();
         let kind = MessageKind::try_from(request.kind).unwrap();
+        if kind == MessageKind::AppendEntries {
+            let mut count = self.lies.without_election.lock().unwrap();
+            *count = if request.election.is_empty() {
+                *count + 1
+            } else {
+                0
+            };
+        }
         let answer = self
             .raft
             .handle(request.sender, request.sender, kind, request.body);
@@ -707,8 +750,20 @@ impl Peering for Service {
 
     async fn cross_check(
         &self,
-        _request: Request<CrossCheckRequest>,
+        request: Request<CrossCheckRequest>,
     ) -> Result<Response<CrossCheckReply>, Status> {
+        if !request.get_ref().proposals.is_empty() {
+            let counted = self
+                .lies
+                .unanswered
+                .lock()
+                .unwrap()
+                .as_mut()
+                .map(|count| *count += 1);
+            if counted.is_some() {
+                std::future::pending::<()>().await;
+            }
+        }
         Ok(Response::new(self.lies.rival.lock().unwrap().clone()))
     }
 

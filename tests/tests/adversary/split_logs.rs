@@ -3,10 +3,12 @@
 use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::stage::{HONEST, Stage};
 use bytes::Bytes;
-use e2l_client::wire::StatusReply;
+use e2l_client::wire::peering_client::PeeringClient;
+use e2l_client::wire::{CrossCheckRequest, StatusReply};
+use e2l_client::{Target, connect_lazy};
 use e2l_consensus::{MessageKind, forge};
-use e2l_ledger::{Block, Canonical, Envelope, PackedProposal};
-use e2l_tests::{PATIENCE, event};
+use e2l_ledger::{Block, Canonical, Envelope, PackedProposal, Role};
+use e2l_tests::{PATIENCE, event, eventually, wait_until};
 use std::time::Duration;
 
 /// The leader endorses nothing. So no block is final, and none can be fetched.
@@ -248,6 +250,106 @@ async fn a_peer_that_has_signed_another_block_is_waited_for_while_it_restarts() 
     tokio::time::sleep(Duration::from_secs(2)).await;
     stage.network.stop_peer(HONEST[0]);
     stage.liar.append(HONEST[1], vec![rival], true).await;
+    stage.network.start_peer(HONEST[0]);
+    both_go_on_with_the_block(&mut stage).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_has_just_started_waits_for_the_first_answer_of_a_slow_one() {
+    let mut stage = stage().await;
+    let (block, rival) = (first_block(&mut stage, 0, 0), first_block(&mut stage, 1, 0));
+    stage.network.stop_peer(HONEST[1]);
+    stage.liar.append(HONEST[0], vec![block], true).await;
+    stage
+        .until_one(0, "it has the block", |status| status.applied_height == 1)
+        .await;
+    // A flood of its port has the same effect on new connections.
+    stage.network.freeze_peer(HONEST[0], true);
+    stage.network.start_peer(HONEST[1]);
+    let (term, me) = (stage.liar.term(), stage.liar.raft_id);
+    let commit = forge::append(
+        (term, me),
+        (term, me, stage.liar.beginning.entry),
+        vec![rival],
+        true,
+    )
+    .unwrap();
+    let send = || async {
+        Ok(stage
+            .liar
+            .send(HONEST[1], me, MessageKind::AppendEntries, commit.clone())
+            .await?)
+    };
+    eventually("it takes part in Raft", PATIENCE, send).await.unwrap();
+    // Longer than a peer is waited for later.
+    tokio::time::sleep(Duration::from_secs(4)).await;
+    stage.network.freeze_peer(HONEST[0], false);
+    both_go_on_with_the_block(&mut stage).await;
+}
+
+/// An honest leader can inherit a log that one follower refuses. That follower must not stay out of Raft for the whole term.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_rewinds_when_a_leader_that_it_has_refused_stays_in_office() {
+    let mut stage = Stage::set("majority").await;
+    let (term, me) = (stage.liar.term(), stage.liar.raft_id);
+    let from_the_future = forge::append((term, me), (term + 1, me, 9), vec![None], false).unwrap();
+    let answer = stage
+        .liar
+        .send(HONEST[1], me, MessageKind::AppendEntries, from_the_future);
+    answer.await.unwrap_err();
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, 1).await;
+    let says_so = |alarm: &String| alarm.contains("it has refused the leader");
+    stage
+        .until("it rewinds", PATIENCE, |all| all[1].alarms.iter().any(says_so))
+        .await;
+    stage.the_honest_go_on(0).await;
+}
+
+/// The other peer would find its port closed, and execute a rival.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_executes_no_block_while_it_starts() {
+    let mut stage = stage().await;
+    let block = first_block(&mut stage, 0, 0);
+    // A peer whose link is up is waited for longer.
+    stage.both_log(&format!("the other peer answers peer=\"{ACTOR}\""));
+    stage.liar.hold_cross_checks();
+    stage.liar.append(HONEST[1], vec![block], true).await;
+    wait_until("it asks", PATIENCE, || {
+        (stage.liar.cross_checks_held() > 0).then_some(())
+    });
+    stage.network.stop_peer(HONEST[1]);
+    stage.network.start_peer(HONEST[1]);
+    assert_eq!(stage.status(1).await.applied_height, 0);
+    stage.the_honest_order_a_request().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_has_asked_about_another_block_is_waited_for_while_it_restarts() {
+    let mut stage = stage().await;
+    let (block, rival) = (first_block(&mut stage, 0, 0), first_block(&mut stage, 1, 0));
+    // One peer executes a block and crashes. Only its question reaches the other peer: the test asks it in that peer's name.
+    stage.cut(true);
+    stage.liar.append(HONEST[0], vec![block.clone()], true).await;
+    first_peer_executes(&stage).await;
+    stage.network.stop_peer(HONEST[0]);
+    stage.cut(false);
+    let digest = PackedProposal::decode(&block.unwrap()).unwrap().header.digest();
+    let identity = stage.members.identity(HONEST[0], Role::Peer, "peer").unwrap();
+    let (address, tls) = (stage.members.address(HONEST[1]), stage.members.tls(&identity));
+    let target = Target::new(&address.unwrap(), tls.unwrap()).unwrap();
+    let question = CrossCheckRequest {
+        height: 1,
+        proposals: vec![digest.0.to_vec().into()],
+    };
+    PeeringClient::new(connect_lazy(&target))
+        .cross_check(question)
+        .await
+        .unwrap();
+
+    stage.liar.append(HONEST[1], vec![rival], true).await;
+    // Longer than any other peer is waited for.
+    tokio::time::sleep(Duration::from_secs(4)).await;
     stage.network.start_peer(HONEST[0]);
     both_go_on_with_the_block(&mut stage).await;
 }

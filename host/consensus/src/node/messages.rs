@@ -159,11 +159,11 @@ impl RaftNode {
         installed.await
     }
 
-    /// Ends this node's own lead or candidacy before a later leader's message is judged. Otherwise it could commit entries after the verdict.
-    /// The message could then move the commit back, on which openraft panics.
+    /// Adopts a later leader's vote before its message is judged. Otherwise this node could lead in a term between the two, and change its
+    /// log after the verdict. The message would then make terms go back in the log, or move the commit back, on which openraft panics.
     async fn follow(&self, sender: u64, vote: Vote<u64>) -> Result<(), HandleError> {
         let own = self.guard.own_vote()?.unwrap_or_default();
-        if own.leader_id.node_id != self.lasting.node_id || vote <= own {
+        if vote <= own {
             return Ok(());
         }
         self.guard.check_leader(sender, &vote)?;

@@ -10,6 +10,7 @@ use crate::rewind::{holds, rewind};
 use crate::types::log_id;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
 
 /// What becomes of the log at a restart.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -49,6 +50,12 @@ impl RaftNode {
     /// Whether the log ends before a block's entry.
     pub fn ends_before(&self, entry: &OrderedAt) -> bool {
         self.raft().data_metrics().borrow().last_log < Some(log_id(entry))
+    }
+
+    /// Whether this node has refused a leader for its whole term, and that leader has stayed in office for at least `time`.
+    pub fn refuses_leader_in_office(&self, time: Duration) -> bool {
+        let term = self.lasting.leadership.borrow().term;
+        self.guard.refused().is_any_in_office(term, time, Instant::now())
     }
 
     /// Index of the last entry that the application has executed or passed over.
@@ -92,6 +99,7 @@ impl RaftNode {
             node.elections.hold_back();
             rewind(&node.log, &*node.application).await?;
             node.progress.divergence.clear();
+            self.guard.refused().clear();
         } else if !members.voters.contains(&node.node_id) {
             step_down(&node.log, node.node_id)?;
         }

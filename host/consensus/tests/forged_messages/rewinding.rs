@@ -8,6 +8,9 @@ use futures::FutureExt;
 use openraft::raft::AppendEntriesResponse;
 use openraft::{Entry, EntryPayload, LogId, Vote};
 
+/// A rewind ends the term, so node 3 is elected again in this one.
+const AFTER_REWIND: u64 = 9;
+
 impl Follower {
     /// Node 1 appends these entries after the first proposal's successor, and commits them.
     async fn is_told(&self, entries: Vec<Entry<TypeConfig>>) {
@@ -47,8 +50,10 @@ impl Follower {
 
     /// Node 3 leads, and commits one proposal after this entry.
     async fn goes_on_after(&self, previous: LogId<u64>, ledger: &[&str]) {
-        let next = proposal(3, previous.index + 1, "next");
-        let request = append(3, Some(previous), vec![next.clone()], Some(next.log_id));
+        let mut next = proposal(3, previous.index + 1, "next");
+        next.log_id = log_id(AFTER_REWIND, 3, previous.index + 1);
+        let mut request = append(3, Some(previous), vec![next.clone()], Some(next.log_id));
+        request.vote = Vote::new_committed(AFTER_REWIND, 3);
         assert_eq!(
             self.append(&request).await.unwrap(),
             AppendEntriesResponse::Success
@@ -80,10 +85,11 @@ async fn committed_entries_without_blocks_give_way_to_the_next_leaders_log() {
 #[tokio::test]
 async fn another_content_under_the_same_id_gives_way_to_the_next_leaders() {
     let follower = Follower::new().await;
-    let retold = append(3, Some(log_id(1, 1, 2)), vec![proposal(1, 3, "another")], None);
+    let mut retold = append(3, Some(log_id(1, 1, 2)), vec![proposal(1, 3, "another")], None);
     let error = follower.refused(&retold).await;
     assert!(matches!(error, HandleError::Diverged(3)), "{error}");
     follower.rewinds_to(2).await;
+    retold.vote = Vote::new_committed(AFTER_REWIND, 3);
     follower.append(&retold).await.unwrap();
     follower
         .goes_on_after(log_id(1, 1, 3), &["first", "another", "next"])

@@ -23,7 +23,7 @@ use e2l_client::wire::{
 use e2l_client::{blocking, caller, outside_call, refusal, refusal_status};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, RaftNode};
 use e2l_identity::LogLimit;
-use e2l_ledger::{Canonical, Certificate, Envelope, Signer, StateKey};
+use e2l_ledger::{Canonical, Certificate, Envelope, InForce, Member, Role, Signer, StateKey};
 use e2l_store::StoreError;
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
@@ -57,13 +57,32 @@ impl PeeringApi {
     /// The calling peer, which must be the one its actor has in the configuration; its Raft id.
     fn caller<T>(&self, request: &Request<T>) -> Result<(String, u64), Status> {
         let certificate = authorize(&self.node, request, Action::Peer)?;
-        let member = certificate.member();
+        self.peer_in(&self.node.config(), certificate.member())
+    }
+
+    /// The Raft id of the peer that asks a cross-check about a height.
+    ///
+    /// A peer that gets no answer executes its block unchecked, so this refuses as little as possible. It answers a peer that was
+    /// replaced at that height or later, and one whose certificate has expired since the handshake.
+    fn cross_checker(&self, request: &Request<CrossCheckRequest>) -> Result<u64, Status> {
+        let found = self.caller(request).or_else(|refused| {
+            let certificate = caller(request)?;
+            if certificate.member().role != Role::Peer {
+                return Err(refused);
+            }
+            let config = self.node.anchor.config_at(request.get_ref().height);
+            self.peer_in(&config, certificate.member())
+        });
+        found.map(|(_, raft_id)| raft_id)
+    }
+
+    /// The actor and the Raft id of a member, if it is its actor's peer in this configuration.
+    fn peer_in(&self, config: &InForce, member: &Member) -> Result<(String, u64), Status> {
         if self.node.is_left_out(&member.actor) {
             return Err(Status::unavailable(
                 "this peer's operator has left your actor out",
             ));
         }
-        let config = self.node.config();
         let configured = config.actor(&member.actor).and_then(|actor| actor.peer.as_ref());
         match configured.filter(|peer| peer.name == member.name) {
             Some(peer) => Ok((member.actor.clone(), peer.raft_id)),
@@ -289,7 +308,7 @@ impl Peering for PeeringApi {
         &self,
         request: Request<CrossCheckRequest>,
     ) -> Result<Response<CrossCheckReply>, Status> {
-        let (_, raft_id) = self.caller(&request)?;
+        let raft_id = self.cross_checker(&request)?;
         cross_check::answer(&self.node, raft_id, request.into_inner())
             .await
             .map(Response::new)

@@ -28,9 +28,10 @@ pub async fn answer(
         )));
     }
     let last = first.saturating_add(count.saturating_sub(1) as u64);
-    if count > 0 {
-        node.intentions.on_question(asker, last);
-    }
+    node.intentions.on_sign_of_life(asker);
+    let digests = (first..=last).zip(&request.proposals);
+    let digests = digests.filter_map(|(height, digest)| Some((height, Digest(digest[..].try_into().ok()?))));
+    node.intentions.on_question(asker, digests.collect());
     for (place, height) in (first..=last).enumerate() {
         // In this order: a proposal is never withdrawn between the two steps because it was executed.
         let intended = node.intentions.at(height);

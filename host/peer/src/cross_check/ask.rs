@@ -15,8 +15,9 @@ use std::time::{Duration, Instant};
 
 /// Longest wait for a peer whose link is up. For any other it is [`SUSPECT_AFTER`].
 const LINKED: Duration = Duration::from_secs(3);
-/// Longest wait for a peer that has signed another proposal for one of the heights.
-const DISSENTING: Duration = Duration::from_secs(15);
+/// Longest wait for a peer that has named another proposal for one of the heights, and for a peer's first answer after a start. That
+/// answer needs a new connection, and this peer has not heard yet what the other has signed.
+const LONGEST: Duration = Duration::from_secs(15);
 /// How often it is looked whether a peer is still worth waiting for.
 const LOOK: Duration = Duration::from_millis(100);
 /// How often a peer that did not answer is tried again.
@@ -25,7 +26,7 @@ const RECALL: Duration = Duration::from_millis(250);
 const RECONNECT: Duration = Duration::from_secs(1);
 
 /// Asks these peers at once, and returns the rivals that they name. Without `proposals` it asks what they have executed at that
-/// height. A peer that did not answer last time is left out, unless it has signed another proposal.
+/// height. A peer that did not answer last time is left out, unless it has named another proposal.
 pub async fn ask_all(node: &Node, links: &[Arc<Link>], height: u64, proposals: &[Digest]) -> Vec<Rival> {
     let worth_asking = |link: &&Arc<Link>| {
         !node.intentions.is_silent(link.peer.raft_id) || dissents(node, link, height, proposals)
@@ -37,12 +38,15 @@ pub async fn ask_all(node: &Node, links: &[Arc<Link>], height: u64, proposals: &
     join_all(answers).await.into_iter().flatten().collect()
 }
 
+/// Whether a peer has acknowledged another proposal for one of the heights, or has asked about one.
 fn dissents(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> bool {
-    node.with_finality(|finality| {
-        (height..)
-            .zip(proposals)
-            .any(|(height, own)| finality.announces_rival(&link.actor, height, own))
-    })
+    node.intentions
+        .has_asked_about_rival(link.peer.raft_id, height, proposals)
+        || node.with_finality(|finality| {
+            (height..)
+                .zip(proposals)
+                .any(|(height, own)| finality.announces_rival(&link.actor, height, own))
+        })
 }
 
 async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Option<Rival> {
@@ -61,15 +65,19 @@ async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Opt
             || dissents(node, link, height, proposals)
         {
             tokio::time::sleep(LOOK).await;
-            waited += LOOK;
+            if !node.intentions.is_new(link.peer.raft_id) {
+                waited += LOOK;
+            }
         }
     };
     let answered = async {
         loop {
-            match link.cross_check(request.clone(), DISSENTING).await {
-                // Only this connection may have failed. A peer that has signed another proposal may merely be restarting.
+            match link.cross_check(request.clone(), LONGEST).await {
+                // A flood can make connections fail. A peer that is down and has named another proposal may merely be restarting.
                 Err(_)
-                    if node.heard_peers.is_linked(&link.actor) || dissents(node, link, height, proposals) =>
+                    if !link.target().is_down()
+                        || node.heard_peers.is_linked(&link.actor)
+                        || dissents(node, link, height, proposals) =>
                 {
                     tokio::time::sleep(LOOK).await
                 }
@@ -77,11 +85,18 @@ async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Opt
             }
         }
     };
+    let began = Instant::now();
     let reply = tokio::select! {
         biased;
-        reply = tokio::time::timeout(DISSENTING, answered) => reply.ok().flatten(),
+        reply = tokio::time::timeout(LONGEST, answered) => reply.ok().flatten(),
         () = given_up => None,
     };
+    if began.elapsed() > LINKED + SUSPECT_AFTER && dissents(node, link, height, proposals) {
+        tracing::warn!(peer = %link.actor, height, "a peer has named another block, and has kept this one waiting for its answer");
+        if reply.is_none() {
+            node.intentions.forget_questions(link.peer.raft_id);
+        }
+    }
     node.intentions.on_answer(link.peer.raft_id, reply.is_some());
     Rival::of(link, &reply?)
 }
@@ -91,7 +106,7 @@ async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Opt
 pub async fn stay_in_touch(node: Arc<Node>, link: Arc<Link>) {
     let mut next = Instant::now();
     loop {
-        if node.intentions.is_silent(link.peer.raft_id) {
+        if node.intentions.is_silent(link.peer.raft_id) || node.intentions.is_new(link.peer.raft_id) {
             ask(&node, &link, 0, &[]).await;
         } else if next <= Instant::now() {
             next = Instant::now() + RECONNECT;

@@ -3,11 +3,16 @@
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Digest, ProposalHeader};
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 /// How many executed proposals are kept, so that questions about them need no disk.
 const KEPT: u64 = 1024;
+/// How long a peer's question shows what it may have executed. By then its acknowledgement has come, if it runs.
+const QUESTION_COUNTS: Duration = Duration::from_secs(60);
+/// Most heights of one peer's questions that are remembered.
+const ASKED_HEIGHTS: usize = 2 * super::MAX_RUN;
 
 /// A committed proposal, ready to be shown to another peer.
 pub(super) struct Intention {
@@ -18,12 +23,21 @@ pub(super) struct Intention {
 /// See the module. Peers are named by their Raft ids.
 pub struct Intentions {
     published: Mutex<Published>,
-    /// The highest height that each peer has asked about.
-    asked: Mutex<BTreeMap<u64, u64>>,
+    asked: Mutex<BTreeMap<u64, Asked>>,
     /// A height that any peer may have asked about before this process began.
     asked_before: u64,
-    /// Peers whose last answer did not come in time.
-    silent: Mutex<BTreeSet<u64>>,
+    /// Whether each peer's last answer has come in time. A peer that was not asked yet has no entry.
+    answers: Mutex<BTreeMap<u64, bool>>,
+}
+
+/// What one peer has asked about.
+struct Asked {
+    /// The highest height of all its questions.
+    highest: u64,
+    /// The proposals of its last questions, by height.
+    proposals: BTreeMap<u64, Digest>,
+    /// When it last asked.
+    at: Instant,
 }
 
 #[derive(Default)]
@@ -41,7 +55,7 @@ impl Intentions {
             published: Mutex::default(),
             asked: Mutex::default(),
             asked_before: newest.saturating_add(1),
-            silent: Mutex::default(),
+            answers: Mutex::default(),
         }
     }
 
@@ -98,33 +112,77 @@ impl Intentions {
         self.published.lock().proposals.get(&height).cloned()
     }
 
-    /// Notes that a peer asks about heights up to this one. Call it before [`at`](Self::at): either that peer then sees the next
+    /// Notes that a peer asks about these proposals, by height. Call it before [`at`](Self::at): either that peer then sees the next
     /// run, or this peer sees the note when it publishes the run.
-    pub(super) fn on_question(&self, peer: u64, height: u64) {
-        let mut asked = self.asked.lock();
-        let highest = asked.entry(peer).or_default();
-        *highest = height.max(*highest);
-        drop(asked);
-        self.on_answer(peer, true);
+    pub(super) fn on_question(&self, peer: u64, proposals: BTreeMap<u64, Digest>) {
+        let (Some(first), Some(last)) = (proposals.keys().next(), proposals.keys().next_back()) else {
+            return;
+        };
+        let (mut asked, at) = (self.asked.lock(), Instant::now());
+        let asked = asked.entry(peer).or_insert_with(|| Asked {
+            highest: 0,
+            proposals: BTreeMap::new(),
+            at,
+        });
+        (asked.highest, asked.at) = (asked.highest.max(*last), at);
+        // It has executed those below, and has withdrawn the others.
+        asked.proposals.split_off(first);
+        asked.proposals.extend(proposals);
+        while asked.proposals.len() > ASKED_HEIGHTS {
+            asked.proposals.pop_first();
+        }
+    }
+
+    /// Forgets which proposals a peer has asked about. It was waited for in vain, and may be a liar that has gone.
+    pub(super) fn forget_questions(&self, peer: u64) {
+        if let Some(asked) = self.asked.lock().get_mut(&peer) {
+            asked.proposals.clear();
+        }
+    }
+
+    /// Whether a peer has lately asked about other proposals than these, from `height` on. It may have executed them and crashed.
+    pub(super) fn has_asked_about_rival(&self, peer: u64, height: u64, own: &[Digest]) -> bool {
+        let asked = self.asked.lock();
+        let recent = asked
+            .get(&peer)
+            .filter(|asked| asked.at.elapsed() < QUESTION_COUNTS);
+        recent.is_some_and(|asked| {
+            (height..)
+                .zip(own)
+                .any(|(height, own)| asked.proposals.get(&height).is_some_and(|other| other != own))
+        })
+    }
+
+    /// Notes that a peer asks anything at all. It runs, so the next question waits for it.
+    pub(super) fn on_sign_of_life(&self, peer: u64) {
+        self.answers
+            .lock()
+            .entry(peer)
+            .and_modify(|answers| *answers = true);
     }
 
     /// Whether a peer has asked about a height above this one.
     pub(super) fn has_asked_above(&self, peer: u64, height: u64) -> bool {
-        self.asked_before > height || self.asked.lock().get(&peer).is_some_and(|asked| *asked > height)
+        self.asked_before > height
+            || self
+                .asked
+                .lock()
+                .get(&peer)
+                .is_some_and(|asked| asked.highest > height)
     }
 
     /// Notes whether a peer has answered in time.
     pub(super) fn on_answer(&self, peer: u64, has_answered: bool) {
-        let mut silent = self.silent.lock();
-        if has_answered {
-            silent.remove(&peer);
-        } else {
-            silent.insert(peer);
-        }
+        self.answers.lock().insert(peer, has_answered);
     }
 
     /// Whether a peer is not waited for.
     pub(super) fn is_silent(&self, peer: u64) -> bool {
-        self.silent.lock().contains(&peer)
+        self.answers.lock().get(&peer) == Some(&false)
+    }
+
+    /// Whether a peer is asked for the first time since this process began.
+    pub(super) fn is_new(&self, peer: u64) -> bool {
+        !self.answers.lock().contains_key(&peer)
     }
 }

@@ -44,6 +44,11 @@ impl Stopping {
         self.begun.send_replace(true);
     }
 
+    /// Whether this peer is about to stop. Its port is closed from then on.
+    pub fn has_begun(&self) -> bool {
+        *self.begun.borrow()
+    }
+
     /// Becomes true when this peer is about to stop.
     pub fn begun(&self) -> watch::Receiver<bool> {
         self.begun.subscribe()
