@@ -1,5 +1,5 @@
-//! Components that are compiled before anybody needs them, on a thread of their own: a proposal's while it is voted on.
-//! What comes of it is the same whoever compiles, so no peer's blocks depend on how far this one is.
+//! Compiles proposed components on a thread of its own while the actors vote. The result is the same whenever a component is compiled, so no
+//! block depends on how far this thread is.
 
 use e2l_ledger::Digest;
 use e2l_runtime::{AdmissionError, Admitted, REQUIRED_STACK_BYTES, Runtime, StaticLimits};
@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread;
 
-/// Most that were begun and not asked for; beyond, the oldest is forgotten, and compiled when it is needed.
+/// Most components that are kept. The oldest gives way, and is compiled when it is needed.
 const MOST: usize = 8;
 
 type Compiled = Result<Admitted, AdmissionError>;
@@ -126,7 +126,7 @@ impl Queue {
 
     fn compile(&self, runtime: &Runtime) {
         while let Some(job) = self.next() {
-            match runtime.admit_on_trial(&job.bytes, &StaticLimits::of_any_size()) {
+            match runtime.admit_ahead(&job.bytes, &StaticLimits::of_any_size()) {
                 // It may never be approved, and is compiled then if it is.
                 Err(error) if !error.is_verdict() => tracing::warn!(
                     digest = %job.digest, %error,

@@ -270,14 +270,19 @@ impl Governance<'_> {
         Ok(der.and_then(|der| Certificate::parse(&der).ok()))
     }
 
+    /// Frees the components of a proposal that will not come into force.
+    fn forget_compiled(&mut self, proposal: &GovernanceProposal) {
+        for definition in proposal.definitions() {
+            self.chaincodes.forget_ahead(&definition.digest);
+        }
+    }
+
     /// Writes a proposal's record after a decision.
     fn take_down(&mut self, id: Digest, mut record: ProposalRecord, verdict: Verdict) -> Judged<Called> {
         if verdict == Verdict::Rejected {
             let height = self.caller.height;
             record.outcome = ProposalStatus::Rejected { height };
-            for definition in record.proposal.definitions() {
-                self.chaincodes.forget_ahead(&definition.digest);
-            }
+            self.forget_compiled(&record.proposal);
         }
         if verdict == Verdict::Approved
             && let Some(owner) = record.proposal.owner()
@@ -422,6 +427,7 @@ impl Governance<'_> {
         for id in expired {
             if let Some(mut record) = self.record(&id)? {
                 record.outcome = ProposalStatus::Expired;
+                self.forget_compiled(&record.proposal);
                 self.put(StateKey::proposal(&id), record.encode());
             }
             index.close(&id);

@@ -42,6 +42,12 @@ impl Admitted {
         })
     }
 
+    /// Size of its compiled code and data in memory, bytes.
+    pub(crate) fn compiled_bytes(&self) -> usize {
+        let image = self.component.image_range();
+        image.end.addr() - image.start.addr()
+    }
+
     /// Whether it exports `migrate`, so that [`Session::migrate`] can be called when it becomes active.
     pub fn migrates(&self) -> bool {
         self.migrates

@@ -57,6 +57,23 @@ impl Runtime {
         self.admit(component, limits)
     }
 
+    /// As [`Self::admit_on_trial`], for a peer that keeps the result until the actors have voted. Compiling may take 256 MiB, and the result
+    /// 16 MiB.
+    ///
+    /// # Errors
+    /// As [`Self::admit`]. A component that takes more is an error but no verdict: once it is approved, [`Self::admit`] compiles it.
+    pub fn admit_ahead(&self, component: &[u8], limits: &StaticLimits) -> Result<Admitted, AdmissionError> {
+        const MOST: usize = 16 << 20;
+        Trial::AHEAD.compile(component)?;
+        let admitted = self.admit(component, limits)?;
+        match admitted.compiled_bytes() {
+            ..=MOST => Ok(admitted),
+            bytes => Err(AdmissionError::Host(format!(
+                "its compiled code has {bytes} bytes, and at most {MOST} are kept before it is approved"
+            ))),
+        }
+    }
+
     /// Begins a block's calls to one chaincode.
     ///
     /// # Errors

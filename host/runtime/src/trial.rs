@@ -40,6 +40,12 @@ impl Default for Trial {
 }
 
 impl Trial {
+    /// For a peer that compiles a proposed component before it is approved. The peer takes about as much memory as the trial did.
+    pub(crate) const AHEAD: Self = Self {
+        memory_bytes: 256 << 20,
+        cpu_seconds: 120,
+    };
+
     /// Has another process compile a component. That it is refused is no failure of the trial. Programs that do not begin with
     /// [`serve_trials`] have none, and compile it themselves.
     ///

@@ -7,9 +7,9 @@
 mod common;
 
 use common::component;
-use common::crafted::{functions_module, holding};
+use common::crafted::{Contract, functions_module, holding};
 use e2l_runtime::{AdmissionError, Runtime, StaticLimits, Trial, check_component, serve_trials};
-use wasm_encoder::{BlockType, Instruction, ValType};
+use wasm_encoder::{BlockType, Instruction, MemArg, ValType};
 
 fn main() {
     serve_trials();
@@ -24,8 +24,9 @@ fn main() {
     }
     what_cannot_be_compiled_ends_another_process();
     what_can_is_admitted();
+    a_small_contract_with_large_compiled_code_is_not_kept();
     // In the harness's words, which scripts/test.sh counts. A test that fails has ended this program by now.
-    println!("test result: ok. 2 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out; not timed");
+    println!("test result: ok. 3 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out; not timed");
 }
 
 fn what_cannot_be_compiled_ends_another_process() {
@@ -67,4 +68,32 @@ fn what_can_is_admitted() {
         let direct = runtime.admit(&refused, &limits).map(|_| ()).unwrap_err();
         assert_eq!(error.to_string(), direct.to_string());
     }
+}
+
+fn a_small_contract_with_large_compiled_code_is_not_kept() {
+    let (runtime, limits) = (Runtime::new().unwrap(), StaticLimits::default());
+    assert!(runtime.admit_ahead(component(), &limits).is_ok());
+    // Each of these instructions has two bytes, and the compiler makes hundreds of it.
+    let place = MemArg {
+        offset: 0,
+        align: 4,
+        memory_index: 0,
+    };
+    let mut body = vec![
+        Instruction::I32Const(0),
+        Instruction::I32Const(0),
+        Instruction::V128Load(place),
+    ];
+    body.extend(vec![Instruction::I8x16Popcnt; 60_000]);
+    body.push(Instruction::V128Store(place));
+    let contract = Contract {
+        start: body.clone(),
+        call: body,
+        ..Contract::default()
+    };
+    let contract = contract.component();
+    check_component(&contract, &limits).unwrap();
+    let error = runtime.admit_ahead(&contract, &limits).map(|_| ()).unwrap_err();
+    assert!(!error.is_verdict(), "{error}");
+    println!("{} KB: {error}", contract.len() >> 10);
 }
