@@ -4,7 +4,7 @@
 use crate::block_events::block_events;
 use crate::source::{Verifier, VerifyError};
 use crate::wire;
-use e2l_reader::{Chained, Endorsers};
+use e2l_reader::{Chained, Endorsers, Unproven, brief_gap};
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt, TryStreamExt};
 use std::collections::VecDeque;
@@ -128,7 +128,8 @@ impl Reader {
             .boxed()
     }
 
-    /// The newest events of these heights, found by walking down from the tip, and then what follows.
+    /// The newest events of these heights, found by walking down from the tip, and then what follows. The gaps on the way are
+    /// kept until the end, so they are shortened.
     async fn newest_first(
         self,
         heights: RangeInclusive<u64>,
@@ -139,7 +140,10 @@ impl Reader {
         let mut at_tip = self.nothing(tip).await?;
         let mut replies = self.clone().replies(heights.rev(), tip);
         while let Some(reply) = replies.try_next().await? {
-            at_tip.gaps.extend(reply.gaps);
+            for gap in reply.gaps {
+                let event = brief_gap(&gap.event).map_err(Unproven::from)?.into();
+                at_tip.gaps.push(wire::LedgerEvent { event, ..gap });
+            }
             for event in reply.events.into_iter().rev() {
                 if (found.len() as u64) < self.left {
                     found.push_front(event);

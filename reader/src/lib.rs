@@ -31,6 +31,7 @@ pub use rows::{
     CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, container_fields, line_object, measured_fields, paused,
     run_fields, run_object,
 };
+pub use shortened::brief_gap;
 pub use swarm::{Histories, SwarmCheck};
 pub use usage::{
     End, Host, Interval, Life, LifeEvents, Line, Measured, Meter, OtherLimits, Range, Reading, Run, Share,

@@ -1,6 +1,7 @@
 //! Bounds the texts that a collector controls, where they are copied or compared for each container, run or day.
 
 use e2l_ledger::Domain;
+use e2l_ledger::event::{Event, EventError};
 use std::borrow::Cow;
 
 /// The longest text that is kept as it is, bytes. Honest reasons and host names are shorter.
@@ -24,6 +25,27 @@ pub fn beginning(text: &str) -> Cow<'_, str> {
     }
     let beginning = (0..=LONGEST).rev().find_map(|end| text.get(..end));
     Cow::Owned(format!("{}…", beginning.unwrap_or_default()))
+}
+
+/// An encoded gap with only what is needed to report it: whom it is about, when it was, and why. A collector can pad its gaps, and a reader
+/// keeps those of all collectors.
+///
+/// # Errors
+/// The bytes are not an event.
+pub fn brief_gap(encoded: &[u8]) -> Result<Vec<u8>, EventError> {
+    let gap = Event::decode(encoded)?;
+    let needed = ["from", "to", "reason"].into_iter();
+    let attributes = needed.filter_map(|key| {
+        let value = gap.attributes.get(key)?;
+        Some((key.to_owned(), beginning(value).into_owned()))
+    });
+    let brief = Event {
+        attributes: attributes.collect(),
+        scope: beginning(&gap.scope).into_owned(),
+        facts: None,
+        ..gap
+    };
+    Ok(brief.encode())
 }
 
 #[cfg(test)]

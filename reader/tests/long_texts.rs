@@ -2,7 +2,7 @@
 
 use crate::lives::{ALWAYS, ID, SECOND, event, gap, inspected, said, seconds, watch};
 use e2l_ledger::event::{Event, Observation, Resources};
-use e2l_reader::{Life, Usage, Watch, Why};
+use e2l_reader::{Life, Usage, Watch, Why, brief_gap};
 
 const MANY: i64 = 100_000;
 const COUNT: u128 = MANY.unsigned_abs() as u128;
@@ -87,4 +87,18 @@ fn another_set_of_as_many_cpus_is_a_change_of_limits() {
     let start = |second: i64, cpus: &str| pinned(inspected("start", second, second, None), cpus.to_owned());
     let life = Life::of(ID, &[start(0, "0"), start(10, "1")], &Watch::default());
     assert_eq!(life.unknown_limits[0].time.to, 10 * SECOND);
+}
+
+#[test]
+fn a_brief_gap_says_when_and_why_and_has_no_padding() {
+    let usual = gap(0, 10, "the engine was restarted");
+    assert_eq!(brief_gap(&usual.encode()).unwrap(), usual.encode());
+    let mut padded = pinned(gap(0, 10, &long(0)), long(1));
+    padded.attributes.insert("padding".to_owned(), long(2));
+    padded.scope = long(3);
+    let brief = brief_gap(&padded.encode()).unwrap();
+    assert!(brief.len() < 2000, "{}", brief.len());
+    let brief = Event::decode(&brief).unwrap();
+    assert_eq!(brief.attributes["to"], usual.attributes["to"]);
+    assert!(brief.attributes["reason"].starts_with("rrr"));
 }

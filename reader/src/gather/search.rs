@@ -2,6 +2,7 @@
 
 use super::period::DAYS_AT_ONCE;
 use super::{Gatherer, Recorder};
+use crate::shortened::brief_gap;
 use crate::verify::{LogRead, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::LogEntry;
@@ -30,7 +31,7 @@ pub struct Objects {
     pub found: BTreeMap<Object, i64>,
     /// Ids of objects whose name was lost when an event was shortened.
     pub nameless: BTreeSet<String>,
-    /// Events that say that others may be missing.
+    /// Events that say that others may be missing, each as [`brief_gap`] leaves it.
     pub gaps: Vec<PageEntry>,
 }
 
@@ -65,7 +66,8 @@ impl Objects {
             }
         }
         if is_gap {
-            self.gaps.push(entry);
+            let value = brief_gap(&entry.value)?;
+            self.gaps.push(PageEntry { value, ..entry });
         }
         Ok(())
     }
@@ -140,6 +142,7 @@ impl<S: Source> Gatherer<'_, S> {
     }
 
     /// All events of some containers and the gaps of whole hosts, in the order of the ledger. Only collectors that `counts` accepts are read.
+    /// The hosts' gaps are as [`brief_gap`] leaves them.
     ///
     /// # Errors
     /// There is no answer, or it is not proven.
@@ -174,7 +177,8 @@ impl<S: Source> Gatherer<'_, S> {
         let mut gaps = Vec::new();
         let keep = |entry: LogEntry| {
             if Event::decode(&entry.value)?.observation == Observation::Gap {
-                gaps.push(entry);
+                let value = brief_gap(&entry.value)?;
+                gaps.push(LogEntry { value, ..entry });
             }
             Ok(())
         };

@@ -6,7 +6,7 @@ use crate::verify::{Source, Unproven};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::Stretch;
 use e2l_ledger::event::logs::routine;
-use futures::{StreamExt, TryStreamExt};
+use futures::future::join_all;
 use std::ops::Range;
 
 // A statement's file holds the pages that were asked for. Other sizes would ask for pages that older files lack.
@@ -58,12 +58,22 @@ impl<S: Source> Gatherer<'_, S> {
         let listed = self.log(&routine(log)).await?;
         let listed = listed.iter().filter(|entry| entry.provenance.height <= height);
         let stretches: Vec<Stretch> = listed.filter_map(|entry| Stretch::decode(&entry.value)).collect();
-        let pages = futures::stream::iter(pages_around(rest, &stretches, needed));
-        let pages = pages.map(|page| self.verifier.log_range(self.chaincode, log, page));
-        let mut pages = std::pin::pin!(pages.buffered(AT_ONCE));
-        while let Some(entries) = pages.try_next().await? {
-            if !pass(entries)? {
-                break;
+        let start_of = |page: &Range<u64>| self.verifier.start_of_range(self.chaincode, log, page.clone());
+        for pages in pages_around(rest, &stretches, needed).chunks(AT_ONCE) {
+            let starts = join_all(pages.iter().map(start_of)).await;
+            for (mut page, mut answer) in pages.iter().cloned().zip(starts) {
+                // A page of large entries needs many answers. Each is passed on before the next is asked for.
+                loop {
+                    let entries = answer?;
+                    page.start += entries.len() as u64;
+                    if !pass(entries)? {
+                        return Ok(());
+                    }
+                    if page.is_empty() {
+                        break;
+                    }
+                    answer = start_of(&page).await;
+                }
             }
         }
         Ok(())

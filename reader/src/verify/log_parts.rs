@@ -32,18 +32,31 @@ impl<S: Source> Verifier<S> {
     ) -> Result<Vec<LogEntry>, S::Error> {
         let mut entries = Vec::new();
         while !range.is_empty() {
-            let left = range.end - range.start;
-            let (proof, page) = self.log_page(chaincode, log, range.start, left).await?;
-            if proof.entries.is_empty() {
-                return Err(
-                    Unproven::OtherSubject(format!("nothing, with {left} entries still to come")).into(),
-                );
-            }
-            self.is_of_chain(&page.block).await?;
-            range.start += proof.entries.len() as u64;
-            entries.extend(proof.log_entries().take_while(|entry| entry.position < range.end));
+            let page = self.start_of_range(chaincode, log, range.clone()).await?;
+            range.start += page.len() as u64;
+            entries.extend(page);
         }
         Ok(entries)
+    }
+
+    /// The first entries at these positions: as many as one answer has, and at least one. The range must not be empty.
+    ///
+    /// # Errors
+    /// As [`log_range`](Self::log_range).
+    pub(crate) async fn start_of_range(
+        &self,
+        chaincode: &str,
+        log: &[u8],
+        range: Range<u64>,
+    ) -> Result<Vec<LogEntry>, S::Error> {
+        let left = range.end - range.start;
+        let (proof, page) = self.log_page(chaincode, log, range.start, left).await?;
+        if proof.entries.is_empty() {
+            return Err(Unproven::OtherSubject(format!("nothing, with {left} entries still to come")).into());
+        }
+        self.is_of_chain(&page.block).await?;
+        let entries = proof.log_entries().take_while(|entry| entry.position < range.end);
+        Ok(entries.collect())
     }
 
     /// The newest `count` entries of a log, or all if it has fewer. The result has no `proofs`.

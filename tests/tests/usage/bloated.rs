@@ -1,9 +1,10 @@
 //! A malicious collector records little, and everybody's export would repeat it many times.
 
 use super::Scene;
-use e2l_event::Event;
+use e2l_event::{Event, Observation};
 use e2l_tests::{LyingPeer, Members, TestCollector, said};
 use serde_json::Value;
+use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -148,4 +149,55 @@ fn a_container_is_not_hidden_by_an_empty_recording_that_comes_first() {
     );
     let rows = export(&scene, "usage", &[]).1.concat();
     assert!(!rows.is_empty(), "{rows:?}");
+}
+
+/// Runs `e2l`, and returns the most memory that it has had, MiB.
+fn peak_memory(scene: &Scene, arguments: &[&str]) -> u64 {
+    let mut command = scene.network.e2l_command("user", arguments);
+    let mut child = command
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    let (status, mut peak) = (format!("/proc/{}/status", child.id()), 0);
+    while child.try_wait().unwrap().is_none() {
+        let status = std::fs::read_to_string(&status).unwrap_or_default();
+        let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
+        let kib = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok());
+        peak = peak.max(kib.unwrap_or_default() >> 10);
+        std::thread::sleep(std::time::Duration::from_millis(2));
+    }
+    // 1 says that nothing was found.
+    assert!(
+        matches!(child.wait().unwrap().code(), Some(0 | 1)),
+        "{arguments:?}"
+    );
+    peak
+}
+
+#[test]
+#[ignore = "writes 300 MB: `make test-long` runs it"]
+fn readers_do_not_keep_the_padding_of_gaps() {
+    let mut scene = Scene::set();
+    scene.record(&scene.life("web", 200, 100, &[]));
+    let padding = "x".repeat(250_000);
+    let gap = Event {
+        observation: Observation::Gap,
+        ..scene.word("gap", 0, &[("from", "1"), ("to", "2"), ("reason", &padding)])
+    };
+    for _ in 0..400 {
+        scene.record(&[gap.clone(), gap.clone(), gap.clone()]);
+    }
+    let commands = [
+        "events --type container -n 5",
+        "events --container web",
+        "history nobody",
+        "usage --since 1h",
+    ];
+    let peaks = commands.map(|command| peak_memory(&scene, &command.split(' ').collect::<Vec<_>>()));
+    println!("{commands:?}: {peaks:?} MiB");
+    assert!(
+        peaks.iter().all(|peak| *peak < 200),
+        "{commands:?}: {peaks:?} MiB"
+    );
 }
