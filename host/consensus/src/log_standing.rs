@@ -110,7 +110,7 @@ pub(crate) fn step_down(log: &RaftLog, node_id: u64) -> Result<(), ConsensusErro
 pub(crate) fn forget_commit_above(
     log: &RaftLog,
     index: u64,
-    is_acknowledged: impl Fn(&[u8]) -> bool,
+    is_acknowledged: impl Fn(u64, &[u8]) -> bool,
 ) -> Result<(), ConsensusError> {
     let noted = log.committed()?.map(|bytes| decode::<Option<LogId<u64>>>(&bytes));
     let Some(noted) = noted.transpose()?.flatten().filter(|noted| noted.index > index) else {
@@ -120,7 +120,7 @@ pub(crate) fn forget_commit_above(
     for at in index..=noted.index {
         for (_, bytes) in log.entries(at..at.saturating_add(1))? {
             let entry: Entry<TypeConfig> = decode(&bytes)?;
-            if at == index || proposal(&entry).is_some_and(&is_acknowledged) {
+            if at == index || proposal(&entry).is_some_and(|payload| is_acknowledged(at, payload)) {
                 committed = Some(entry.log_id);
             }
         }
@@ -159,7 +159,7 @@ mod tests {
         // Entry 1 is executed, and entry 5 is not committed.
         for (acknowledged, kept) in [(3, 3), (5, 1), (0, 1)] {
             log.save_committed(&encode(&Some(id(4))).unwrap()).unwrap();
-            forget_commit_above(&log, 1, |payload| payload == [acknowledged]).unwrap();
+            forget_commit_above(&log, 1, |_, payload| payload == [acknowledged]).unwrap();
             let committed: Option<LogId<u64>> = decode(&log.committed().unwrap().unwrap()).unwrap();
             assert_eq!(committed, Some(id(kept)));
         }

@@ -97,7 +97,9 @@ impl RaftNode {
         let log = RaftLog::open(&options.dir)?;
         step_down(&log, options.node_id)?;
         let newest = application.newest_block().ordered.index;
-        forget_commit_above(&log, newest, |payload| application.has_acknowledged(payload))?;
+        forget_commit_above(&log, newest, |index, payload| {
+            application.has_acknowledged(index, payload)
+        })?;
         log.note_height(options.height)?;
         let [lease, shortest] =
             [options.election_timeout_max_ms, options.election_timeout_min_ms].map(Duration::from_millis);

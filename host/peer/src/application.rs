@@ -362,9 +362,11 @@ impl Application for LedgerApplication {
         Ok(())
     }
 
-    fn has_acknowledged(&self, payload: &[u8]) -> bool {
+    fn has_acknowledged(&self, index: u64, payload: &[u8]) -> bool {
         PackedProposal::decode(payload).is_ok_and(|PackedProposal { header, .. }| {
-            comes_next(&header, self.node.newest().header.height)
+            // A leader can append a copy further on, with other blocks before it.
+            header.raft_index == index
+                && comes_next(&header, self.node.newest().header.height)
                 && self.node.store.signed().ack == Some((header.height, header.digest()))
         })
     }
