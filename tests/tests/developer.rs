@@ -114,7 +114,8 @@ impl Loop {
 
     fn end(&mut self) {
         let pid = Pid::from_raw(self.process.id().cast_signed());
-        kill(pid, Signal::SIGINT).unwrap();
+        // Not SIGINT: a test that was started with `&` passes on that it is ignored.
+        kill(pid, Signal::SIGTERM).unwrap();
         let status = wait_until("the loop ends", PATIENCE, || self.process.try_wait().unwrap());
         assert!(status.success(), "{status}\n{}", self.said());
     }
