@@ -34,14 +34,23 @@ pub fn beginning(text: &str) -> Cow<'_, str> {
 /// The bytes are not an event.
 pub fn brief_gap(encoded: &[u8]) -> Result<Vec<u8>, EventError> {
     let gap = Event::decode(encoded)?;
-    let needed = ["from", "to", "reason"].into_iter();
-    let attributes = needed.filter_map(|key| {
-        let value = gap.attributes.get(key)?;
-        Some((key.to_owned(), beginning(value).into_owned()))
-    });
+    let moment = |key: &str| {
+        Some((
+            key.to_owned(),
+            gap.attributes.get(key)?.parse::<i64>().ok()?.to_string(),
+        ))
+    };
+    let reason = gap.attributes.get("reason");
+    let reason = reason.map(|reason| ("reason".to_owned(), beginning(reason).into_owned()));
     let brief = Event {
-        attributes: attributes.collect(),
-        scope: beginning(&gap.scope).into_owned(),
+        attributes: [moment("from"), moment("to"), reason]
+            .into_iter()
+            .flatten()
+            .collect(),
+        // A gap that the contract has rejected can have any text in these.
+        action: "gap".to_owned(),
+        actor_id: beginning(&gap.actor_id).into_owned(),
+        scope: String::new(),
         facts: None,
         ..gap
     };

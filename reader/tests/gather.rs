@@ -458,7 +458,7 @@ fn a_search_finds_a_name_that_only_a_rename_mentions() {
     let verifier = verifier(&ledger);
     let gatherer = Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {});
     assert_eq!(
-        futures::executor::block_on(gatherer.search("unseen"))
+        futures::executor::block_on(gatherer.search("unseen", None))
             .unwrap()
             .found
             .len(),

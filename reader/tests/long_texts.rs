@@ -92,10 +92,14 @@ fn another_set_of_as_many_cpus_is_a_change_of_limits() {
 #[test]
 fn a_brief_gap_says_when_and_why_and_has_no_padding() {
     let usual = gap(0, 10, "the engine was restarted");
-    assert_eq!(brief_gap(&usual.encode()).unwrap(), usual.encode());
+    let brief = Event::decode(&brief_gap(&usual.encode()).unwrap()).unwrap();
+    assert_eq!(
+        (brief.attributes, brief.actor_id),
+        (usual.attributes.clone(), usual.actor_id)
+    );
     let mut padded = pinned(gap(0, 10, &long(0)), long(1));
     padded.attributes.insert("padding".to_owned(), long(2));
-    padded.scope = long(3);
+    (padded.scope, padded.action, padded.actor_id) = (long(3), long(4), long(5));
     let brief = brief_gap(&padded.encode()).unwrap();
     assert!(brief.len() < 2000, "{}", brief.len());
     let brief = Event::decode(&brief).unwrap();

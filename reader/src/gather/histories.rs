@@ -11,35 +11,57 @@ use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Most container ids of one collector that are looked up without a check. Above this limit, the ids are first checked against the
-/// collector's list of containers. Otherwise each made-up id in an inventory would cost a request.
+/// Most container ids of one actor that are looked up without a check. Above this limit, the ids are first checked against their
+/// collectors' lists of containers. Otherwise each made-up id in an inventory would cost a request.
 const MOST_NAMED: usize = 500;
+/// Reading so many entries of a list costs about as much as looking up one id.
+const LISTED_PER_ID: u64 = 16;
 /// Collectors' histories that are asked for at the same time.
 const AT_ONCE: usize = 8;
 /// Actions that decide how much a container has used.
 const DECIDING: [&str; 7] = ["start", "die", "inspect", "pause", "unpause", "update", "gap"];
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Drops ids that their collector has never recorded. Only collectors that name more than [`MOST_NAMED`] are checked.
+    /// Drops ids that their collector has never recorded. Only actors that name more than [`MOST_NAMED`] are checked.
     pub(super) async fn recorded(
         &self,
         others: BTreeSet<(Recorder, String)>,
     ) -> Result<BTreeSet<(Recorder, String)>, S::Error> {
         let mut named: BTreeMap<Recorder, Vec<String>> = BTreeMap::new();
+        let mut of_actor: BTreeMap<String, usize> = BTreeMap::new();
         for (recorder, id) in others {
+            *of_actor.entry(recorder.actor.clone()).or_default() += 1;
             named.entry(recorder).or_default().push(id);
         }
-        let mut recorded = BTreeSet::new();
-        for (recorder, mut ids) in named {
-            if ids.len() > MOST_NAMED {
-                let list = Index::Host(&recorder.name).log(&recorder.actor);
-                let entries = self.log(&list).await?;
-                let listed: BTreeSet<&[u8]> = entries.iter().map(|entry| entry.value.as_slice()).collect();
-                ids.retain(|id| listed.contains(id.as_bytes()));
+        let checked = futures::stream::iter(named).map(|(recorder, ids)| {
+            let is_checked = of_actor.get(&recorder.actor).is_some_and(|all| *all > MOST_NAMED);
+            async move {
+                let ids = if is_checked {
+                    self.listed_of(&recorder, ids).await?
+                } else {
+                    ids
+                };
+                Ok::<_, S::Error>(Vec::from_iter(ids.into_iter().map(|id| (recorder.clone(), id))))
             }
-            recorded.extend(ids.into_iter().map(|id| (recorder.clone(), id)));
+        });
+        let recorded = checked.buffered(AT_ONCE).try_concat().await?;
+        Ok(recorded.into_iter().collect())
+    }
+
+    /// Those of the ids that are in the collector's list. A few ids are all kept where the list is long: looking them up costs less.
+    async fn listed_of(&self, recorder: &Recorder, mut ids: Vec<String>) -> Result<Vec<String>, S::Error> {
+        let list = Index::Host(&recorder.name).log(&recorder.actor);
+        if ids.len() <= MOST_NAMED {
+            // An older file with proofs lacks this page. The result is the same without the check.
+            let first = self.verifier.first_of_log(self.chaincode, &list, 1).await;
+            if !first.is_ok_and(|first| first.proof.head.length <= LISTED_PER_ID * ids.len() as u64) {
+                return Ok(ids);
+            }
         }
-        Ok(recorded)
+        let entries = self.log(&list).await?;
+        let listed: BTreeSet<&[u8]> = entries.iter().map(|entry| entry.value.as_slice()).collect();
+        ids.retain(|id| listed.contains(id.as_bytes()));
+        Ok(ids)
     }
 
     pub(super) async fn histories(

@@ -132,7 +132,10 @@ impl<S: Source> Gatherer<'_, S> {
     ) -> Result<FoldedDay, S::Error> {
         let (period, time) = (question.period, time_of(day));
         let Some(by) = question.sum_by else {
-            return Ok(FoldedDay::apart(self.record(day).await?, period));
+            return Ok(FoldedDay::apart(
+                self.record(day, question.recorded_by).await?,
+                period,
+            ));
         };
         let sum = Sum {
             by,
@@ -155,7 +158,7 @@ impl<S: Source> Gatherer<'_, S> {
                 return Ok(kept);
             }
         }
-        let record = self.record(day).await?;
+        let record = self.record(day, question.recorded_by).await?;
         let watches = self.words_of(&record.recorders, question).await?;
         let folded = FoldedDay::of(record, (time, period), &watches, sum, apart);
         if !is_part {
@@ -199,12 +202,12 @@ impl<S: Source> Gatherer<'_, S> {
         is_same
     }
 
-    /// All that a day tells. What the shelf has is not asked for again.
-    async fn record(&self, day: Day) -> Result<DayRecord, S::Error> {
+    /// What a day tells, of all collectors or of those that `recorded_by` names. What the shelf has is not asked for again.
+    async fn record(&self, day: Day, recorded_by: Option<&str>) -> Result<DayRecord, S::Error> {
         let log = of_day(day);
         let (mut record, head, block) = self
             .verifier
-            .summary::<DayRecord>(self.chaincode, &log, self.shelf)
+            .summary::<DayRecord>(self.chaincode, &log, recorded_by, self.shelf)
             .await?;
         self.saw(&block);
         record.head = head;

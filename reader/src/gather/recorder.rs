@@ -1,5 +1,6 @@
 //! Who records what containers do.
 
+use crate::verify::is_sender;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Member;
 use e2l_ledger::event::logs::Recording;
@@ -32,7 +33,7 @@ impl fmt::Display for Recorder {
 impl Recorder {
     /// Whether it is the one that is wanted, as `actor/name`, or one of that actor's.
     pub fn is(&self, wanted: &str) -> bool {
-        self.actor == wanted || wanted.split_once('/') == Some((&self.actor, &self.name))
+        is_sender(wanted, &self.actor, &self.name)
     }
 
     /// Where it records a container.

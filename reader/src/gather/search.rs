@@ -2,8 +2,8 @@
 
 use super::period::DAYS_AT_ONCE;
 use super::{Gatherer, Recorder};
-use crate::shortened::brief_gap;
-use crate::verify::{LogRead, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven};
+use crate::shortened::{brief_gap, shortened};
+use crate::verify::{LogRead, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven, only_sent_by};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::LogEntry;
 use e2l_ledger::attributes::SHORTENED;
@@ -18,10 +18,17 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Object {
     /// Its whole id.
     pub id: String,
-    /// Its name; empty if the event had none.
+    /// Its name; empty if the event had none. A name of more than 512 bytes is shortened.
     pub name: String,
     /// The collector.
     pub recorder: Recorder,
+}
+
+impl Object {
+    /// Whether this is its name.
+    pub fn is_named(&self, text: &str) -> bool {
+        self.name == shortened(text)
+    }
 }
 
 /// The containers and services that events mention.
@@ -59,7 +66,7 @@ impl Objects {
             {
                 let object = Object {
                     id: event.actor_id.to_owned(),
-                    name: name.to_owned(),
+                    name: shortened(name).into_owned(),
                     recorder: Recorder::from(&*entry.provenance.sender),
                 };
                 self.found.insert(object, event.time_nano);
@@ -76,14 +83,14 @@ impl Objects {
     fn add_matches(&mut self, day: Self, text: &str) {
         let found = day.found.into_iter();
         self.found
-            .extend(found.filter(|(object, _)| object.id.starts_with(text) || object.name == text));
+            .extend(found.filter(|(object, _)| object.id.starts_with(text) || object.is_named(text)));
         self.nameless.extend(day.nameless);
         self.gaps.extend(day.gaps);
     }
 }
 
 impl Summary for Objects {
-    const NAME: &str = "objects-1";
+    const NAME: &str = "objects-2";
 
     fn push(&mut self, entries: Vec<PageEntry>) -> Result<(), Unproven> {
         entries.into_iter().try_for_each(|entry| self.note(entry))
@@ -100,11 +107,11 @@ impl Summary for Objects {
 
 impl<S: Source> Gatherer<'_, S> {
     /// All objects whose id begins with the text, or that had it as their name. The first search reads every event. Later searches, for any
-    /// text, read only what the shelf lacks.
+    /// text, read only what the shelf lacks. `recorded_by` names an actor: other actors' events are then verified and dropped.
     ///
     /// # Errors
     /// There is no answer, or it is not proven.
-    pub async fn search(&self, text: &str) -> Result<Objects, S::Error> {
+    pub async fn search(&self, text: &str, recorded_by: Option<&str>) -> Result<Objects, S::Error> {
         let days = self.days_with_events().await?.into_iter();
         let logs: Vec<_> = days.map(|day| of_day(day).to_vec()).collect();
         let (mut objects, mut done) = (Objects::default(), 0);
@@ -112,7 +119,7 @@ impl<S: Source> Gatherer<'_, S> {
         for some in logs.chunks(SHORT_LOGS_AT_ONCE) {
             let short = self.verifier.short_logs(self.chaincode, some).await?;
             let days = futures::stream::iter(some.iter().zip(short))
-                .map(|(log, short)| self.objects_of_day(log, short));
+                .map(|(log, short)| self.objects_of_day(log, short, recorded_by));
             let mut days = std::pin::pin!(days.buffered(DAYS_AT_ONCE));
             while let Some((day, block)) = days.try_next().await? {
                 self.check_age(&block)?;
@@ -129,14 +136,18 @@ impl<S: Source> Gatherer<'_, S> {
         &self,
         log: &[u8],
         whole: Option<LogRead>,
+        recorded_by: Option<&str>,
     ) -> Result<(Objects, FinalHeader), S::Error> {
         let Some(whole) = whole else {
-            let (objects, _, block) = self.verifier.summary(self.chaincode, log, self.shelf).await?;
+            let (objects, _, block) = self
+                .verifier
+                .summary(self.chaincode, log, recorded_by, self.shelf)
+                .await?;
             return Ok((objects, block));
         };
         let mut objects = Objects::default();
         for page in whole.proofs {
-            objects.push(page.entries)?;
+            objects.push(only_sent_by(recorded_by, page.entries))?;
         }
         Ok((objects, whole.block))
     }

@@ -44,7 +44,7 @@ impl<S: Source> Verifier<S> {
         log: &[u8],
         shelf: Option<&dyn Shelf>,
     ) -> Result<LogRead, S::Error> {
-        let (Entries(entries), _, block) = self.summary(chaincode, log, shelf).await?;
+        let (Entries(entries), _, block) = self.summary(chaincode, log, None, shelf).await?;
         let entries = entries.into_iter().zip(0..);
         let entries = entries.map(|(PageEntry { provenance, value }, position)| LogEntry {
             position,
@@ -59,23 +59,30 @@ impl<S: Source> Verifier<S> {
     }
 
     /// Brings the shelf's summary of a log up to date. The last page proves that the log still begins with the kept entries.
+    ///
+    /// `sent_by` names an actor, or a member as `actor/name`. Entries of other senders are then verified and dropped, so they take no memory.
     pub(crate) async fn summary<T: Summary>(
         &self,
         chaincode: &str,
         log: &[u8],
+        sent_by: Option<&str>,
         shelf: Option<&dyn Shelf>,
     ) -> Result<Summarised<T>, S::Error> {
-        let name = format!("{}-{}", T::NAME, Domain::Value.hash(log));
+        let subject = match sent_by {
+            None => log.to_vec(),
+            Some(sender) => [log, b"\0", sender.as_bytes()].concat(),
+        };
+        let name = format!("{}-{}", T::NAME, Domain::Value.hash(&subject));
         let kept = shelf.and_then(|shelf| decode::<T>(&shelf.get(&name)?));
         let kept_head = kept.as_ref().map(|(_, head)| head.clone());
         // The peer may be behind what was kept. Reading from the start tells that from a lie.
         let continued = match kept {
-            Some(kept) => self.read_on(chaincode, log, kept).await.ok(),
+            Some(kept) => self.read_on(chaincode, log, sent_by, kept).await.ok(),
             None => None,
         };
         let (summary, head, block) = match continued {
             Some(read) => read,
-            None => self.read_on(chaincode, log, Default::default()).await?,
+            None => self.read_on(chaincode, log, sent_by, Default::default()).await?,
         };
         if let Some(shelf) = shelf.filter(|_| head.length >= T::SHORTEST && kept_head.as_ref() != Some(&head))
         {
@@ -91,16 +98,31 @@ impl<S: Source> Verifier<S> {
         &self,
         chaincode: &str,
         log: &[u8],
+        sent_by: Option<&str>,
         (mut summary, head): (T, LogHead),
     ) -> Result<Summarised<T>, S::Error> {
         let (mut pages, mut block) = (self.log_pages(chaincode, log).after(head), None);
         while let Some(page) = pages.next().await? {
-            summary.push(page.proof.entries)?;
+            summary.push(only_sent_by(sent_by, page.proof.entries))?;
             block = Some(page.block);
         }
         let block = block.ok_or_else(|| Unproven::OtherSubject("no page of the list".to_owned()))?;
         Ok((summary, pages.head().clone(), block))
     }
+}
+
+/// The entries of the actor or member that is `wanted`; all of them if none is.
+pub(crate) fn only_sent_by(wanted: Option<&str>, mut entries: Vec<PageEntry>) -> Vec<PageEntry> {
+    entries.retain(|entry| {
+        let sender = &entry.provenance.sender;
+        wanted.is_none_or(|wanted| is_sender(wanted, &sender.actor, &sender.name))
+    });
+    entries
+}
+
+/// Whether `wanted` names this member as `actor/name`, or its actor.
+pub(crate) fn is_sender(wanted: &str, actor: &str, name: &str) -> bool {
+    wanted == actor || wanted.split_once('/') == Some((actor, name))
 }
 
 fn decode<T: Summary>(mut bytes: &[u8]) -> Option<(T, LogHead)> {

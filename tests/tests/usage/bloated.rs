@@ -2,7 +2,7 @@
 
 use super::Scene;
 use e2l_event::{Event, Observation};
-use e2l_tests::{LyingPeer, Members, TestCollector, said};
+use e2l_tests::{LyingPeer, Members, TestCollector, made_up_id, said};
 use serde_json::Value;
 use std::process::Stdio;
 use std::sync::Arc;
@@ -99,6 +99,26 @@ fn an_export_reads_each_collector_once_however_many_days_it_has() {
 }
 
 #[test]
+fn ids_that_many_collectors_make_up_are_not_looked_up_one_by_one() {
+    let (scene, _peer, answers) = with_made_up_collectors(0);
+    let members = Members::of(&scene.network).unwrap();
+    for number in 0..4 {
+        let name = format!("inventor-{number}");
+        let mut collector = TestCollector::issued(&scene.network, &members, "developer", &name).unwrap();
+        let ids = Vec::from_iter((0..400).map(|id| made_up_id(&format!("{number}-{id}"))));
+        let inventory = Event {
+            actor_id: collector.member().to_string(),
+            ..scene.word("inventory", 0, &[("containers", &ids.join(" "))])
+        };
+        scene.runtime.block_on(collector.submit(vec![inventory])).unwrap();
+    }
+    let usage = scene.network.json("user", &["usage", "--since", "1h"]);
+    assert_eq!(usage.as_array().unwrap().len(), 1);
+    let answers = answers.load(Ordering::Relaxed);
+    assert!((MADE_UP..400).contains(&answers), "{answers}");
+}
+
+#[test]
 fn what_one_actor_has_recorded_is_read_without_the_others_collectors() {
     let (scene, _peer, answers) = with_made_up_collectors(1);
     let only = ["--recorded-by", "provider"];
@@ -176,28 +196,40 @@ fn peak_memory(scene: &Scene, arguments: &[&str]) -> u64 {
 }
 
 #[test]
-#[ignore = "writes 300 MB: `make test-long` runs it"]
-fn readers_do_not_keep_the_padding_of_gaps() {
+#[ignore = "writes 450 MB: `make test-long` runs it"]
+fn readers_do_not_keep_what_another_actor_has_padded() {
     let mut scene = Scene::set();
     scene.record(&scene.life("web", 200, 100, &[]));
+    let members = Members::of(&scene.network).unwrap();
+    let mut liar = TestCollector::issued(&scene.network, &members, "developer", "liar").unwrap();
     let padding = "x".repeat(250_000);
     let gap = Event {
         observation: Observation::Gap,
+        actor_id: liar.member().to_string(),
         ..scene.word("gap", 0, &[("from", "1"), ("to", "2"), ("reason", &padding)])
     };
-    for _ in 0..400 {
-        scene.record(&[gap.clone(), gap.clone(), gap.clone()]);
+    for round in 0..450 {
+        let mut events = vec![gap.clone(), gap.clone()];
+        for number in 0..2 {
+            let mut created = scene.at(&format!("{round}-{number}"), "create", 0, (0, None));
+            created.attributes.insert("name".to_owned(), padding.clone());
+            events.push(created);
+        }
+        let done = scene.runtime.block_on(liar.submit(events)).unwrap();
+        assert_eq!(done.codes.as_ref(), [0; 4]);
     }
     let commands = [
-        "events --type container -n 5",
+        "events --type container --action die -n 5",
         "events --container web",
         "history nobody",
-        "usage --since 1h",
+        "usage --since 1h --recorded-by provider",
+        // The day before has no containers, but all gaps are read.
+        "usage --since 4d --until 3d",
     ];
     let peaks = commands.map(|command| peak_memory(&scene, &command.split(' ').collect::<Vec<_>>()));
     println!("{commands:?}: {peaks:?} MiB");
     assert!(
-        peaks.iter().all(|peak| *peak < 200),
+        peaks.iter().all(|peak| *peak < 150),
         "{commands:?}: {peaks:?} MiB"
     );
 }

@@ -65,7 +65,7 @@ async fn past(session: &Session, filter: &wire::EventFilter, height: u64) -> Cli
     let (wanted, mut ids) = (filter.collector.as_str(), filter.container_ids.clone());
     let counts = |one: &Recorder| wanted.is_empty() || one.name == wanted || one.is(wanted);
     if ids.is_empty() {
-        ids = unlisted(&reader, &filter.container, counts).await?;
+        ids = unlisted(&reader, filter, counts).await?;
     }
     let entries = reader
         .gather(async |gatherer| gatherer.up_to(height).events_of(&ids, counts).await)
@@ -83,11 +83,14 @@ async fn past(session: &Session, filter: &wire::EventFilter, height: u64) -> Cli
 /// The containers that had a name which no list has, or else the one whose id begins with the text.
 async fn unlisted(
     reader: &Reader<'_>,
-    text: &str,
+    filter: &wire::EventFilter,
     counts: impl Fn(&Recorder) -> bool,
 ) -> CliResult<Vec<String>> {
+    let text = filter.container.as_str();
+    // A name alone may be that of any actor's collector.
+    let actor = filter.collector.split_once('/').map(|(actor, _)| actor);
     let mut found = reader
-        .gather(async |gatherer| gatherer.search(text).await)
+        .gather(async |gatherer| gatherer.search(text, actor).await)
         .await?
         .found;
     found.retain(|one, _| {
@@ -95,7 +98,7 @@ async fn unlisted(
     });
     let mut named: Vec<String> = found
         .keys()
-        .filter(|one| one.name == text)
+        .filter(|one| one.is_named(text))
         .map(|one| one.id.clone())
         .collect();
     named.dedup();

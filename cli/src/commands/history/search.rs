@@ -41,7 +41,9 @@ impl Search {
 /// # Errors
 /// No peer answers, or an answer is not proven.
 pub async fn search(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliResult<Search> {
-    let read = reader.gather(async |gatherer| Ok((gatherer.search(text).await?, gatherer.as_of())));
+    // All collectors of an actor record a service together.
+    let actor = wanted.and_then(|wanted| wanted.split('/').next());
+    let read = reader.gather(async |gatherer| Ok((gatherer.search(text, actor).await?, gatherer.as_of())));
     let (objects, (height, time_nano)) = read.await?;
     let mut gaps = Gaps::default();
     for PageEntry { provenance, value } in objects.gaps {
