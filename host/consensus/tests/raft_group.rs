@@ -71,18 +71,20 @@ async fn who_was_away_longer_than_the_log_reaches_comes_back_through_a_pointer()
     group.agreed(3).await;
     let leader = group.leader().await;
     let away = group.ids().into_iter().find(|id| *id != leader).unwrap();
-    group.stop(away).await;
-    propose_all(&group, 3..120).await;
-    group.start(away).await;
-    group.agreed(120).await;
-    assert!(
-        group.ledger(away).installed.load(Ordering::SeqCst) > 0,
-        "the log still held everything: no pointer was needed"
-    );
+    // openraft postpones a purge while it is sending those entries, so one absence may not be enough.
+    let mut next = 3;
+    while group.ledger(away).installed.load(Ordering::SeqCst) == 0 {
+        assert!(next < 500, "the log still held everything: no pointer was needed");
+        group.stop(away).await;
+        propose_all(&group, next..next + 117).await;
+        next += 117;
+        group.start(away).await;
+        group.agreed(next).await;
+    }
     // It takes part again: with it and without another one there is a majority.
     let other = group.ids().into_iter().find(|id| *id != away).unwrap();
     group.stop(other).await;
-    propose_all(&group, 120..140).await;
+    propose_all(&group, next..next + 20).await;
     let count = group.ledger(group.leader().await).proposals().len();
     assert!(is_in_order(&group.agreed(count).await));
 }
