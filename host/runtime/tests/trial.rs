@@ -73,7 +73,16 @@ fn what_can_is_admitted() {
 fn a_small_contract_with_large_compiled_code_is_not_kept() {
     let (runtime, limits) = (Runtime::new().unwrap(), StaticLimits::default());
     assert!(runtime.admit_ahead(component(), &limits).is_ok());
-    // Each of these instructions has two bytes, and the compiler makes hundreds of it.
+    for (instructions, why) in [(60_000, "ended with"), (25_000, "its compiled code has")] {
+        let contract = vector_contract(instructions);
+        check_component(&contract, &limits).unwrap();
+        let error = runtime.admit_ahead(&contract, &limits).map(|_| ()).unwrap_err();
+        assert!(!error.is_verdict() && error.to_string().contains(why), "{error}");
+    }
+}
+
+/// A contract with three functions of so many instructions. Each has two bytes, and the compiler makes hundreds of it.
+fn vector_contract(instructions: usize) -> Vec<u8> {
     let place = MemArg {
         offset: 0,
         align: 4,
@@ -84,16 +93,12 @@ fn a_small_contract_with_large_compiled_code_is_not_kept() {
         Instruction::I32Const(0),
         Instruction::V128Load(place),
     ];
-    body.extend(vec![Instruction::I8x16Popcnt; 60_000]);
+    body.extend(vec![Instruction::I8x16Popcnt; instructions]);
     body.push(Instruction::V128Store(place));
     let contract = Contract {
         start: body.clone(),
         call: body,
         ..Contract::default()
     };
-    let contract = contract.component();
-    check_component(&contract, &limits).unwrap();
-    let error = runtime.admit_ahead(&contract, &limits).map(|_| ()).unwrap_err();
-    assert!(!error.is_verdict(), "{error}");
-    println!("{} KB: {error}", contract.len() >> 10);
+    contract.component()
 }
