@@ -66,7 +66,6 @@ impl EventView {
             (_, false) => stamp(event.time_nano),
         };
         let sender = || format!("{}/{}", event.actor, event.sender);
-        let all = event.endorsed_by.len() >= self.voters;
         vec![
             Cell::new(time, Style::Dim),
             event.r#type.into(),
@@ -76,17 +75,35 @@ impl EventView {
             details(event),
             Cell::new(event.collector.clone().unwrap_or_else(sender), Style::Dim),
             Cell::from(event.height.to_string()),
-            Cell::new(self.endorsed(event), if all { Style::Good } else { Style::Plain }),
+            Cell::new(
+                self.endorsed(event),
+                if is_sealed(event) {
+                    Style::Good
+                } else {
+                    Style::Plain
+                },
+            ),
         ]
     }
 
     fn endorsed(&self, event: &EventRecord) -> String {
-        let count = format!("{} of {}", event.endorsed_by.len(), self.voters);
+        // Actors may have joined or left since that block. It is sealed if all of its own voters have endorsed it.
+        let endorsers = event.endorsed_by.len();
+        let voters = if is_sealed(event) {
+            endorsers
+        } else {
+            self.voters.max(endorsers + 1)
+        };
+        let count = format!("{endorsers} of {voters}");
         match self.lines {
             Lines::Ledger => count,
             Lines::Live => format!("{count}: {}", event.endorsed_by.join(" ")),
         }
     }
+}
+
+fn is_sealed(event: &EventRecord) -> bool {
+    event.finality == "sealed"
 }
 
 fn name(event: &EventRecord) -> &str {

@@ -198,3 +198,15 @@ fn what_was_forged_stands_out() {
     );
     assert_eq!(list[1]["conflict"], Value::Null);
 }
+
+#[test]
+fn endorsements_are_counted_among_the_voters_of_their_time() {
+    // Four actors voted then, and three do now.
+    for (finality, endorsers, shown) in [("sealed", 4, "4 of 4"), ("final", 3, "3 of 4")] {
+        let mut events = two();
+        events[0].finality = finality;
+        events[0].endorsed_by = (0..endorsers).map(|actor| format!("actor-{actor}")).collect();
+        let text = written(Format::Table, Terminal::default(), false, &events);
+        assert!(text.contains(shown), "{text}");
+    }
+}

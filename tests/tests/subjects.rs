@@ -209,6 +209,13 @@ fn no_container_is_called_like_anothers_id() {
         .network
         .json("developer", &["events", "--container", &web[..12]]);
     assert_eq!(events.as_array().unwrap().len(), 1, "{events}");
+    // A user's collector could be called `provider`.
+    let of_actor = said(
+        &scene
+            .network
+            .e2l("developer", &["events", "--collector", "provider"]),
+    );
+    assert!(of_actor.contains("--collector provider/NAME"), "{of_actor}");
     scene.user_records(vec![
         called(&web[..12], &made_up_id("evil")),
         called(&web, &made_up_id("evil-2")),

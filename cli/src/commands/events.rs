@@ -129,7 +129,17 @@ impl EventsArgs {
 pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
     args.check()?;
     // How long events may be under way, and how many actors vote, may be other than in the genesis.
-    session.current_config().await?;
+    let config = session.current_config().await?;
+    if let Some(actor) = args
+        .collector
+        .as_deref()
+        .filter(|name| config.actor(name).is_some())
+    {
+        return Err(CliError::usage(
+            format!("`{actor}` is an actor, and --collector takes one collector"),
+            format!("write --collector {actor}/NAME; `e2l collectors` lists the names"),
+        ));
+    }
     let listed_up_to = of_container::height(session, args).await?;
     let mut request = args.request();
     let mut soles = Vec::new();

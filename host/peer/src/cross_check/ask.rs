@@ -59,14 +59,17 @@ async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Opt
     };
     let given_up = async {
         // The wait is counted in steps. If this peer's own threads stall, that time does not count against the other peer.
-        let mut waited = Duration::ZERO;
+        let (mut waited, mut looked) = (Duration::ZERO, Duration::ZERO);
         while waited < SUSPECT_AFTER
             || (waited < LINKED && node.heard_peers.is_linked(&link.actor))
             || dissents(node, link, height, proposals)
         {
             tokio::time::sleep(LOOK).await;
+            looked += LOOK;
             if !node.intentions.is_new(link.peer.raft_id) {
                 waited += LOOK;
+            } else if looked == LINKED && proposals.is_empty() {
+                tracing::warn!(peer = %link.actor, "no answer since this peer started: blocks wait for it for up to {LONGEST:?}");
             }
         }
     };
