@@ -130,6 +130,7 @@ impl Drop for Loop {
 }
 
 #[test]
+#[ignore = "builds a contract seven times: `make test-long` runs it"]
 fn what_is_saved_is_built_tested_and_deployed() {
     let network = Network::start(0);
     let contract = Contract::new();
