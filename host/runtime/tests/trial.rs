@@ -24,7 +24,7 @@ fn main() {
     }
     what_cannot_be_compiled_ends_another_process();
     what_can_is_admitted();
-    a_small_contract_with_large_compiled_code_is_not_kept();
+    what_takes_much_memory_is_not_compiled_ahead();
     // In the harness's words, which scripts/test.sh counts. A test that fails has ended this program by now.
     println!("test result: ok. 3 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out; not timed");
 }
@@ -70,19 +70,29 @@ fn what_can_is_admitted() {
     }
 }
 
-fn a_small_contract_with_large_compiled_code_is_not_kept() {
+fn what_takes_much_memory_is_not_compiled_ahead() {
     let (runtime, limits) = (Runtime::new().unwrap(), StaticLimits::default());
     assert!(runtime.admit_ahead(component(), &limits).is_ok());
-    for (instructions, why) in [(60_000, "ended with"), (25_000, "its compiled code has")] {
-        let contract = vector_contract(instructions);
-        check_component(&contract, &limits).unwrap();
-        let error = runtime.admit_ahead(&contract, &limits).map(|_| ()).unwrap_err();
+    let costly = vector_contract(60_000).component();
+    check_component(&costly, &limits).unwrap();
+    // This one compiles in little memory. Its code and its data together are too large.
+    let large = Contract {
+        pages: 256,
+        data: vec![(0, vec![1; 16_500_000])],
+        ..vector_contract(2_000)
+    };
+    for (contract, why) in [
+        (costly, "ended with"),
+        (large.component(), "its compiled code has"),
+    ] {
+        let admitted = runtime.admit_ahead(&contract, &StaticLimits::of_any_size());
+        let error = admitted.map(|_| ()).unwrap_err();
         assert!(!error.is_verdict() && error.to_string().contains(why), "{error}");
     }
 }
 
 /// A contract with three functions of so many instructions. Each has two bytes, and the compiler makes hundreds of it.
-fn vector_contract(instructions: usize) -> Vec<u8> {
+fn vector_contract(instructions: usize) -> Contract {
     let place = MemArg {
         offset: 0,
         align: 4,
@@ -95,10 +105,9 @@ fn vector_contract(instructions: usize) -> Vec<u8> {
     ];
     body.extend(vec![Instruction::I8x16Popcnt; instructions]);
     body.push(Instruction::V128Store(place));
-    let contract = Contract {
+    Contract {
         start: body.clone(),
         call: body,
         ..Contract::default()
-    };
-    contract.component()
+    }
 }
