@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// See the module.
 pub struct Seen {
-    /// Containers; `None` where only a list or an inventory names one.
-    containers: BTreeMap<(Recorder, String), Option<Container>>,
+    /// Containers; `None` where only a list or an inventory names one. Boxed, because an inventory can name any number of made-up ids.
+    containers: BTreeMap<(Recorder, String), Option<Box<Container>>>,
     /// Collectors that have recorded anything.
     pub recorders: BTreeSet<Recorder>,
     /// Totals of the containers that were added up day by day.
@@ -58,7 +58,7 @@ impl Seen {
                 .or_default();
             match known {
                 Some(known) => told.events.iter().for_each(|event| known.note(event)),
-                None => *known = told.container(recorder.clone()),
+                None => *known = told.container(recorder.clone()).map(Box::new),
             }
         }
         for (number, id) in &rest.present {
@@ -89,8 +89,8 @@ impl Seen {
     pub fn split(&mut self) -> (Vec<Container>, BTreeSet<(Recorder, String)>) {
         let (mut whole, mut others) = (Vec::new(), BTreeSet::new());
         for (key, container) in std::mem::take(&mut self.containers) {
-            match container.filter(Container::is_whole) {
-                Some(container) => whole.push(container),
+            match container.filter(|container| container.is_whole()) {
+                Some(container) => whole.push(*container),
                 None => drop(others.insert(key)),
             }
         }
