@@ -57,7 +57,7 @@ pub use load::{Load, Receipt};
 pub use lying_peer::{Lie, LyingPeer};
 pub use members::{Members, PATIENCE, eventually};
 pub use monitoring::{http_get, metric};
-pub use network::{Network, PeerView, free_addresses, free_ports, wait_until};
+pub use network::{Network, PeerView, free_addresses, free_ports, process_memory, wait_until};
 pub use newcomer::Newcomer;
 pub use podman_engine::PodmanEngine;
 pub use private_engine::PrivateEngine;

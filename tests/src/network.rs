@@ -30,6 +30,15 @@ pub struct PeerView {
     pub state_root: String,
 }
 
+/// A field of `/proc/ID/status`, such as `VmRSS`, in bytes. `None` if the process has ended.
+pub fn process_memory(id: u32, field: &str) -> Option<u64> {
+    let status = std::fs::read_to_string(format!("/proc/{id}/status")).ok()?;
+    let value = status
+        .lines()
+        .find_map(|line| line.strip_prefix(field)?.strip_prefix(':'))?;
+    Some(value.split_whitespace().next()?.parse::<u64>().ok()? << 10)
+}
+
 /// Polls until `condition` gives a value.
 ///
 /// # Panics
@@ -255,10 +264,7 @@ impl Network {
     /// Bytes of memory that an actor's peer has now.
     pub fn peer_memory(&self, actor: &str) -> u64 {
         let id = self.peers.get(actor).expect("the peer runs").id();
-        let status = std::fs::read_to_string(format!("/proc/{id}/status")).expect("it runs");
-        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-        let kib = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok());
-        kib.expect("a number") << 10
+        process_memory(id, "VmRSS").expect("the peer runs")
     }
 
     /// Ends an actor's peer as a power cut would.

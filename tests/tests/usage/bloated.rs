@@ -2,7 +2,7 @@
 
 use super::Scene;
 use e2l_event::{Event, Observation};
-use e2l_tests::{LyingPeer, Members, TestCollector, made_up_id, said};
+use e2l_tests::{LyingPeer, Members, TestCollector, made_up_id, process_memory, said};
 use serde_json::Value;
 use std::process::Stdio;
 use std::sync::Arc;
@@ -179,12 +179,9 @@ fn peak_memory(scene: &Scene, arguments: &[&str]) -> u64 {
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    let (status, mut peak) = (format!("/proc/{}/status", child.id()), 0);
+    let mut peak = 0;
     while child.try_wait().unwrap().is_none() {
-        let status = std::fs::read_to_string(&status).unwrap_or_default();
-        let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-        let kib = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok());
-        peak = peak.max(kib.unwrap_or_default() >> 10);
+        peak = peak.max(process_memory(child.id(), "VmHWM").unwrap_or_default() >> 20);
         std::thread::sleep(std::time::Duration::from_millis(2));
     }
     // 1 says that nothing was found.
