@@ -69,7 +69,7 @@ impl TlsConnection {
         self.caller.share = share;
     }
 
-    /// A future that ends when the caller is no longer trusted. Whoever serves the connection must then drop it.
+    /// Returns a future that completes when the caller is no longer trusted. The server must then close this connection.
     pub(crate) fn take_distrust(&mut self) -> BoxFuture<'static, ()> {
         std::mem::replace(&mut self.distrust, Box::pin(std::future::pending()))
     }

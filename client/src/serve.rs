@@ -179,7 +179,7 @@ fn poll_calls(
 ) -> Poll<Result<(), h2::Error>> {
     loop {
         let next = connection.poll_accept(cx)?;
-        // `h2` also keeps streams that it has refused itself, and of which no call comes.
+        // Check this even when no call has arrived: `h2` refuses some streams itself, and still keeps them in memory.
         if connection.num_wired_streams() > MAX_KEPT_STREAMS {
             return Poll::Ready(Err(h2::Reason::ENHANCE_YOUR_CALM.into()));
         }

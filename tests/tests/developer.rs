@@ -114,7 +114,7 @@ impl Loop {
 
     fn end(&mut self) {
         let pid = Pid::from_raw(self.process.id().cast_signed());
-        // Not SIGINT: a test that was started with `&` passes on that it is ignored.
+        // A shell ignores SIGINT in background jobs, and the loop would inherit that. So this sends SIGTERM.
         kill(pid, Signal::SIGTERM).unwrap();
         let status = wait_until("the loop ends", PATIENCE, || self.process.try_wait().unwrap());
         assert!(status.success(), "{status}\n{}", self.said());

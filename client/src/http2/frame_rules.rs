@@ -3,7 +3,7 @@
 //! Both sides must turn HPACK's dynamic table off, as our settings demand (RFC 7541, 4.2). An entry of that table keeps the whole buffer
 //! that it was read into, and one byte on the wire can stand for a long header. `h2` does not check that the other side turns it off.
 //!
-//! The called side must also send no informational (1xx) headers. `h2` queues any number of them, and gRPC has none.
+//! A server must not send informational (1xx) responses either. gRPC never uses them, and `h2` would queue them without limit.
 
 use super::frames::{
     ACK, END_HEADERS, END_STREAM, Frame, Frames, HEAD, HEADERS, PADDED, PRIORITY, PUSH_PROMISE, SETTINGS,
@@ -19,7 +19,7 @@ const SIZE_ZERO: u8 = 0x20;
 /// HPACK's code for the header `:status: 200`.
 const STATUS_200: u8 = 0x88;
 
-/// Which rule the other side has broken.
+/// The error names the rule that the other side has broken.
 type Verdict = Result<(), &'static str>;
 
 /// Checks what the other side of one connection sends.

@@ -48,12 +48,12 @@ impl<'a> Frame<'a> {
     }
 }
 
-/// A stream's number has 31 bits. The highest bit means something else.
+/// A stream's number has 31 bits. This drops the highest bit, which is a flag or reserved.
 pub(super) fn stream_id(bytes: [u8; 4]) -> u32 {
     u32::from_be_bytes(bytes) << 1 >> 1
 }
 
-/// Where one direction of a connection stands.
+/// The parser's state for one direction of a connection.
 #[derive(Debug, Default)]
 pub(super) struct Frames {
     /// Bytes to pass over before the next frame.

@@ -104,7 +104,8 @@ impl Submitter {
 
     /// The earliest time that a block after this one can have, nanoseconds since the Unix epoch.
     fn time_after(&self, block: &FinalHeader) -> i64 {
-        // While nothing is taken no later block shows the time. The peers' clocks are at most `clock_drift_ms` behind this one.
+        // While all batches are refused there may be no newer block, so use the clock too.
+        // The peers' clocks are at most `clock_drift_ms` behind this one.
         let drift_nano = i64::try_from(
             self.anchor
                 .newest()

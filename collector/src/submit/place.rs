@@ -56,7 +56,7 @@ impl Submitter {
                 asked = newest_place(&self.client, &self.anchor, self.proving.sender()) => asked?,
                 () = self.progress.closed() => return Ok(None),
             };
-            // A liar and a peer that is behind are a majority too.
+            // The answer can be outdated: a liar and a lagging peer also make a majority. Ask again in that case.
             if self.note_head(&place.head) {
                 return Ok(Some(place));
             }

@@ -16,7 +16,7 @@ const DOUBT: Duration = Duration::from_secs(10);
 struct Follower {
     /// When it last followed, and by which vote.
     followed: Option<(Vote<u64>, Instant)>,
-    /// Since when it names a later vote, and by which vote this node leads.
+    /// This node's own vote, and the time when the follower first answered it with a later vote.
     dissents: Option<(Vote<u64>, Instant)>,
     /// Since when it takes none of the entries that it is sent, and by which vote they are sent.
     refuses: Option<(Vote<u64>, Instant)>,

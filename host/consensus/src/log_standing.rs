@@ -105,8 +105,10 @@ pub(crate) fn step_down(log: &RaftLog, node_id: u64) -> Result<(), ConsensusErro
     Ok(())
 }
 
-/// Forgets that entries above `index` are committed, so that a node applies none of them while it starts. It cannot be cross-checked
-/// then. The next leader commits them again. A proposal that the node has acknowledged stays committed: it has passed its cross-check.
+/// Forgets that entries above `index` are committed, so that a node applies none of them while it starts. Its port is still closed
+/// then, so other peers cannot cross-check with it. The next leader commits them again.
+///
+/// A proposal that the node has acknowledged stays committed: it has passed its cross-check.
 pub(crate) fn forget_commit_above(
     log: &RaftLog,
     index: u64,
@@ -117,6 +119,7 @@ pub(crate) fn forget_commit_above(
         return Ok(());
     };
     let mut committed = None;
+    // Entries are read one at a time, because each can have megabytes.
     for at in index..=noted.index {
         for (_, bytes) in log.entries(at..at.saturating_add(1))? {
             let entry: Entry<TypeConfig> = decode(&bytes)?;

@@ -137,7 +137,7 @@ impl Chain {
         while let Some(entry) = entries.next() {
             let valid = self.valid_proposal(&entry)?;
             let digest = valid.as_ref().map(|valid| valid.proposal.header.digest());
-            // Other peers take a closed port for a peer that executes nothing.
+            // A stopping peer has closed its port. The others then assume that it executes nothing more.
             let may_execute =
                 |digest| self.node.intentions.is_cleared(digest) && !self.node.stopping.has_begun();
             if let Some(first) = digest.as_ref().filter(|digest| !may_execute(digest)).copied() {

@@ -83,7 +83,7 @@ pub struct Link {
     lines: watch::Sender<Lines>,
     /// Notified when this peer has a new certificate.
     renewal: Notify,
-    /// The votes for this peer that the other one has taken last.
+    /// The election that the other peer has last accepted from this one.
     shown_election: Mutex<Vec<Bytes>>,
     /// When it last let somebody wait for a block.
     slow: Mutex<Option<Instant>>,
@@ -209,8 +209,8 @@ impl Link {
         Ok(Announcements { requests, replies })
     }
 
-    /// Sends a message of one Raft node to another, and waits at most `limit` for its answer. An election that the peer has taken
-    /// is left out: it keeps the last one, and a liar's vote can have 8 KB.
+    /// Sends a message of one Raft node to another, and waits at most `limit` for its answer. The election is left out if
+    /// the other peer already has it. A liar can pad its vote to 8 KB, which would otherwise go with every heartbeat.
     ///
     /// # Errors
     /// No link, or the other side refuses.

@@ -11,7 +11,7 @@ use e2l_store::View;
 /// References that are asked for at once. An honest peer sends so many, unless its log ends.
 const PAGE: u32 = 16 * 1024;
 
-/// The references of all entries that `view` commits to. It computes for long between its waits.
+/// The references of all entries that `view` commits to. Hashing takes long, so do not run this on a tokio worker.
 ///
 /// # Errors
 /// Why this peer is of no use for the repair.
