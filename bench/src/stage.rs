@@ -92,6 +92,7 @@ impl Stage {
             format: Format::Table,
             timeout: Duration::from_secs(5),
             checkpoint: None,
+            read_limit: Default::default(),
         };
         Ok(Self {
             session: Session::open(settings, Role::Client)?,

@@ -8,6 +8,8 @@ use std::io::Write;
 
 /// Rows that are looked at before the widths of a table are fixed.
 const LOOK_AHEAD: usize = 1000;
+/// The widths are fixed earlier if the attributes of the waiting events have so many bytes.
+const LOOK_AHEAD_BYTES: usize = 16 << 20;
 
 /// A stream of events on its way to standard output.
 pub struct EventSink<W> {
@@ -16,6 +18,7 @@ pub struct EventSink<W> {
     view: EventView,
     terminal: Terminal,
     waiting: Vec<Vec<Cell>>,
+    waiting_bytes: usize,
     layout: Option<Layout>,
     written: u64,
 }
@@ -35,6 +38,7 @@ impl<W: Write> EventSink<W> {
             view,
             terminal,
             waiting: Vec::new(),
+            waiting_bytes: 0,
             layout: None,
             written: 0,
         }
@@ -70,7 +74,8 @@ impl<W: Write> EventSink<W> {
             Some(layout) => self.out.write_all(layout.line(&row).as_bytes())?,
             None => {
                 self.waiting.push(row);
-                if self.waiting.len() >= LOOK_AHEAD {
+                self.waiting_bytes += event.attributes.values().map(String::len).sum::<usize>();
+                if self.waiting.len() >= LOOK_AHEAD || self.waiting_bytes >= LOOK_AHEAD_BYTES {
                     self.settle()?;
                 }
             }

@@ -2,8 +2,8 @@
 
 use crate::output::{short_id, stamp};
 use e2l_ledger::event::Subject;
-use e2l_reader::EventRecord;
-use std::collections::{BTreeMap, BTreeSet};
+use e2l_reader::{EventRecord, GAPS_OF_ACTOR};
+use std::collections::BTreeMap;
 
 /// If there are at most this many gaps, all are named. Otherwise only the newest of each actor is, so that no actor's gaps hide another's.
 const NAMED: usize = 3;
@@ -13,10 +13,11 @@ const ALL: &str = "`e2l events --type collector --action gap` lists them";
 /// Where an event stands on the ledger: its height, and its index in the block.
 type Place = (u64, u32);
 
-/// Gaps that were seen, each once: several searches may bring the same one.
+/// Gaps that were seen.
 #[derive(Debug, Default)]
 pub struct Gaps {
-    seen: BTreeSet<Place>,
+    /// How many each actor has.
+    counts: BTreeMap<String, usize>,
     /// The newest gaps of each actor, in words.
     newest: BTreeMap<String, BTreeMap<Place, String>>,
 }
@@ -25,11 +26,13 @@ impl Gaps {
     /// Notes an event, if it says that others may be missing.
     pub fn note(&mut self, event: &EventRecord) {
         let place = (event.height, event.index);
-        if event.observed != "gap" || !self.seen.insert(place) {
+        if event.observed != "gap" {
             return;
         }
         let newest = self.newest.entry(event.actor.clone()).or_default();
-        newest.insert(place, words(event));
+        if newest.insert(place, words(event)).is_none() {
+            *self.counts.entry(event.actor.clone()).or_default() += 1;
+        }
         if newest.len() > NAMED {
             newest.pop_first();
         }
@@ -37,7 +40,10 @@ impl Gaps {
 
     /// All of it in one sentence; `None` if there are none.
     pub fn sentence(&self) -> Option<String> {
-        let count = self.seen.len();
+        let count: usize = self.counts.values().sum();
+        // Some readings keep only so many gaps of an actor.
+        let is_cut = self.counts.values().any(|count| *count >= GAPS_OF_ACTOR);
+        let at_least = if is_cut { "at least " } else { "" };
         let of_each = if count > NAMED { 1 } else { NAMED };
         let newest = self.newest.values();
         let named: BTreeMap<&Place, &str> = newest
@@ -52,7 +58,7 @@ impl Gaps {
                 "events may be missing, for there are {count} gaps: {named}"
             )),
             _ => Some(format!(
-                "events may be missing, for there are {count} gaps, the newest of each actor: {named}; {ALL}"
+                "events may be missing, for there are {at_least}{count} gaps, the newest of each actor: {named}; {ALL}"
             )),
         }
     }

@@ -8,7 +8,8 @@ use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::proof::{FinalHeader, LogPageProof};
-use e2l_reader::{EventRecord, Gatherer, LogRead, Shelf};
+use e2l_reader::{Budget, EventRecord, Gatherer, LogRead, ReadLimit, Shelf, SwarmLog, decoded_size};
+use std::sync::Arc;
 
 /// Reads what one chaincode keeps.
 #[derive(Clone)]
@@ -17,12 +18,16 @@ pub struct Reader<'a> {
     chaincode: String,
     verify: bool,
     shelf: Option<CacheShelf>,
+    budget: Arc<Budget>,
+    keeps_proofs: bool,
 }
 
-/// All entries of a log.
+/// All entries of a log, except those of actors that the read limit leaves out.
 pub struct WholeLog {
     /// The entries, in order.
     pub entries: Vec<LogEntry>,
+    /// Whether the read limit has left any out.
+    pub is_cut: bool,
     /// As of which height.
     pub height: u64,
     /// Time of that block, nanoseconds since the Unix epoch.
@@ -54,6 +59,11 @@ pub struct History {
 }
 
 impl History {
+    /// The actor that has recorded it.
+    pub fn actor(&self) -> &str {
+        Recording::of_log(&self.log).map_or("", Recording::actor)
+    }
+
     /// Who has recorded it.
     pub fn recorder(&self) -> String {
         Recording::of_log(&self.log).map_or_else(String::new, Recording::recorder)
@@ -68,12 +78,34 @@ impl<'a> Reader<'a> {
             chaincode: chaincode.to_owned(),
             verify,
             shelf: verify.then(|| CacheShelf::new(&session.network(), chaincode)),
+            budget: session.budget(None),
+            keeps_proofs: false,
         }
     }
 
     /// Reads whole logs from the peer and not from the cache, so that the results have the proofs of all pages.
     pub fn with_all_proofs(self) -> Self {
-        Self { shelf: None, ..self }
+        Self {
+            shelf: None,
+            keeps_proofs: true,
+            ..self
+        }
+    }
+
+    /// Reads within another budget than the session's usual one.
+    pub fn within(self, budget: Arc<Budget>) -> Self {
+        Self { budget, ..self }
+    }
+
+    /// Lifts the read limit of an actor, which is given as `ACTOR` or `ACTOR/NAME`. The budget begins anew.
+    pub fn trusting(self, member: &str) -> Self {
+        let limit = self.session.read_limit().trusting(member);
+        self.within(Arc::new(Budget::new(limit)))
+    }
+
+    /// Says who was left out of what it has read.
+    pub fn budget(&self) -> &Budget {
+        &self.budget
     }
 
     /// Lends out a gatherer that uses the cache and shows its progress.
@@ -85,16 +117,26 @@ impl<'a> Reader<'a> {
         read: impl AsyncFnOnce(Gatherer<'_, LedgerClient>) -> Result<T, VerifyError>,
     ) -> CliResult<T> {
         let (verifier, progress) = (self.verifier()?, progress::reading());
-        let shelf = self.shelf.as_ref().map(|shelf| shelf as &dyn Shelf);
-        Ok(read(Gatherer::new(&verifier, &self.chaincode, shelf, &progress)).await?)
+        let gatherer = Gatherer::new(&verifier, &self.chaincode, self.shelf(), &progress);
+        Ok(read(gatherer.within(Arc::clone(&self.budget))).await?)
     }
 
-    async fn read(&self, log: &[u8]) -> CliResult<LogRead> {
+    fn shelf(&self) -> Option<&dyn Shelf> {
+        self.shelf.as_ref().map(|shelf| shelf as &dyn Shelf)
+    }
+
+    /// A log, and whether it has all entries.
+    async fn read(&self, log: &[u8]) -> CliResult<(LogRead, bool)> {
         let verifier = self.verifier()?;
-        Ok(match &self.shelf {
-            Some(shelf) => verifier.cached_log(&self.chaincode, log, Some(shelf)).await?,
-            None => verifier.log(&self.chaincode, log).await?,
-        })
+        let (read, is_whole) = verifier
+            .cached_log(&self.chaincode, log, &self.budget, self.shelf())
+            .await?;
+        if !(self.keeps_proofs && is_whole) {
+            return Ok((read, is_whole));
+        }
+        // The first reading has shown that the log fits into memory.
+        drop(read);
+        Ok((verifier.log(&self.chaincode, log).await?, true))
     }
 
     /// On whose behalf.
@@ -112,7 +154,11 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// No peer answers; what it answers is incomplete, or not proven.
     pub async fn log(&self, log: &[u8]) -> CliResult<WholeLog> {
-        Ok(self.whole(self.read(log).await?))
+        let (read, is_whole) = self.read(log).await?;
+        Ok(WholeLog {
+            is_cut: !is_whole,
+            ..self.whole(read)
+        })
     }
 
     /// The newest entries of a list, so many at least if there are; what is before them is left out.
@@ -127,6 +173,7 @@ impl<'a> Reader<'a> {
     fn whole(&self, read: LogRead) -> WholeLog {
         WholeLog {
             entries: read.entries,
+            is_cut: false,
             height: read.block.header.height,
             time_nano: read.block.header.time_nano,
             proof: self.verify.then_some(LogProof {
@@ -143,26 +190,46 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The events of those of these logs that are short, with few requests. The result has `None` for the others.
+    /// What a Swarm check needs of those of these logs that are short, with few requests. The result has `None` for the others.
     ///
     /// # Errors
     /// As for [`Reader::log`].
-    pub async fn short_histories(&self, logs: &[Vec<u8>]) -> CliResult<Vec<Option<Vec<EventRecord>>>> {
+    pub async fn short_swarm_logs(&self, logs: &[Vec<u8>]) -> CliResult<Vec<Option<SwarmLog>>> {
         let read = self.verifier()?.short_logs(&self.chaincode, logs).await?;
-        // `history` says what is wrong with a log that holds something else.
-        let events = |read: Option<LogRead>| read?.events(self.session.anchor()).ok();
-        Ok(read.into_iter().map(events).collect())
+        Ok(read.into_iter().map(|read| SwarmLog::of(read?)).collect())
     }
 
-    /// A log of events.
+    /// What a Swarm check needs of a log.
+    ///
+    /// # Errors
+    /// As for [`Reader::history`].
+    pub async fn swarm_log(&self, log: &[u8], limit: &ReadLimit) -> CliResult<SwarmLog> {
+        Ok(self
+            .verifier()?
+            .swarm_log(&self.chaincode, log, limit, self.shelf())
+            .await?)
+    }
+
+    /// A log of events; `None` if the read limit leaves its actor out. All histories that one reader returns share the limit.
     ///
     /// # Errors
     /// As for [`Reader::log`]; it holds something else than events.
-    pub async fn history(&self, log: &[u8]) -> CliResult<History> {
-        let read = self.read(log).await?;
+    pub async fn history(&self, log: &[u8]) -> CliResult<Option<History>> {
+        let actor = Recording::of_log(log).map_or("", Recording::actor);
+        if !self.budget.admits(actor) {
+            return Ok(None);
+        }
+        let (read, is_whole) = self.read(log).await?;
+        let sizes = read
+            .entries
+            .iter()
+            .map(|entry| entry.value.len() as u64 + decoded_size(&entry.value));
+        if !is_whole || self.budget.charge(actor, sizes.sum()).is_err() {
+            return Ok(None);
+        }
         let events = read.events(self.session.anchor());
         let whole = self.whole(read);
-        Ok(History {
+        Ok(Some(History {
             log: log.to_vec(),
             events: events.map_err(|why| {
                 CliError::usage(
@@ -173,7 +240,7 @@ impl<'a> Reader<'a> {
             height: whole.height,
             time_nano: whole.time_nano,
             proof: whole.proof,
-        })
+        }))
     }
 }
 

@@ -35,6 +35,7 @@ pub mod ports;
 mod profile;
 mod progress;
 mod proof_file;
+mod read_limit;
 mod replace_file;
 mod request;
 mod run;

@@ -10,6 +10,7 @@ use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress, Verifie
 use e2l_identity::{EndsIn, ExpectedPeer, Expiry, Identity, client_config, introduction_config, unix_now};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Certificate, Digest, GenesisFile, Header, InForce, Role, Signer};
+use e2l_reader::{Budget, ReadLimit};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use std::collections::BTreeSet;
@@ -28,6 +29,7 @@ pub struct Session {
     format: Format,
     chaincode_dir: Option<PathBuf>,
     checkpoint: Option<PathBuf>,
+    read_limit: ReadLimit,
 }
 
 impl Session {
@@ -71,6 +73,9 @@ impl Session {
             anchor,
             network: material.genesis.genesis.digest(),
             genesis: material.genesis,
+            read_limit: settings
+                .read_limit
+                .trusting(&identity.certificate().member().actor),
             identity: Arc::new(identity),
             format: settings.format,
             chaincode_dir,
@@ -147,6 +152,19 @@ impl Session {
             )
         })?;
         Ok(Some(checkpoint))
+    }
+
+    /// How much memory each actor's recordings may take. The caller's own actor has no limit, unless the caller has set one.
+    pub fn read_limit(&self) -> ReadLimit {
+        self.read_limit.clone()
+    }
+
+    /// A budget for one question. `recorded_by` is the actor or collector that the question is limited to, as `ACTOR` or `ACTOR/NAME`.
+    pub fn budget(&self, recorded_by: Option<&str>) -> Arc<Budget> {
+        Arc::new(Budget::new(match recorded_by {
+            Some(member) => self.read_limit().only(member),
+            None => self.read_limit(),
+        }))
     }
 
     /// Reads logs on the peer's word.

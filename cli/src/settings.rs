@@ -5,6 +5,8 @@ use crate::error::{CliError, CliResult};
 use crate::network_dir::NetworkDir;
 use crate::output::{Format, parse_duration};
 use crate::profile::Profile;
+use crate::read_limit;
+use e2l_reader::ReadLimit;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -35,6 +37,10 @@ pub struct Global {
     /// Longest wait for an answer, such as 500ms or 30s [env: E2L_TIMEOUT; default: 10s]
     #[arg(long, global = true, value_name = "DURATION", value_parser = parse_duration)]
     pub timeout: Option<Duration>,
+    /// Memory for what each other actor has recorded: SIZE, ACTOR=SIZE, or several with commas. An actor that needs more is left out
+    /// [env: E2L_READ_LIMIT; default: 512MiB]
+    #[arg(long, global = true, value_name = "LIMIT", value_parser = read_limit::parse)]
+    pub read_limit: Option<ReadLimit>,
     /// Say on standard error what happens inside: -v, -vv
     #[arg(short, long, global = true, action = clap::ArgAction::Count)]
     pub verbose: u8,
@@ -91,6 +97,7 @@ impl Global {
             format: format.unwrap_or_default(),
             timeout,
             checkpoint: self.checkpoint(around, profile),
+            read_limit: self.read_limit(around)?,
             place,
         })
     }
@@ -109,6 +116,19 @@ impl Global {
         let named = self.checkpoint.clone();
         let named = named.or_else(|| set(around, "E2L_CHECKPOINT").map(PathBuf::from));
         named.or_else(|| profile.and_then(|profile| profile.checkpoint.clone()))
+    }
+
+    /// The limit of the flag, or else of the environment.
+    ///
+    /// # Errors
+    /// `E2L_READ_LIMIT` is not a limit.
+    pub fn read_limit(&self, around: &Surroundings<'_>) -> CliResult<ReadLimit> {
+        match (&self.read_limit, set(around, "E2L_READ_LIMIT")) {
+            (Some(limit), _) => Ok(limit.clone()),
+            (None, Some(text)) => read_limit::parse(&text)
+                .map_err(|why| CliError::usage(format!("E2L_READ_LIMIT: {why}"), "correct it")),
+            (None, None) => Ok(ReadLimit::default()),
+        }
     }
 
     fn place(&self, around: &Surroundings<'_>) -> CliResult<Place> {
@@ -170,4 +190,6 @@ pub struct Settings {
     pub timeout: Duration,
     /// File of the last checkpoint.
     pub checkpoint: Option<PathBuf>,
+    /// Memory for what each other actor has recorded.
+    pub read_limit: ReadLimit,
 }

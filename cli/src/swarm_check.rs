@@ -4,7 +4,7 @@ use crate::error::CliError;
 use crate::events_contract::events_contract;
 use crate::history_read::Reader;
 use crate::session::Session;
-use e2l_reader::{EventRecord, Histories, SwarmCheck};
+use e2l_reader::{Histories, ReadLimit, SwarmCheck, SwarmLog};
 use std::time::{Duration, Instant};
 
 /// Reads them from the caller's peers.
@@ -22,12 +22,13 @@ pub fn swarm_check<'a>(
     chaincode: Option<&str>,
     verify: bool,
 ) -> SwarmCheck<OfPeers<'a>> {
-    SwarmCheck::new(OfPeers {
+    let histories = OfPeers {
         session,
         chaincode: chaincode.map(str::to_owned),
         verify,
         began: Instant::now(),
-    })
+    };
+    SwarmCheck::new(histories, session.read_limit())
 }
 
 impl<'a> OfPeers<'a> {
@@ -47,16 +48,16 @@ impl<'a> OfPeers<'a> {
 impl Histories for OfPeers<'_> {
     type Error = CliError;
 
-    async fn events(&mut self, log: &[u8]) -> Result<Vec<EventRecord>, CliError> {
-        Ok(self.reader().await?.history(log).await?.events)
+    async fn log(&mut self, log: &[u8], limit: &ReadLimit) -> Result<SwarmLog, CliError> {
+        self.reader().await?.swarm_log(log, limit).await
     }
 
-    async fn short_logs(&mut self, logs: &[Vec<u8>]) -> Result<Vec<Option<Vec<EventRecord>>>, CliError> {
+    async fn short_logs(&mut self, logs: &[Vec<u8>]) -> Result<Vec<Option<SwarmLog>>, CliError> {
         // One log alone is read whole with one request.
         if logs.len() < 2 {
             return Ok(Vec::new());
         }
-        self.reader().await?.short_histories(logs).await
+        self.reader().await?.short_swarm_logs(logs).await
     }
 
     fn now(&self) -> Duration {

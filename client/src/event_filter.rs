@@ -34,8 +34,8 @@ pub(crate) fn passes(filter: &EventFilter, event: &Event, sender: &Member) -> bo
         && (filter.until_nano == 0 || event.time_nano <= filter.until_nano)
 }
 
-/// Whether an event says that others may be missing which would pass. What passes itself is seen in any case.
-pub(crate) fn says_gap(filter: &EventFilter, event: &Event, sender: &Member) -> bool {
+/// Whether an event is a gap in which events may be missing that would pass the filter.
+pub fn says_gap(filter: &EventFilter, event: &Event, sender: &Member) -> bool {
     if event.observation != Observation::Gap || filter.r#type == EventKind::Collector.as_str() {
         return false;
     }

@@ -74,6 +74,7 @@ pub use connection::TlsConnection;
 pub use daemon_log::{LogError, say_ready, start_log};
 pub use engine_of::engine_of;
 pub use error::ClientError;
+pub use event_filter::says_gap;
 pub use events::EventStream;
 pub use incoming::{IncomingLimits, OpenConnections, TlsIncoming};
 pub use introduction::Introduction;

@@ -4,7 +4,7 @@
 use crate::block_events::block_events;
 use crate::source::{Verifier, VerifyError};
 use crate::wire;
-use e2l_reader::{Chained, Endorsers, Unproven, brief_gap};
+use e2l_reader::{Chained, Endorsers, NewestGaps, Unproven, brief_gap};
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt, TryStreamExt};
 use std::collections::VecDeque;
@@ -128,8 +128,8 @@ impl Reader {
             .boxed()
     }
 
-    /// The newest events of these heights, found by walking down from the tip, and then what follows. The gaps on the way are
-    /// kept until the end, so they are shortened.
+    /// The newest events of these heights, found by walking down from the tip, and then what follows. Of the gaps on the way, the newest
+    /// [`GAPS_OF_ACTOR`](e2l_reader::GAPS_OF_ACTOR) of each actor are kept, and shortened.
     async fn newest_first(
         self,
         heights: RangeInclusive<u64>,
@@ -137,12 +137,13 @@ impl Reader {
     ) -> Result<VerifiedEvents, VerifyError> {
         let tip = *heights.end();
         let mut found: VecDeque<wire::LedgerEvent> = VecDeque::new();
-        let mut at_tip = self.nothing(tip).await?;
+        let (mut at_tip, mut gaps) = (self.nothing(tip).await?, NewestGaps::default());
         let mut replies = self.clone().replies(heights.rev(), tip);
         while let Some(reply) = replies.try_next().await? {
             for gap in reply.gaps {
                 let event = brief_gap(&gap.event).map_err(Unproven::from)?.into();
-                at_tip.gaps.push(wire::LedgerEvent { event, ..gap });
+                let (actor, place) = (gap.actor.clone(), (gap.height, gap.index));
+                gaps.add(&actor, place, wire::LedgerEvent { event, ..gap });
             }
             for event in reply.events.into_iter().rev() {
                 if (found.len() as u64) < self.left {
@@ -154,6 +155,7 @@ impl Reader {
             }
         }
         at_tip.events = found.into();
+        at_tip.gaps = gaps.into_vec();
         let past = futures::stream::once(std::future::ready(Ok(at_tip)));
         if !follow {
             return Ok(VerifiedEvents(past.boxed()));

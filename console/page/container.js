@@ -63,9 +63,10 @@ function life(containers, events) {
   ];
 }
 
-function report({ id, recordings, containers }, title) {
+function report({ id, recordings, more, containers, is_partial: isPartial }, title) {
   // The first recording describes it: any other actor's collector may say what it likes about the same id.
   const events = recordings[0]?.events ?? [];
+  if (!events.length && isPartial) return note("No actor that was read has recorded anything about ", name(id), ".");
   if (!events.length) return note("Nobody has recorded anything about ", name(id), ".");
   const { name: called, image, ...labels } = events.findLast((event) => event.attributes.name)?.attributes ?? {};
   title.replaceChildren(name(called || shortId(id)));
@@ -77,6 +78,7 @@ function report({ id, recordings, containers }, title) {
     ], Object.entries(labels))),
     containers && life(containers, events),
     recordings.map(recording),
+    more > 0 && note(`Not shown: ${count(more, "further recording")}.`),
     h("h3", {}, "The whole history with its proof, to hand on"),
     command(`e2l history --out history.json -- ${id}`),
   ];
@@ -88,7 +90,8 @@ async function load(id, options) {
   const runs = await ask({ ask: "runs", since: 0, until: Date.now() + DAY, of: `container=${id}` }, options);
   // The filter also finds containers that are named like this id.
   const containers = runs.answer.containers.filter((one) => one.container === id);
-  const verified = runs.verified.height < history.verified.height ? runs.verified : history.verified;
+  const older = runs.verified.height < history.verified.height ? runs.verified : history.verified;
+  const verified = { ...older, left_out: [...new Set([...history.verified.left_out, ...runs.verified.left_out])] };
   return { answer: { ...history.answer, containers }, verified };
 }
 

@@ -22,7 +22,8 @@ const running = ({ count, youngest, overdue }) => [
     ["Running for", (one) => (one.started ? span(Date.now() - one.started) : "not known"), "right"],
   ], youngest, "No container is known to run."),
   count > youngest.length && note(link("/services?last=1h", `and ${count - youngest.length} more`)),
-  overdue.length > 0 && h("p", { class: "warn" }, "No recent inventory from ", quote(overdue.join(", ")), ". More may run there."),
+  overdue.length > 0 && h("p", { class: "warn" }, "No recent inventory from ", quote(overdue.slice(0, ROWS).join(", ")),
+    overdue.length > ROWS && ` and ${overdue.length - ROWS} more`, ". More may run there."),
 ];
 
 const today = ({ lines, total, by, ...answer }) => [

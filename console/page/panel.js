@@ -1,5 +1,5 @@
 // A card that loads its own content. It has a green mark only while all that it shows was verified by this page.
-import { facts, h, nodes, note } from "./draw.js";
+import { facts, h, name, nodes, note } from "./draw.js";
 import { SECOND, span, stamp, zone } from "./time.js";
 
 // A live panel rests this long between two readings, and at least four times as long as its last reading computed.
@@ -43,12 +43,17 @@ function showProof({ height, newest, time, block, endorsed_by, voters, busy }) {
 
 // Updates a card's mark in place, so that it keeps the keyboard's focus.
 function setMark(mark, verified) {
-  const isCurrent = verified && verified.height >= verified.newest;
+  const flaw = verified?.height < verified?.newest ? "outdated" : verified?.left_out?.length > 0 && "incomplete";
   mark.disabled = !verified;
-  mark.className = `verdict ${isCurrent ? "mark" : verified ? "outdated warn" : "soft"}`;
-  mark.textContent = verified ? `${isCurrent ? "verified" : "outdated"} · block ${verified.height}` : "not verified";
+  mark.className = `verdict ${flaw ? `${flaw} warn` : verified ? "mark" : "soft"}`;
+  mark.textContent = verified ? `${flaw || "verified"} · block ${verified.height}` : "not verified";
   mark.onclick = () => showProof(verified);
 }
+
+// Names the actors whose recordings an answer lacks.
+const leftOut = (actors = []) => actors.map((actor) => h("p", { class: "warn" },
+  "What ", name(actor), " has recorded is left out, because of the read limit. To allow more, start the console with ",
+  h("code", {}, `--read-limit ${actor}=2GiB`), "."));
 
 const failure = (error) => h("div", { class: "failed", role: "alert" },
   h("strong", { class: "bad" }, error.unproven ? "NOT VERIFIED" : "This cannot be shown"),
@@ -82,7 +87,7 @@ export function panel(title, { signal, load, draw, live = false, after, preview 
     try {
       const { answer, verified } = await load({ signal, progress });
       if (signal.aborted) return;
-      replace(body, draw(answer));
+      replace(body, [leftOut(verified?.left_out), draw(answer)]);
       setMark(mark, verified);
       rest = Math.max(REST, 4 * (verified?.busy ?? 0));
     } catch (error) {
@@ -100,7 +105,7 @@ export function panel(title, { signal, load, draw, live = false, after, preview 
   function showPreview(answer) {
     if (!body.querySelector(".waits")) return;
     const source = note(`As of block ${answer.height}, ${stamp(Date.parse(answer.time))} ${zone()}. `, h("code", {}, "e2l"), " has checked this; the page has not yet.");
-    body.prepend(h("div", { class: "preview" }, draw(answer), source));
+    body.prepend(h("div", { class: "preview" }, leftOut(answer.left_out), draw(answer), source));
   }
 
   const progress = (bytes) => (mark.textContent = `verifying… ${Math.round(bytes / 1e6)} MB`);

@@ -53,18 +53,18 @@ export const filterNote = (of, otherPath, otherName) => of && h("p", { class: "b
   link(addressWith({ by: null }, otherPath), otherName),
   link(addressWith({ of: null }), "Show all"));
 
-const gapsTable = (gaps) => gaps.length > 0 && folded(
-  h("span", { class: "warn" }, `${count(gaps.length, "gap")}: containers that came and went then may be missing`),
+const gapsTable = (gaps) => gaps?.count > 0 && folded(
+  h("span", { class: "warn" }, `${count(gaps.count, "gap")}: containers that came and went then may be missing`),
   () => table([
     ["Collector", (gap) => name(gap.collector)],
     [`From (${zone()})`, (gap) => stamp(gap.time[0])],
     ["Until", (gap) => stamp(gap.time[1])],
     ["Reason", (gap) => quote(gap.why), "wraps"],
-  ], gaps.slice(-200)),
+  ], gaps.latest),
 );
 
 // Says what an answer about a period may lack.
-export const gapsNote = ({ gaps = [], began }) => [
+export const gapsNote = ({ gaps, began }) => [
   gapsTable(gaps),
   began && note(name(began.collector), ` has recorded since ${stamp(began.time)} ${zone()}. What had ended there before is not known.`),
 ];

@@ -6,14 +6,17 @@
 //! - [`Answers`]: what a source has sent, kept so that others can check it with no peer.
 //! - [`EventRecord`]: an event of the ledger as every output shows it.
 //! - [`Gatherer`]: reads what was recorded of the containers that somebody asks for.
+//! - [`Budget`]: how much memory a reading may spend on each actor.
 //! - [`SwarmCheck`]: whether containers are the Swarm tasks that their labels claim.
 //! - [`Life`]: when a container ran. [`Usage`]: what that comes to within a period.
 //!
 //! Nothing here knows a clock, a disk or a network, so the same code runs in `e2l` and in a browser. All times are nanoseconds since the Unix
 //! epoch, in UTC; all quantities are integers.
 
+mod budget;
 mod gather;
 mod image_name;
+mod newest_gaps;
 mod record;
 mod rows;
 mod shortened;
@@ -21,18 +24,20 @@ mod swarm;
 mod usage;
 mod verify;
 
+pub use budget::{Budget, ReadLimit, decoded_size};
 pub use gather::{
     Container, DAY, EVENTS_CONTRACT, EventRef, Filter, Gathered, Gatherer, Key, Object, Objects, Question,
     Recorder, Running, RunningNow, compared_life, time_of,
 };
 pub use image_name::is_image;
+pub use newest_gaps::{GAPS_OF_ACTOR, NewestGaps};
 pub use record::{EVENT_FIELDS, Endorsers, EventRecord, Place, lateness, nano_of, rfc3339};
 pub use rows::{
     CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, container_fields, line_object, measured_fields, paused,
     run_fields, run_object,
 };
 pub use shortened::brief_gap;
-pub use swarm::{Histories, SwarmCheck};
+pub use swarm::{Histories, SwarmCheck, SwarmLog};
 pub use usage::{
     End, Host, Interval, Life, LifeEvents, Line, Measured, Meter, OtherLimits, Range, Reading, Run, Share,
     Unknown, Usage, Used, Watch, Why, inventory, merged,

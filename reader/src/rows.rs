@@ -103,14 +103,14 @@ pub fn container_fields(container: &Container, watch: &Watch) -> Map<String, Val
     Map::from_iter(fields.map(|(name, value)| (name.to_owned(), value)))
 }
 
-fn labels_object<'a>(labels: impl Iterator<Item = (&'a String, &'a String)>) -> Value {
+fn labels_object<'a>(labels: impl Iterator<Item = (&'a str, &'a str)>) -> Value {
     let (mut object, mut bytes) = (Map::new(), 0);
     for (key, value) in labels {
         bytes += key.len() + value.len() + LABEL_OVERHEAD;
         if bytes > MAX_LABEL_BYTES {
             return Value::Null;
         }
-        object.insert(key.clone(), value.as_str().into());
+        object.insert(key.to_owned(), value.into());
     }
     object.into()
 }

@@ -1,33 +1,42 @@
 //! Whether containers are the Swarm tasks that their labels claim, as far as the ledger tells.
 
+mod log;
 mod readings;
 
+pub use log::SwarmLog;
+
+use crate::budget::{Budget, ReadLimit};
 use crate::record::EventRecord;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::Recording;
-use e2l_ledger::swarm::{
-    Judgement, Life, ServiceTasks, SwarmClaim, SwarmVerdict, TASKS_ACTION, TaskStatement,
-};
+use e2l_ledger::swarm::{Judgement, Life, ServiceTasks, SwarmClaim, SwarmVerdict};
 use readings::Readings;
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::time::Duration;
 
 /// Events whose claims are looked up together.
 const TOGETHER: usize = 512;
+/// Most containers whose lives are remembered.
+const MOST_LIVES: usize = 100_000;
 
 /// Reads histories for a [`SwarmCheck`].
 pub trait Histories: Send {
     /// Why one cannot be read.
     type Error: Send;
 
-    /// The events of a log.
-    fn events(&mut self, log: &[u8]) -> impl Future<Output = Result<Vec<EventRecord>, Self::Error>> + Send;
+    /// A log, as [`Verifier::swarm_log`](crate::Verifier::swarm_log) reads it.
+    fn log(
+        &mut self,
+        log: &[u8],
+        limit: &ReadLimit,
+    ) -> impl Future<Output = Result<SwarmLog, Self::Error>> + Send;
 
-    /// The events of those of these logs that are short, with few requests. A log without an answer is read by itself later.
+    /// Those of these logs that are short, with few requests. A log without an answer is read by itself later.
     fn short_logs(
         &mut self,
         _logs: &[Vec<u8>],
-    ) -> impl Future<Output = Result<Vec<Option<Vec<EventRecord>>>, Self::Error>> + Send {
+    ) -> impl Future<Output = Result<Vec<Option<SwarmLog>>, Self::Error>> + Send {
         std::future::ready(Ok(Vec::new()))
     }
 
@@ -38,6 +47,8 @@ pub trait Histories: Send {
 /// Reads managers' statements as they are needed, and compares.
 pub struct SwarmCheck<H> {
     histories: H,
+    /// The claims of an actor that has used it up are no longer compared.
+    budget: Budget,
     /// What managers said of services, by the log that has it.
     services: Readings<Vec<u8>, ServiceTasks>,
     /// When containers were there, by the log that says so.
@@ -53,9 +64,10 @@ enum LifeOf {
 
 impl<H: Histories> SwarmCheck<H> {
     /// Nothing is read yet.
-    pub fn new(histories: H) -> Self {
+    pub fn new(histories: H, limit: ReadLimit) -> Self {
         Self {
             histories,
+            budget: Budget::new(limit),
             services: Readings::default(),
             lives: Readings::default(),
         }
@@ -117,13 +129,13 @@ impl<H: Histories> SwarmCheck<H> {
         &mut self,
         claims: impl Iterator<Item = &SwarmClaim> + Send,
     ) -> Result<(), H::Error> {
+        let claims = claims.filter(|claim| self.budget.admits(&claim.actor));
         let logs = self.services.unread(claims.filter_map(service_log).collect());
         let began = self.histories.now();
         let read = self.histories.short_logs(&logs).await?;
-        for (log, events) in logs.into_iter().zip(read) {
-            if let Some(events) = events {
-                let (tasks, time) = (tasks_of(&log, &events), began..self.histories.now());
-                self.services.keep(log, tasks, events.len(), time);
+        for (log, read) in logs.into_iter().zip(read) {
+            if let Some(read) = read {
+                self.keep_tasks(log, read, began..self.histories.now());
             }
         }
         Ok(())
@@ -133,33 +145,65 @@ impl<H: Histories> SwarmCheck<H> {
     async fn read_lives(&mut self, logs: BTreeSet<Vec<u8>>) -> Result<(), H::Error> {
         let (logs, began) = (self.lives.unread(logs), self.histories.now());
         let read = self.histories.short_logs(&logs).await?;
-        for (log, events) in logs.into_iter().zip(read) {
-            if let Some(events) = events {
-                let time = began..self.histories.now();
-                self.lives.keep(log, life_of(&events), events.len(), time);
+        for (log, read) in logs.into_iter().zip(read) {
+            if let Some(read) = read {
+                self.keep_life(log, &read, began..self.histories.now());
             }
         }
         Ok(())
     }
 
+    /// Keeps a service's new reading in place of its old one, if that is within its actor's limit.
+    fn keep_tasks(&mut self, log: Vec<u8>, read: SwarmLog, time: Range<Duration>) {
+        let (actor, size) = (actor_of(&log), read.size());
+        self.budget.refund(actor, self.services.size(&log));
+        if self.budget.charge(actor, size).is_ok() && self.budget.admits(actor) {
+            let tasks = read.tasks(actor);
+            self.services.keep(log, tasks, size, time);
+        }
+    }
+
+    fn keep_life(&mut self, log: Vec<u8>, read: &SwarmLog, time: Range<Duration>) {
+        self.lives.forget_all_above(MOST_LIVES);
+        self.lives.keep(log, read.life(), read.size(), time);
+    }
+
     /// Whether the verdict on a claim may depend on when its container was there.
     fn needs_life(&self, claim: &SwarmClaim) -> bool {
-        service_log(claim).is_some_and(|log| match self.services.known(&log) {
-            Some(tasks) => {
-                tasks.has_statements() && tasks.judge(claim, None).verdict == SwarmVerdict::Unconfirmed
-            }
-            // It is long, so managers have spoken.
-            None => true,
-        })
+        self.budget.admits(&claim.actor)
+            && service_log(claim).is_some_and(|log| match self.services.known(&log) {
+                Some(tasks) => {
+                    tasks.has_statements() && tasks.judge(claim, None).verdict == SwarmVerdict::Unconfirmed
+                }
+                // It is long, so managers have spoken.
+                None => true,
+            })
     }
 
     async fn judge(&mut self, claim: &SwarmClaim, life: &LifeOf) -> Result<Judgement, H::Error> {
+        if self.budget.admits(&claim.actor) {
+            let found = self.compare(claim, life).await?;
+            // The comparison may have used up the budget, and then lacked statements.
+            if self.budget.admits(&claim.actor) {
+                return Ok(found);
+            }
+        }
+        Ok(Judgement {
+            verdict: SwarmVerdict::Unconfirmed,
+            why: format!(
+                "not compared: what {} has recorded of tasks exceeds the read limit",
+                claim.actor
+            ),
+        })
+    }
+
+    async fn compare(&mut self, claim: &SwarmClaim, life: &LifeOf) -> Result<Judgement, H::Error> {
         let known = match life {
             LifeOf::Known(life) => *life,
             LifeOf::Log(_) => None,
         };
         let found = self.tasks(claim, false).await?.judge(claim, known);
-        if found.verdict != SwarmVerdict::Unconfirmed {
+        if found.verdict != SwarmVerdict::Unconfirmed || !self.budget.admits(&claim.actor) {
             return Ok(found);
         }
         let has_statements = self.tasks(claim, true).await?.has_statements();
@@ -176,9 +220,8 @@ impl<H: Histories> SwarmCheck<H> {
     async fn life(&mut self, log: &[u8]) -> Result<Option<Life>, H::Error> {
         let (key, began) = (log.to_vec(), self.histories.now());
         if self.lives.is_due(&key, true, began) {
-            let events = self.histories.events(log).await?;
-            let time = began..self.histories.now();
-            self.lives.keep(key.clone(), life_of(&events), events.len(), time);
+            let read = self.histories.log(log, self.budget.limit()).await?;
+            self.keep_life(key.clone(), &read, began..self.histories.now());
         }
         Ok(*self.lives.get(&key))
     }
@@ -187,9 +230,8 @@ impl<H: Histories> SwarmCheck<H> {
     async fn tasks(&mut self, claim: &SwarmClaim, wants_fresh: bool) -> Result<&ServiceTasks, H::Error> {
         let (log, began) = (service_log(claim).unwrap_or_default(), self.histories.now());
         if !log.is_empty() && self.services.is_due(&log, wants_fresh, began) {
-            let events = self.histories.events(&log).await?;
-            let (tasks, time) = (tasks_of(&log, &events), began..self.histories.now());
-            self.services.keep(log.clone(), tasks, events.len(), time);
+            let read = self.histories.log(&log, self.budget.limit()).await?;
+            self.keep_tasks(log.clone(), read, began..self.histories.now());
         }
         Ok(self.services.get(&log))
     }
@@ -206,10 +248,9 @@ fn own_log(event: &EventRecord) -> Option<Vec<u8>> {
     Some(Recording::by(&event.actor, &event.sender, Subject::of(&event.actor_id)?).log())
 }
 
-/// What the managers' statements in a service's log say.
-fn tasks_of(log: &[u8], events: &[EventRecord]) -> ServiceTasks {
-    let actor = Recording::of_log(log).map_or("", Recording::actor);
-    ServiceTasks::of(actor, events.iter().filter_map(statement_of).collect())
+/// The actor that writes a history.
+fn actor_of(log: &[u8]) -> &str {
+    Recording::of_log(log).map_or("", Recording::actor)
 }
 
 fn attribute<'e>(event: &'e EventRecord, name: &str) -> Option<&'e str> {
@@ -219,17 +260,6 @@ fn attribute<'e>(event: &'e EventRecord, name: &str) -> Option<&'e str> {
 fn claim_of(event: &EventRecord) -> Option<SwarmClaim> {
     (event.r#type == "container").then_some(())?;
     SwarmClaim::of(&event.actor_id, &event.actor, |name| attribute(event, name))
-}
-
-fn statement_of(event: &EventRecord) -> Option<TaskStatement> {
-    let is_one = event.r#type == "collector" && event.action == TASKS_ACTION && event.collector.is_some();
-    is_one.then(|| {
-        TaskStatement::read(
-            (&event.actor, &event.sender),
-            (event.time_nano, event.block_time_nano),
-            |name| attribute(event, name),
-        )
-    })
 }
 
 fn life_of(events: &[EventRecord]) -> Option<Life> {
@@ -284,33 +314,15 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_statement_counts_from_a_collector_only() {
-        let mut said = EventRecord {
-            action: TASKS_ACTION.to_owned(),
-            ..event(
-                "collector",
-                &[("tasks", "t1@n1@1@c1"), ("whole", "true"), ("parts", "1")],
-            )
-        };
-        let read = statement_of(&said).unwrap();
-        assert_eq!(
-            (read.collector.as_str(), read.tasks.len(), read.is_whole),
-            ("collector-1", 1, true)
-        );
-        said.collector = None;
-        assert_eq!(statement_of(&said), None);
-    }
-
     /// Each reading takes three seconds.
     struct SlowLogs(u64);
 
     impl Histories for SlowLogs {
         type Error = ();
 
-        async fn events(&mut self, _log: &[u8]) -> Result<Vec<EventRecord>, ()> {
+        async fn log(&mut self, _: &[u8], _: &ReadLimit) -> Result<SwarmLog, ()> {
             self.0 += 1;
-            Ok(Vec::new())
+            Ok(SwarmLog::default())
         }
 
         fn now(&self) -> Duration {
@@ -329,7 +341,7 @@ mod tests {
             event("container", &labels)
         };
         let mut events: Vec<EventRecord> = (0..10).map(claim).collect();
-        let mut check = SwarmCheck::new(SlowLogs(0));
+        let mut check = SwarmCheck::new(SlowLogs(0), ReadLimit::default());
         assert_eq!(check.mark_history(&mut events).now_or_never(), Some(Ok(())));
         assert_eq!(check.histories.0, 1);
     }
@@ -340,14 +352,14 @@ mod tests {
     impl Histories for EmptyLogs {
         type Error = ();
 
-        async fn events(&mut self, _log: &[u8]) -> Result<Vec<EventRecord>, ()> {
+        async fn log(&mut self, _: &[u8], _: &ReadLimit) -> Result<SwarmLog, ()> {
             self.0 += 1;
-            Ok(Vec::new())
+            Ok(SwarmLog::default())
         }
 
-        async fn short_logs(&mut self, logs: &[Vec<u8>]) -> Result<Vec<Option<Vec<EventRecord>>>, ()> {
+        async fn short_logs(&mut self, logs: &[Vec<u8>]) -> Result<Vec<Option<SwarmLog>>, ()> {
             self.0 += logs.len().div_ceil(64);
-            Ok(vec![Some(Vec::new()); logs.len()])
+            Ok(vec![Some(SwarmLog::default()); logs.len()])
         }
 
         fn now(&self) -> Duration {
@@ -369,7 +381,7 @@ mod tests {
             }
         };
         let mut events: Vec<EventRecord> = (0..160 * 64).map(claim).collect();
-        let mut check = SwarmCheck::new(EmptyLogs(0));
+        let mut check = SwarmCheck::new(EmptyLogs(0), ReadLimit::default());
         assert_eq!(check.mark(&mut events).now_or_never(), Some(Ok(())));
         assert!(events.iter().all(|event| event.swarm == Some("unconfirmed")));
         assert_eq!(check.histories.0, 160);

@@ -1,5 +1,7 @@
 //! What is read from days comes to the same, whether containers are added up day by day or put together one by one.
 
+mod budget;
+
 use bytes::Bytes;
 use e2l_ledger::event::logs::{DAYS, Recording, collectors, of_day};
 use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation, Subject, made_up_id};
@@ -40,18 +42,22 @@ impl Ledger {
     }
 
     fn record(&mut self, collector: &str, event: &Event) {
+        self.record_as((ACTOR, collector), event);
+    }
+
+    fn record_as(&mut self, (actor, collector): (&str, &str), event: &Event) {
         let sender = Arc::new(Member {
-            actor: ACTOR.to_owned(),
+            actor: actor.to_owned(),
             role: Role::Collector,
             name: collector.to_owned(),
         });
         self.height += 1;
         let subject = Subject::of(&event.actor_id).unwrap();
-        let history = Recording::by(ACTOR, collector, subject).log();
+        let history = Recording::by(actor, collector, subject).log();
         let is_first = self.append(history, event.encode(), &sender);
         if is_first && event.kind == EventKind::Collector {
             let id = event.actor_id.clone().into_bytes();
-            self.append(collectors(ACTOR), id, &sender);
+            self.append(collectors(actor), id, &sender);
         }
         let day = Day::of(event.time_nano);
         if self.append(of_day(day).to_vec(), event.encode(), &sender) {
@@ -92,7 +98,12 @@ impl Ledger {
                 other: None,
             },
             from,
-            entries: entries.iter().skip(from as usize).take(3).cloned().collect(),
+            entries: entries
+                .iter()
+                .skip(from as usize)
+                .take(3.max(entries.len() / 8))
+                .cloned()
+                .collect(),
             beside: Vec::new(),
             finality: FinalHeaderProof {
                 header,

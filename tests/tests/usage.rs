@@ -3,6 +3,7 @@
 mod bloated;
 mod cache;
 mod proven_export;
+mod read_limit;
 
 use e2l_event::{Event, EventKind, Facts, Resources};
 use e2l_tests::{Members, Network, TestCollector, event, made_up_id, now_nano, run_python, said};

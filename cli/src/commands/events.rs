@@ -16,18 +16,22 @@ use crate::session::Session;
 use crate::swarm_check::swarm_check;
 use crate::unix_now_nano;
 use e2l_client::wire;
-use e2l_reader::EventRecord;
+use e2l_reader::{Budget, EventRecord, ReadLimit, decoded_size};
 use first_block::first_block;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use sole::{Sole, Start};
 use std::io::{BufWriter, Write};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// How long after `--until` and the collection window a stream waits for a block of that time, if none comes after it.
 const LAST_BLOCK: Duration = Duration::from_secs(10);
 /// Ids that are named where a name stands for several objects.
 const MAX_NAMED: usize = 5;
+
+/// Memory for events that are decoded together, bytes.
+const DECODED_AT_ONCE: u64 = 16 << 20;
 
 /// Which events.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -225,7 +229,9 @@ async fn ids(
     }
     let wanted = args.collector.as_deref().filter(|name| name.contains('/'));
     for chaincode in &session.config().chaincodes {
-        let reader = Reader::new(session, &chaincode.name, !args.no_verify);
+        // This command leaves no actor out. Only the newest entries of lists are read here.
+        let everybody = Arc::new(Budget::new(ReadLimit::NONE));
+        let reader = Reader::new(session, &chaincode.name, !args.no_verify).within(everybody);
         let found = named(&reader, &text, kind, wanted).await?;
         if let (true, [id]) = (found.is_id, found.ids.as_slice()) {
             text.clone_from(id);
@@ -276,17 +282,16 @@ async fn pump<W: Write>(
         for gap in reply.gaps {
             gaps.note(&read(gap)?);
         }
-        let mut records = reply
-            .events
-            .into_iter()
-            .map(read)
-            .collect::<CliResult<Vec<_>>>()?;
-        check.mark(&mut records).await?;
-        for record in &records {
-            for sole in soles.iter_mut() {
-                sole.check(record)?;
+        let mut events = reply.events.into_iter().peekable();
+        while events.peek().is_some() {
+            let mut records = read_some(&mut events)?;
+            check.mark(&mut records).await?;
+            for record in &records {
+                for sole in soles.iter_mut() {
+                    sole.check(record)?;
+                }
+                sink.push(record)?;
             }
-            sink.push(record)?;
         }
         as_of = Some((reply.as_of_height, reply.as_of_time_nano));
         has_past |= reply.caught_up;
@@ -306,6 +311,18 @@ async fn pump<W: Write>(
         }
     }
     Ok(as_of)
+}
+
+/// Decodes the next events, until they take [`DECODED_AT_ONCE`] bytes.
+fn read_some(events: &mut impl Iterator<Item = wire::LedgerEvent>) -> CliResult<Vec<EventRecord>> {
+    let (mut records, mut size) = (Vec::new(), 0);
+    while size < DECODED_AT_ONCE
+        && let Some(event) = events.next()
+    {
+        size += decoded_size(&event.event);
+        records.push(read(event)?);
+    }
+    Ok(records)
 }
 
 /// The time of a block after which no event of `until` or before comes that would not be late, nanoseconds since the Unix epoch.

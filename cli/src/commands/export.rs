@@ -10,12 +10,13 @@ pub use manifest::{Manifest, ManifestKind};
 
 use crate::collector_name::collector_name;
 use crate::commands::events::moment;
-use crate::commands::usage::check_recorded_by;
+use crate::commands::usage::check_actors;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::output::stamp;
 use crate::progress::Progress;
 use crate::proof_file::ProofFile;
+use crate::read_limit;
 use crate::session::Session;
 use crate::shelf::CacheShelf;
 use columns::{FileFormat, What};
@@ -30,6 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, TryLockError};
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// Most days from long before the genesis that are exported without `--since`.
 const EARLY_DAYS: usize = 100;
@@ -90,13 +92,17 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
         ));
     }
     session.current_config().await?;
-    check_recorded_by(session, args.recorded_by.as_deref())?;
+    check_actors(session, args.recorded_by.as_deref())?;
     let directory = args.out.join(args.what.as_str());
     std::fs::create_dir_all(&directory).map_err(|error| CliError::file("create", &directory, &error))?;
     let _lock = lock(&directory)?;
     let mut manifest = Manifest::new(session.network(), &args.chaincode, args.what, args.format);
     manifest.proofs = args.proofs;
     manifest.recorded_by.clone_from(&args.recorded_by);
+    let budget = session.budget(args.recorded_by.as_deref());
+    if args.what != What::Events {
+        manifest.without = budget.left_out();
+    }
     match Manifest::read(&directory.join(MANIFEST))? {
         Some(known) if args.proofs && !known.proofs => {
             return Err(CliError::usage(
@@ -123,7 +129,8 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     let export = Export {
         session,
         verifier: &verifier,
-        shared: &Gatherer::new(&reader, &args.chaincode, Some(&shelf), &|_, _, _| {}),
+        shared: &Gatherer::new(&reader, &args.chaincode, Some(&shelf), &|_, _, _| {})
+            .within(Arc::clone(&budget)),
         args,
         directory: &directory,
     };
@@ -138,7 +145,10 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
         manifest.files.len(),
         scope.unwrap_or_default()
     ));
-    Ok(())
+    match args.what {
+        What::Events => Ok(()),
+        What::Runs | What::Usage => read_limit::report(session, &budget),
+    }
 }
 
 /// Keeps a second export out of the directory until the result is dropped.
@@ -321,6 +331,7 @@ impl Export<'_> {
             // Each day's directory needs all its proofs, so read without the cache and without other days' answers.
             let verifier = self.reader(manifest, day, ROWS)?;
             let gatherer = Gatherer::new(&verifier, &manifest.chaincode, None, &|_, _, _| {});
+            let gatherer = gatherer.within(self.session.budget(manifest.recorded_by.as_deref()));
             self.write_rows(&gatherer, manifest, day, file).await?
         } else {
             self.write_rows(self.shared, manifest, day, file).await?

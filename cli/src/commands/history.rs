@@ -12,6 +12,7 @@ use crate::events_contract::events_contract;
 use crate::history_read::{History, Reader, WholeLog};
 use crate::output::{Format, Listing, sanitise, stamp};
 use crate::proof_file::ProofFile;
+use crate::read_limit::{self, check_not_excluded};
 use crate::session::Session;
 use crate::swarm_check::swarm_check;
 use compare::compare;
@@ -57,9 +58,13 @@ pub struct HistoryArgs {
 /// Nothing of that name is on the ledger, or several are; the answer is incomplete; no peer answers.
 pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
     let chaincode = chaincode(session, args).await?;
+    check_not_excluded(session, args.collector.as_deref())?;
     let mut reader = Reader::new(session, &chaincode, !args.no_verify);
     if args.out.is_some() {
         reader = reader.with_all_proofs();
+    }
+    if let Some(collector) = &args.collector {
+        reader = reader.trusting(collector);
     }
     let (id, logs) = match find(&reader, &args.id, args.collector.as_deref()).await? {
         Found::Histories { id, logs } => (id, logs),
@@ -69,13 +74,7 @@ pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
         return Err(name_a_collector(&id, &logs));
     }
     let shown = first_of_each_actor(&logs);
-    let mut check = swarm_check(session, Some(&chaincode), !args.no_verify);
-    let mut histories = Vec::with_capacity(shown.len());
-    for log in &shown {
-        let mut history = reader.history(log).await?;
-        check.mark_history(&mut history.events).await?;
-        histories.push(history);
-    }
+    let histories = read_histories(&reader, &chaincode, (&id, &shown)).await?;
     if let (Some(path), [history]) = (&args.out, histories.as_slice()) {
         let pages = history
             .proof
@@ -92,7 +91,32 @@ pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
         ));
     }
     note_gaps(session, Some((id.as_str(), histories.as_slice()))).await;
-    Ok(())
+    match args.collector {
+        // Other actors were not asked for, so it does not matter whether they were read.
+        Some(_) => Ok(()),
+        None => read_limit::report(session, reader.budget()),
+    }
+}
+
+/// Reads histories and judges their Swarm claims. Actors that reach their read limit are left out.
+async fn read_histories(
+    reader: &Reader<'_>,
+    chaincode: &str,
+    (id, logs): (&str, &[&[u8]]),
+) -> CliResult<Vec<History>> {
+    let mut histories = Vec::with_capacity(logs.len());
+    for log in logs {
+        histories.extend(reader.history(log).await?);
+    }
+    histories.retain(|history| reader.budget().admits(history.actor()));
+    if histories.is_empty() {
+        return Err(read_limit::only_left_out(reader.budget(), id));
+    }
+    let mut check = swarm_check(reader.session(), Some(chaincode), reader.verifies());
+    for history in &mut histories {
+        check.mark_history(&mut history.events).await?;
+    }
+    Ok(histories)
 }
 
 fn write_proof(session: &Session, file: ProofFile, path: &Path) -> CliResult<()> {

@@ -9,32 +9,39 @@ use crate::error::{CliError, CliResult};
 use crate::history_read::Reader;
 use crate::output::{sanitise, stamp};
 use crate::progress;
+use crate::read_limit::{self, check_not_excluded};
 use crate::session::Session;
 use crate::shelf::CacheShelf;
 use crate::unix_now_nano;
 use e2l_client::Verifier;
 use e2l_reader::{
-    EVENTS_CONTRACT, End, Filter, Gathered, Gatherer, Interval, Key, Question, Shelf, line_object, run_object,
+    Budget, EVENTS_CONTRACT, End, Filter, Gathered, Gatherer, Interval, Key, Question, Recorder, Shelf,
+    line_object, run_object,
 };
 use period::{PeriodArgs, today};
 use serde_json::Value;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 pub use period::month;
 pub use show::reasons;
+
+/// Most notes of one kind about one actor's collectors.
+const NOTES_OF_ACTOR: usize = 20;
 
 /// Reads what is asked for, and shows how far it is.
 async fn gather(
     session: &Session,
     verifier: &Verifier,
     chaincode: &str,
-    question: Question<'_>,
+    (question, budget): (Question<'_>, &Arc<Budget>),
 ) -> CliResult<Gathered> {
     let shelf = CacheShelf::new(&session.network(), chaincode);
     let progress = progress::reading();
     let shelf: Option<&dyn Shelf> = (!verifier.believes()).then_some(&shelf);
     let gatherer = Gatherer::new(verifier, chaincode, shelf, &progress);
-    Ok(gatherer.gather(question).await?)
+    Ok(gatherer.within(Arc::clone(budget)).gather(question).await?)
 }
 
 /// What is asked.
@@ -66,19 +73,25 @@ pub struct UsageArgs {
     no_verify: bool,
 }
 
-/// Checks the value of `--recorded-by`.
+/// Checks the actors that `--recorded-by` and `--read-limit` name.
 ///
 /// # Errors
-/// The network never had that actor.
-pub fn check_recorded_by(session: &Session, recorded_by: Option<&str>) -> CliResult<()> {
-    let actors = session.actors();
-    let named = recorded_by.map(|name| name.split('/').next().unwrap_or(name));
-    let Some(actor) = named.filter(|actor| !actors.contains(*actor)) else {
+/// The network never had such an actor, or one option excludes the actor that the other one asks for.
+pub fn check_actors(session: &Session, recorded_by: Option<&str>) -> CliResult<()> {
+    let (actors, limit) = (session.actors(), session.read_limit());
+    let recorded_by = recorded_by.map(|name| name.split('/').next().unwrap_or(name));
+    check_not_excluded(session, recorded_by)?;
+    let limited = limit.actors().map(|actor| ("--read-limit", actor));
+    let mut named = recorded_by
+        .map(|actor| ("--recorded-by", actor))
+        .into_iter()
+        .chain(limited);
+    let Some((option, actor)) = named.find(|(_, actor)| !actors.contains(*actor)) else {
         return Ok(());
     };
     let known: Vec<&str> = actors.iter().map(String::as_str).collect();
     Err(CliError::usage(
-        format!("--recorded-by: `{actor}` was never an actor of this network"),
+        format!("{option}: `{actor}` was never an actor of this network"),
         format!("name one of: {}", known.join(", ")),
     ))
 }
@@ -86,11 +99,12 @@ pub fn check_recorded_by(session: &Session, recorded_by: Option<&str>) -> CliRes
 /// Runs the command.
 ///
 /// # Errors
-/// The period makes no sense, no peer answers, or what it answers is not proven.
+/// The period makes no sense, no peer answers, or what it answers is not proven. If an actor reaches its read limit, the others' usage is
+/// written before the error is returned.
 pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
     let period = args.period.read(unix_now_nano())?;
     session.current_config().await?;
-    check_recorded_by(session, args.recorded_by.as_deref())?;
+    check_actors(session, args.recorded_by.as_deref())?;
     let by = match (&args.by, &args.of) {
         (Some(by), _) => by,
         (None, Some(filter)) => &filter.key,
@@ -107,20 +121,20 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         recorded_by: args.recorded_by.as_deref(),
         sum_by: (!is_single).then_some(by),
     };
-    let mut gathered = gather(session, &verifier, &args.chaincode, question).await?;
+    let budget = session.budget(question.recorded_by);
+    let mut gathered = gather(session, &verifier, &args.chaincode, (question, &budget)).await?;
+    let reader = Reader::new(session, &args.chaincode, !args.no_verify).within(Arc::clone(&budget));
     if gathered.is_empty()
-        && let Some(whole) = with_whole_id(session, args).await?
+        && let Some(whole) = with_whole_id(&reader, args).await?
     {
-        gathered = gather(
-            session,
-            &verifier,
-            &args.chaincode,
-            Question {
-                of: Some(&whole),
-                ..question
-            },
-        )
-        .await?;
+        let question = Question {
+            of: Some(&whole),
+            ..question
+        };
+        gathered = gather(session, &verifier, &args.chaincode, (question, &budget)).await?;
+    }
+    if gathered.is_empty() {
+        read_limit::check_complete(&budget)?;
     }
     if let Some(name) = args
         .recorded_by
@@ -136,11 +150,11 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         ));
     }
     if let Some(filter) = args.of.as_ref().filter(|_| gathered.is_empty()) {
-        return Err(nothing(filter, &gathered, args.no_verify));
+        let by = read_limit::by_whom(question.recorded_by, budget.limit());
+        return Err(nothing((filter, &by), &gathered, args.no_verify));
     }
     let notes = notes(&gathered, args, period);
     if args.events {
-        let reader = Reader::new(session, &args.chaincode, !args.no_verify);
         show::events(&reader, &gathered, period).await?;
     } else if args.runs {
         show::runs(session, &gathered, (by, period))?;
@@ -148,11 +162,11 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         show::lines(session, gathered.usage(by).lines(), by, period)?;
     }
     notes.iter().for_each(|note| session.note(note));
-    Ok(())
+    read_limit::report(session, &budget)
 }
 
 /// The filter with a whole id, if it names a container by fewer digits than the ledger has lists for.
-async fn with_whole_id(session: &Session, args: &UsageArgs) -> CliResult<Option<Filter>> {
+async fn with_whole_id(reader: &Reader<'_>, args: &UsageArgs) -> CliResult<Option<Filter>> {
     let is_prefix = |filter: &&Filter| {
         filter.key == Key::Container
             && filter.value.len() < 12
@@ -161,9 +175,8 @@ async fn with_whole_id(session: &Session, args: &UsageArgs) -> CliResult<Option<
     let Some(filter) = args.of.as_ref().filter(is_prefix) else {
         return Ok(None);
     };
-    let reader = Reader::new(session, &args.chaincode, !args.no_verify);
     Ok(
-        match find(&reader, &filter.value, args.recorded_by.as_deref()).await? {
+        match find(reader, &filter.value, args.recorded_by.as_deref()).await? {
             Found::Histories { id, .. } => Some(Filter {
                 key: Key::Container,
                 value: id,
@@ -189,7 +202,15 @@ pub async fn objects(
         recorded_by: None,
         sum_by: (!runs).then_some(by),
     };
-    let gathered = gather(session, &session.verifier()?, EVENTS_CONTRACT, question).await?;
+    let budget = session.budget(None);
+    let gathered = gather(
+        session,
+        &session.verifier()?,
+        EVENTS_CONTRACT,
+        (question, &budget),
+    )
+    .await?;
+    read_limit::check_complete(&budget)?;
     if !runs {
         return Ok(gathered.usage(by).lines().iter().map(line_object).collect());
     }
@@ -205,7 +226,7 @@ pub async fn objects(
     Ok(found)
 }
 
-fn nothing(filter: &Filter, gathered: &Gathered, is_word: bool) -> CliError {
+fn nothing((filter, by): (&Filter, &str), gathered: &Gathered, is_word: bool) -> CliError {
     let when = if gathered.is_listed {
         "ever "
     } else {
@@ -213,7 +234,7 @@ fn nothing(filter: &Filter, gathered: &Gathered, is_word: bool) -> CliError {
     };
     CliError::refused(
         format!(
-            "no container of {filter} was {when}recorded, as of height {}, {} UTC ({})",
+            "no container of {filter} was {when}recorded{by}, as of height {}, {} UTC ({})",
             gathered.height,
             stamp(gathered.time_nano),
             if is_word { "the peer's word" } else { "proven" }
@@ -235,7 +256,15 @@ pub(crate) async fn running(session: &Session) -> CliResult<Vec<(String, Duratio
         recorded_by: None,
         sum_by: None,
     };
-    let gathered = gather(session, &session.verifier()?, EVENTS_CONTRACT, question).await?;
+    let budget = session.budget(None);
+    let gathered = gather(
+        session,
+        &session.verifier()?,
+        EVENTS_CONTRACT,
+        (question, &budget),
+    )
+    .await?;
+    read_limit::check_complete(&budget)?;
     let mut running = Vec::new();
     for container in &gathered.containers {
         let life = container.life(gathered.watch(container));
@@ -276,24 +305,44 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
         count => Some(format!("{count} containers have several recordings")),
     };
     notes.extend(doubled.map(|doubled| format!("{doubled}, which are compared and not added up")));
-    for (recorder, watch) in gathered.watches() {
-        if let Some(first) = watch.first_word().filter(|first| *first > period.from) {
-            notes.push(format!(
-                "{recorder} has recorded since {} UTC: what had ended on its engine before is not known",
-                stamp(first)
-            ));
+    let began = gathered.watches().filter_map(|(recorder, watch)| {
+        let first = stamp(watch.first_word().filter(|first| *first > period.from)?);
+        let note = format!(
+            "{recorder} has recorded since {first} UTC: what had ended on its engine before is not known"
+        );
+        Some((recorder, note))
+    });
+    notes.extend(a_few_of_each_actor(
+        began,
+        "collectors that began within the period",
+    ));
+    let gaps = gathered.gaps(period).map(|(recorder, time, reason)| {
+        let note = format!(
+            "{recorder} may have missed containers that came and went from {} to {} UTC: {}",
+            stamp(time.from),
+            stamp(time.to),
+            sanitise(reason)
+        );
+        (recorder, note)
+    });
+    notes.extend(a_few_of_each_actor(gaps, "gaps"));
+    notes
+}
+
+/// The first [`NOTES_OF_ACTOR`] notes about each actor's collectors, and how many more there are.
+fn a_few_of_each_actor<'a>(all: impl Iterator<Item = (&'a Recorder, String)>, what: &str) -> Vec<String> {
+    let (mut notes, mut counts) = (Vec::new(), BTreeMap::<&str, usize>::new());
+    for (recorder, note) in all {
+        let count = counts.entry(&recorder.actor).or_default();
+        *count += 1;
+        if *count <= NOTES_OF_ACTOR {
+            notes.push(note);
         }
     }
-    for (recorder, watch) in gathered.watches() {
-        let gaps = watch.gaps().iter();
-        for (time, reason) in gaps.filter(|(time, _)| time.common(period).is_some()) {
-            notes.push(format!(
-                "{recorder} may have missed containers that came and went from {} to {} UTC: {}",
-                stamp(time.from),
-                stamp(time.to),
-                sanitise(reason)
-            ));
-        }
-    }
+    counts.retain(|_, count| *count > NOTES_OF_ACTOR);
+    let more = counts
+        .iter()
+        .map(|(actor, count)| format!("{actor} has {} more {what}", count - NOTES_OF_ACTOR));
+    notes.extend(more);
     notes
 }

@@ -235,6 +235,9 @@ impl From<EventRecord> for CloudEvent {
     }
 }
 
+/// A page ends when its events take so much memory, bytes.
+const PAGE_BYTES: u64 = 16 << 20;
+
 /// Events in the order of the ledger.
 #[derive(Debug, Serialize, ToSchema)]
 struct Page {
@@ -252,7 +255,7 @@ struct After {
     /// `next` of the page before, as `HEIGHT` or `HEIGHT-INDEX`; the beginning of the ledger without.
     #[param(pattern = "^[0-9]{1,18}(-[0-9]{1,9})?$")]
     after: Option<String>,
-    /// At most so many, up to 500.
+    /// At most so many, up to 500. A page of very large events has fewer.
     #[param(minimum = 1, maximum = 500)]
     limit: Option<u32>,
 }
@@ -292,6 +295,7 @@ async fn events(State(console): State<Console>, asked: Asked<After>) -> Answer<P
         next: after.to_owned(),
         height,
     };
+    let mut size = 0;
     while let Some(reply) = replies.next().await {
         let reply = reply.map_err(no_answer)?;
         page.height = page.height.max(reply.as_of_height);
@@ -300,8 +304,9 @@ async fn events(State(console): State<Console>, asked: Asked<After>) -> Answer<P
                 continue;
             }
             page.next = format!("{}-{}", event.height, event.index);
+            size += e2l_reader::decoded_size(&event.event);
             page.events.push(read(event).map_err(no_answer)?.into());
-            if page.events.len() == limit as usize {
+            if page.events.len() == limit as usize || size >= PAGE_BYTES {
                 return Ok(Json(page));
             }
         }

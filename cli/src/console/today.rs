@@ -17,7 +17,8 @@ use e2l_reader::{
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use utoipa::{IntoParams, ToSchema};
 
@@ -47,6 +48,8 @@ pub(super) struct Today {
     lines: Vec<Value>,
     /// The sum of all groups.
     total: Value,
+    /// Actors whose recordings are missing, because of the read limit.
+    left_out: BTreeSet<String>,
 }
 
 /// The last reading of a day.
@@ -175,7 +178,9 @@ async fn read_by(session: &Session, period: Interval, by: &Key) -> CliResult<Tod
         recorded_by: None,
         sum_by: Some(by),
     };
+    let budget = session.budget(None);
     let gathered = Gatherer::new(&verifier, EVENTS_CONTRACT, Some(&shelf), &|_, _, _| {})
+        .within(Arc::clone(&budget))
         .gather(question)
         .await?;
     let (height, time) = (gathered.height, rfc3339(gathered.time_nano));
@@ -189,6 +194,7 @@ async fn read_by(session: &Session, period: Interval, by: &Key) -> CliResult<Tod
         by: by.to_string(),
         lines: lines.iter().take(LINES).map(line_object).collect(),
         total: measured_fields(&total).into(),
+        left_out: budget.left_out(),
     })
 }
 

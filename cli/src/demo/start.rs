@@ -106,6 +106,7 @@ pub(super) fn settings(network: &NetworkDir, global: &Global) -> CliResult<Setti
         format: global.format(&around)?,
         timeout: Duration::from_secs(5),
         checkpoint: None,
+        read_limit: global.read_limit(&around)?,
     })
 }
 

@@ -6,29 +6,36 @@ use crate::reading::Desk;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::{Index, Recording, of_day, recorded};
 use e2l_ledger::event::{Subject, is_probe};
-use e2l_reader::{EVENTS_CONTRACT, EventRecord, Histories, SwarmCheck, Unproven, actors_of, is_image};
+use e2l_reader::{
+    EVENTS_CONTRACT, EventRecord, Histories, ReadLimit, SwarmCheck, SwarmLog, Unproven, actors_of, is_image,
+};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Newest entries of each list that are looked at.
 const NEWEST: u64 = 200;
 /// Newest events of a day that are searched where no list has a text.
 const SEARCHED: u64 = 5000;
+/// Most recordings of one id that are shown of each actor.
+const RECORDINGS_OF_ACTOR: usize = 10;
 /// Most ids that are shown.
 const MOST: usize = 50;
 
-/// Every recording of an id, with its newest events. The list is empty if no collector has recorded the id.
+/// The first recordings of an id by each actor, with their newest events, and how many `more` there are. The list is empty if no collector has recorded the id.
 pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
     let Some(subject) = Subject::of(id) else {
         return Err(Failure::NoAnswer(format!("`{id}` is not a whole id")));
     };
-    let logs = match subject {
+    let mut logs = match subject {
         Subject::Collector { actor, name } => vec![Recording::by(actor, name, subject).log()],
         _ => {
-            let list = desk.verifier.log(EVENTS_CONTRACT, &recorded(id)).await?;
+            let (list, _) = desk
+                .verifier
+                .cached_log(EVENTS_CONTRACT, &recorded(id), &desk.budget, None)
+                .await?;
             let log = |entry: &LogEntry| {
                 let sender = &entry.provenance.sender;
                 Recording::by(&sender.actor, &sender.name, subject).log()
@@ -36,8 +43,15 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
             list.entries.iter().map(log).collect()
         }
     };
+    let (all, mut counts) = (logs.len(), BTreeMap::<String, usize>::new());
+    logs.retain(|log| {
+        let actor = Recording::of_log(log).map_or("", Recording::actor);
+        let count = counts.entry(actor.to_owned()).or_default();
+        *count += 1;
+        *count <= RECORDINGS_OF_ACTOR && desk.budget.admits(actor)
+    });
     let mut recordings = Vec::new();
-    let mut check = SwarmCheck::new(Read(desk));
+    let mut check = SwarmCheck::new(Read(desk), desk.budget.limit().clone());
     for log in logs {
         let read = desk.verifier.newest_of_log(EVENTS_CONTRACT, &log, NEWEST).await?;
         let events = read.events(desk.verifier.anchor());
@@ -48,7 +62,10 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
             "older": read.entries.first().map_or(0, |first| first.position),
         }));
     }
-    Ok(json!({ "id": id, "kind": subject.kind(), "recordings": recordings }))
+    Ok(
+        json!({ "id": id, "kind": subject.kind(), "is_partial": !desk.budget.left_out().is_empty(),
+        "more": all - recordings.len(), "recordings": recordings }),
+    )
 }
 
 /// Histories that tell whether containers are the Swarm tasks that they claim to be.
@@ -57,10 +74,8 @@ struct Read<'a>(&'a Desk);
 impl Histories for Read<'_> {
     type Error = Failure;
 
-    async fn events(&mut self, log: &[u8]) -> Result<Vec<EventRecord>, Failure> {
-        let read = self.0.verifier.log(EVENTS_CONTRACT, log).await?;
-        let events = read.events(self.0.verifier.anchor());
-        events.map_err(|why| Failure::NoAnswer(why.to_string()))
+    async fn log(&mut self, log: &[u8], limit: &ReadLimit) -> Result<SwarmLog, Failure> {
+        self.0.verifier.swarm_log(EVENTS_CONTRACT, log, limit, None).await
     }
 
     fn now(&self) -> Duration {

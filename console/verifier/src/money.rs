@@ -5,9 +5,14 @@ use crate::question::milliseconds;
 use crate::reading::Desk;
 use e2l_billing::contract::{StatementState, logs};
 use e2l_billing::{Biller, BillingError, CHAINCODE, Record, TariffName};
-use e2l_reader::{EVENTS_CONTRACT, actors_of};
+use e2l_reader::{Budget, EVENTS_CONTRACT, actors_of};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// What each tariff costs its issuer's budget, bytes. That is more than its memory, because it takes requests of its own.
+const TARIFF: u64 = 256 << 10;
+/// A JSON value takes about so many times the bytes of its text.
+const VALUE_FACTOR: u64 = 8;
 
 fn failed(error: BillingError<Failure>) -> Failure {
     match error {
@@ -27,7 +32,10 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
     }
     let mut names = BTreeSet::new();
     for actor in actors_of(desk.verifier.anchor()) {
-        let read = desk.verifier.log(CHAINCODE, &logs::tariffs(&actor)).await?;
+        let (read, _) = desk
+            .verifier
+            .cached_log(CHAINCODE, &logs::tariffs(&actor), &desk.budget, None)
+            .await?;
         let read = read.entries.iter();
         names.extend(
             read.filter_map(|entry| std::str::from_utf8(&entry.value).ok()?.parse::<TariffName>().ok()),
@@ -35,10 +43,17 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
     }
     let mut tariffs = Vec::new();
     for name in names {
+        if desk.budget.charge(&name.issuer, TARIFF).is_err() || !desk.budget.admits(&name.issuer) {
+            continue;
+        }
         let biller = biller(desk, &name);
         let record = biller.record().await.map_err(failed)?;
-        tariffs.push(tariff(&record, &biller.corrected(&record).await?));
+        let mut shown = tariff(&record, &biller.corrected(&record).await?);
+        shown["said"] = said_within(&record, &desk.budget).into();
+        tariffs.push((name.issuer, shown));
     }
+    tariffs.retain(|(issuer, _)| desk.budget.admits(issuer));
+    let tariffs: Vec<Value> = tariffs.into_iter().map(|(_, shown)| shown).collect();
     Ok(json!({ "tariffs": tariffs, "is_deployed": true }))
 }
 
@@ -54,8 +69,18 @@ fn tariff(record: &Record, corrected: &BTreeMap<u32, u32>) -> Value {
     json!({
         "tariff": record.name.to_string(), "issuer": record.name.issuer, "customer": exchange.customer, "currency": exchange.currency,
         "agreed": exchange.agreed_version(), "versions": exchange.versions.len(), "statements": statements.collect::<Vec<_>>(),
-        "said": said(record),
     })
+}
+
+/// The messages about a tariff that fit into their authors' budgets.
+fn said_within(record: &Record, budget: &Budget) -> Vec<Value> {
+    let fits = |message: &Value| {
+        let size = VALUE_FACTOR * message.to_string().len() as u64;
+        budget
+            .charge(message["by"].as_str().unwrap_or_default(), size)
+            .is_ok()
+    };
+    said(record).into_iter().filter(fits).collect()
 }
 
 /// How far a statement has come.

@@ -103,6 +103,14 @@ impl Question {
         // This also learns the configuration that is in force.
         let (_, newest) = desk.verifier.state_value(&StateKey::headers()).await?;
         let newest = newest.header.height;
+        let is_limited = matches!(
+            self,
+            Self::Runs { .. }
+                | Self::Usage { .. }
+                | Self::Running { .. }
+                | Self::History { .. }
+                | Self::Bills
+        );
         let answer = match self {
             Self::Runs { since, until, of } => usage::runs(desk, period(since, until), of.as_deref()).await?,
             Self::Usage {
@@ -123,6 +131,7 @@ impl Question {
             Self::Statement { tariff, number } => money::statement(desk, &tariff, number).await?,
             Self::Network => ledger::network(desk, newest).await?,
         };
+        let left_out = is_limited.then(|| desk.budget.left_out()).unwrap_or_default();
         let oldest = desk.verifier.oldest_answer();
         let oldest = oldest.ok_or_else(|| Failure::NoAnswer("nothing was read".to_owned()))?;
         let block = oldest.verify(desk.verifier.anchor()).map_err(Unproven::from)?;
@@ -130,7 +139,7 @@ impl Question {
             "answer": answer,
             "verified": {
                 "height": block.header.height, "time": milliseconds(block.header.time_nano), "block": block.header.digest(),
-                "endorsed_by": block.endorsed_by, "voters": block.voters, "newest": newest,
+                "endorsed_by": block.endorsed_by, "voters": block.voters, "newest": newest, "left_out": left_out,
             },
         }))
     }

@@ -4,7 +4,7 @@ use crate::page_source::{Failure, PageSource};
 use crate::question::Question;
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Digest, GenesisFile};
-use e2l_reader::{Checkpoint, EVENTS_CONTRACT, Gatherer, Shelf, Verifier};
+use e2l_reader::{Budget, Checkpoint, EVENTS_CONTRACT, Gatherer, ReadLimit, Shelf, Verifier};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -27,6 +27,7 @@ struct Reading {
 #[derive(Default)]
 pub struct Readings {
     trusted: Option<Verifier<PageSource>>,
+    read_limit: ReadLimit,
     shelf: Arc<Memory>,
     readings: BTreeMap<u32, Reading>,
     last: u32,
@@ -38,12 +39,15 @@ pub struct Desk {
     pub verifier: Verifier<PageSource>,
     /// What was verified before.
     pub shelf: Arc<Memory>,
+    /// Limits the memory for each actor, and says who was left out of the answer.
+    pub budget: Arc<Budget>,
 }
 
 impl Desk {
     /// Reads containers.
     pub fn gatherer(&self) -> Gatherer<'_, PageSource> {
         Gatherer::new(&self.verifier, EVENTS_CONTRACT, Some(&*self.shelf), &|_, _, _| {})
+            .within(Arc::clone(&self.budget))
     }
 }
 
@@ -60,10 +64,11 @@ impl Wake for Woken {
 impl Readings {
     /// Trusts a genesis file and a checkpoint: see the world's `trust`.
     pub fn trust(&mut self, trusted: &str) -> Result<(), String> {
-        let (genesis, checkpoint): (GenesisFile, Option<(u64, Digest)>) =
+        let (genesis, checkpoint, read_limit): (GenesisFile, Option<(u64, Digest)>, ReadLimit) =
             serde_json::from_str(trusted).map_err(|error| error.to_string())?;
         let anchor = Anchor::new(&genesis).map_err(|error| error.to_string())?;
         let verifier = Verifier::new(PageSource::default(), Arc::new(anchor));
+        self.read_limit = read_limit;
         self.trusted = Some(match checkpoint {
             Some((height, header)) => verifier.since(Checkpoint { height, header }),
             None => verifier,
@@ -79,6 +84,7 @@ impl Readings {
         let desk = self.trusted.as_ref().map(|trusted| Desk {
             verifier: trusted.of(source.clone()),
             shelf: Arc::clone(&self.shelf),
+            budget: Arc::new(Budget::new(self.read_limit.clone())),
         });
         let answer: Answer = Box::pin(async move {
             let desk = desk.ok_or_else(|| Failure::NoAnswer("no genesis is trusted yet".to_owned()))?;
@@ -142,6 +148,9 @@ impl Shelf for Memory {
     fn put(&self, name: &str, content: &[u8]) {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         kept.remove(name);
+        if content.len() > MOST_KEPT {
+            return;
+        }
         if kept.values().map(Vec::len).sum::<usize>() + content.len() > MOST_KEPT {
             kept.clear();
         }

@@ -3,7 +3,7 @@
 use crate::page_source::Failure;
 use crate::question::{milliseconds, nanoseconds};
 use crate::reading::Desk;
-use e2l_reader::{Container, End, Filter, Gathered, Interval, Key, Question, Run, line_object};
+use e2l_reader::{Container, End, Filter, Gathered, Interval, Key, NewestGaps, Question, Run, line_object};
 use serde_json::{Value, json};
 
 /// Most lines of usage that the page gets.
@@ -37,13 +37,20 @@ pub async fn runs(desk: &Desk, period: Interval, of: Option<&str>) -> Result<Val
     )
 }
 
-/// Times in which a collector may have missed whole containers.
-fn gaps(gathered: &Gathered, period: Interval) -> Vec<Value> {
-    let gaps = gathered.watches().flat_map(|(recorder, watch)| {
-        let within = watch.gaps().iter().filter(move |(time, _)| time.common(period).is_some());
-        within.map(move |(time, why)| json!({ "collector": recorder.to_string(), "time": between(time), "why": why }))
-    });
-    gaps.collect()
+/// Times in which a collector may have missed whole containers: how many there are, and the latest of each actor.
+fn gaps(gathered: &Gathered, period: Interval) -> Value {
+    let (mut latest, mut count) = (NewestGaps::default(), 0_u32);
+    for (recorder, time, why) in gathered.gaps(period) {
+        count += 1;
+        latest.add(
+            &recorder.actor,
+            (time.from.max(0).cast_unsigned(), count),
+            (recorder, time, why),
+        );
+    }
+    let latest = latest.into_vec().into_iter();
+    let latest = latest.map(|(recorder, time, why)| json!({ "collector": recorder.to_string(), "time": between(&time), "why": why }));
+    json!({ "count": count, "latest": latest.collect::<Vec<_>>() })
 }
 
 /// The last collector to begin recording, if that was after the period's beginning.

@@ -1,17 +1,21 @@
 //! What one collector has recorded of a container.
 
+use super::attributes::Attributes;
 use super::recorder::Recorder;
+use crate::budget::ENTRY;
 use crate::shortened::shortened;
 use crate::usage::{Interval, Life, LifeEvents, Watch};
 use e2l_ledger::Digest;
 use e2l_ledger::event::logs::Recording;
-use e2l_ledger::event::{Event, EventKind, is_probe};
-use std::collections::BTreeMap;
+use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
 /// Characters of an id that engines print.
 const SHORT_ID: usize = 12;
 /// Attributes that describe something else than labels do.
 const NO_LABELS: [&str; 4] = ["name", "image", "exitCode", "execDuration"];
+
+/// Bytes of memory that a container takes before its first event.
+const EMPTY: u64 = 1024;
 
 /// Where an event stands on the ledger.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +37,7 @@ pub struct Container {
     pub recorder: Recorder,
     told: LifeEvents,
     /// Attributes of the first event that describes it.
-    described: BTreeMap<String, String>,
+    described: Attributes,
     /// Its names, one after the other. Long names are shortened: a statement repeats the name for each run.
     names: Vec<String>,
     /// Height and index of the first event.
@@ -48,6 +52,8 @@ pub struct Container {
     pub(super) skipped: u64,
     /// The events that decide its usage, by time. Only filled where its history was read, not from the logs of days.
     pub(super) deciding: Vec<EventRef>,
+    /// Bytes of memory, estimated.
+    pub(super) size: u64,
 }
 
 impl Container {
@@ -57,7 +63,8 @@ impl Container {
             id,
             recorder,
             told: LifeEvents::default(),
-            described: BTreeMap::new(),
+            described: Attributes::default(),
+            size: EMPTY,
             names: Vec::new(),
             begun,
             events: 0,
@@ -72,6 +79,7 @@ impl Container {
     pub(super) fn note(&mut self, event: &Event) {
         self.told.note(event);
         self.events += 1;
+        self.size += kept_size(event);
         if event.kind != EventKind::Container {
             return;
         }
@@ -83,18 +91,21 @@ impl Container {
             }
         }
         if self.described.is_empty() && event.attributes.contains_key("image") {
-            self.described.clone_from(&event.attributes);
+            self.described = Attributes::of(&event.attributes);
+            self.size += self.described.size();
         }
         if let Some(name) = event.attributes.get("name").map(|name| shortened(name))
             && self.names.last().is_none_or(|last| *last != name)
         {
+            self.size += name.len() as u64;
             self.names.push(name.into_owned());
         }
     }
 
     /// Whether all is known from its creation on, and later events can change nothing of its runs.
     pub(super) fn is_whole(&self) -> bool {
-        self.is_from_start && self.told.is_closed()
+        let lacks_probes = self.skipped > 0 && !self.doubtful_times().is_empty();
+        self.is_from_start && self.told.is_closed() && !lacks_probes
     }
 
     /// Whether its whole life is known and it was removed.
@@ -130,7 +141,7 @@ impl Container {
 
     /// An attribute, as the first event has it that describes the container.
     pub fn attribute(&self, name: &str) -> Option<&str> {
-        self.described.get(name).map(String::as_str)
+        self.described.get(name)
     }
 
     /// Where its history is.
@@ -154,10 +165,8 @@ impl Container {
     }
 
     /// What describes it besides its name and image: its labels.
-    pub fn labels(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.described
-            .iter()
-            .filter(|(key, _)| !NO_LABELS.contains(&key.as_str()))
+    pub fn labels(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.described.iter().filter(|(key, _)| !NO_LABELS.contains(key))
     }
 
     /// Its life, without a copy of the events: afterwards nothing is left of them.
@@ -168,5 +177,16 @@ impl Container {
     /// Its life, as its collector tells it.
     pub fn life(&self, watch: &Watch) -> Life {
         self.told.clone().life(&self.id, watch)
+    }
+}
+
+/// Most bytes that [`LifeEvents`] keeps of an event.
+fn kept_size(event: &Event) -> u64 {
+    let resources = event.facts.as_ref().and_then(|facts| facts.resources.as_ref());
+    let cpus = resources.and_then(|resources| resources.cpuset_cpus.as_ref());
+    match event.observation {
+        Observation::Gap => 4 * ENTRY,
+        _ if is_probe(&event.action) => 16,
+        _ => ENTRY + cpus.map_or(0, String::len) as u64,
     }
 }

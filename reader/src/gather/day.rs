@@ -1,11 +1,12 @@
 //! What the log of one day tells of containers.
 
-use super::container::Container;
 use super::recorder::Recorder;
+use super::told::Told;
+use crate::budget::{COLLECTOR, Costs, ENTRY, FOREIGN_CONTAINER};
 use crate::usage::{Interval, inventory};
 use crate::verify::{Summary, Unproven};
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::event::{Day, Event, EventError, EventKind, Observation, Subject, is_probe};
+use e2l_ledger::event::{Day, Event, Subject, is_probe};
 use e2l_ledger::proof::PageEntry;
 use e2l_ledger::{LogHead, Member};
 use std::collections::{BTreeSet, HashMap};
@@ -14,11 +15,6 @@ use time::macros::format_description;
 
 /// Nanoseconds of a day.
 pub const DAY: i64 = 86_400_000_000_000;
-/// What of a container's later events differs from what the first one of the day says.
-const CHANGING: [&str; 2] = ["name", "exitCode"];
-
-/// Actions that say nothing of when a container ran.
-const NEEDLESS: [&str; 2] = ["kill", "stop"];
 
 /// When a day is, in UTC. Beyond the year 2262, where nanoseconds have no room, it is at the end of all time.
 pub fn time_of(day: Day) -> Interval {
@@ -27,30 +23,6 @@ pub fn time_of(day: Day) -> Interval {
     let from = date.map_or(0, |date| date.midnight().assume_utc().unix_timestamp_nanos());
     let from = i64::try_from(from).unwrap_or(i64::MAX);
     Interval::new(from, from.saturating_add(DAY))
-}
-
-/// Events of one container as one collector has recorded them, without what usage does not need.
-#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Told {
-    /// Who has recorded it, by number.
-    pub recorder: u32,
-    /// The container.
-    pub id: String,
-    /// Height and index of the first event.
-    pub begun: (u64, u32),
-    /// The events, in the order of the ledger.
-    pub events: Vec<Event>,
-    /// Whether one of them has the container's image and labels.
-    is_described: bool,
-}
-
-impl Told {
-    /// The container, as far as this day tells it.
-    pub fn container(&self, recorder: Recorder) -> Option<Container> {
-        let mut container = Container::new(recorder, self.id.clone(), self.events.first()?, self.begun);
-        self.events.iter().for_each(|event| container.note(event));
-        Some(container)
-    }
 }
 
 /// See the module. It grows with the day's log.
@@ -76,33 +48,84 @@ pub struct DayRecord {
 }
 
 impl Summary for DayRecord {
-    const NAME: &str = "day-1";
+    const NAME: &str = "day-2";
 
-    fn push(&mut self, entries: Vec<PageEntry>) -> Result<(), Unproven> {
-        Ok(entries.iter().try_for_each(|entry| self.push_one(entry))?)
+    fn push(&mut self, _: u64, entry: PageEntry) -> Result<u64, Unproven> {
+        let event = credible(Event::decode(&entry.value)?, entry.provenance.block_time_nano);
+        let collectors = self.recorders.len();
+        let recorder = self.number_of(&entry.provenance.sender);
+        let mut grown = COLLECTOR * (self.recorders.len() - collectors) as u64;
+        for id in inventory(&event).filter(|id| is_container(id)) {
+            if self.present.insert((recorder, id.to_owned())) {
+                grown += ENTRY + id.len() as u64;
+            }
+        }
+        if is_container(&event.actor_id) {
+            let begun = (entry.provenance.height, entry.provenance.index);
+            grown += self.note(recorder, begun, event);
+        }
+        Ok(grown)
     }
 
-    fn read(bytes: &[u8]) -> Option<Self> {
-        borsh::from_slice(bytes).ok()
-    }
-
-    fn write(&self, out: &mut Vec<u8>) -> std::io::Result<()> {
-        borsh::to_writer(out, self)
+    fn forget(&mut self, actor: &str) {
+        self.retain(|recorder| recorder.actor != actor);
     }
 }
 
 impl DayRecord {
-    fn push_one(&mut self, entry: &PageEntry) -> Result<(), EventError> {
-        let event = credible(Event::decode(&entry.value)?, entry.provenance.block_time_nano);
-        let recorder = self.number_of(&entry.provenance.sender);
-        for id in inventory(&event).filter(|id| is_container(id)) {
-            self.present.insert((recorder, id.to_owned()));
+    /// Keeps only some collectors, and what they have recorded.
+    fn retain(&mut self, counts: impl Fn(&Recorder) -> bool) {
+        let mut unused = 0..;
+        let numbers = self
+            .recorders
+            .iter()
+            .map(|one| counts(one).then(|| unused.next())?);
+        let numbers: Vec<Option<u32>> = numbers.collect();
+        let new_number = |old: u32| *numbers.get(old as usize)?;
+        self.recorders.retain(counts);
+        self.told
+            .retain_mut(|told| new_number(told.recorder).map(|new| told.recorder = new).is_some());
+        let present = std::mem::take(&mut self.present).into_iter();
+        self.present = present
+            .filter_map(|(old, id)| Some((new_number(old)?, id)))
+            .collect();
+        (self.places, self.numbers) = Default::default();
+    }
+
+    /// Keeps what some actors have recorded. Of other actors it keeps only recordings of containers that these have not seen removed.
+    /// Returns what each of these actors must pay for such recordings.
+    pub fn keep_for(&mut self, actors: &BTreeSet<String>) -> Costs {
+        let recorders = self.recorders.clone();
+        let own_actor = |number: u32| {
+            recorders
+                .get(number as usize)
+                .map(|one| &one.actor)
+                .filter(|actor| actors.contains(*actor))
+        };
+        self.present.retain(|(number, _)| own_actor(*number).is_some());
+        let unremoved = self
+            .told
+            .iter()
+            .filter(|told| !told.is_removed)
+            .map(|told| (told.recorder, &told.id));
+        let open = unremoved.chain(self.present.iter().map(|(number, id)| (*number, id)));
+        let open: HashMap<String, &String> = open
+            .filter_map(|(number, id)| own_actor(number).map(|actor| (id.clone(), actor)))
+            .collect();
+        let (mut others, mut shared) = (BTreeSet::new(), BTreeSet::new());
+        self.told.retain(|told| {
+            let is_own = own_actor(told.recorder).is_some();
+            let keeper = open.get_key_value(&told.id).filter(|_| !is_own);
+            shared.extend(keeper);
+            others.extend(keeper.and(recorders.get(told.recorder as usize)));
+            is_own || keeper.is_some()
+        });
+        self.retain(|recorder| actors.contains(&recorder.actor) || others.contains(recorder));
+        let mut costs = Costs::default();
+        for (_, actor) in shared {
+            costs.add(actor, FOREIGN_CONTAINER);
         }
-        if is_container(&event.actor_id) {
-            let begun = (entry.provenance.height, entry.provenance.index);
-            self.note(recorder, begun, event);
-        }
-        Ok(())
+        costs
     }
 
     fn number_of(&mut self, sender: &Member) -> u32 {
@@ -126,7 +149,8 @@ impl DayRecord {
         })
     }
 
-    fn note(&mut self, recorder: u32, begun: (u64, u32), mut event: Event) {
+    /// Adds an event of a container. Returns by how many bytes the record has grown.
+    fn note(&mut self, recorder: u32, begun: (u64, u32), mut event: Event) -> u64 {
         if self.places.is_empty() {
             let keys = self.told.iter().map(|told| (told.recorder, told.id.clone()));
             self.places.extend(keys.zip(0..));
@@ -137,31 +161,14 @@ impl DayRecord {
             facts.image_digest = None;
         }
         if let Some(told) = self.places.get(&key).and_then(|place| self.told.get_mut(*place)) {
-            if told.is_described && event.kind == EventKind::Container {
-                event
-                    .attributes
-                    .retain(|name, _| CHANGING.contains(&name.as_str()));
-            }
-            told.is_described |= describes(&event);
-            let is_after_gap = told
-                .events
-                .last()
-                .is_some_and(|last| last.observation == Observation::Gap);
-            // `die` says when the run ended: `kill` and `stop` add nothing to that.
-            if is_after_gap || !NEEDLESS.contains(&event.action.as_str()) {
-                told.events.push(event);
-            }
-            return;
+            return told.push(event);
         }
-        let id = key.1.clone();
+        let mut told = Told::new(recorder, key.1.clone(), begun);
+        // The id is in `told` and in `places`.
+        let grown = 2 * (ENTRY + told.id.len() as u64) + told.push(event);
         self.places.insert(key, self.told.len());
-        self.told.push(Told {
-            recorder,
-            id,
-            begun,
-            is_described: describes(&event),
-            events: vec![event],
-        });
+        self.told.push(told);
+        grown
     }
 
     /// Who has recorded it.
@@ -181,9 +188,4 @@ pub fn credible(mut event: Event, block_time_nano: i64) -> Event {
 /// Whether this is the whole id of a container.
 pub fn is_container(id: &str) -> bool {
     matches!(Subject::of(id), Some(Subject::Container(_)))
-}
-
-/// Whether an event has the container's image and labels: see [`Container::note`].
-fn describes(event: &Event) -> bool {
-    event.kind == EventKind::Container && !is_probe(&event.action) && event.attributes.contains_key("image")
 }

@@ -5,13 +5,18 @@
 
 use super::compared::{self, Told as Compared};
 use super::container::Container;
-use super::day::{DayRecord, Told};
+use super::day::DayRecord;
 use super::key::{Filter, Key};
-use crate::usage::{Host, Interval, Usage, Watch};
+use super::told::Told;
+use crate::budget::{Costs, ENTRY, FOREIGN_CONTAINER};
+use crate::usage::{Host, Interval, Life, Usage, Watch};
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::sync::Arc;
+
+/// Bytes of memory that the totals keep of a run.
+const RUN: u64 = 32;
 
 /// What containers are added up by.
 #[derive(Debug, Clone, Copy)]
@@ -73,12 +78,25 @@ pub struct FoldedDay {
     basis: Vec<Basis>,
     /// Totals of the containers that were added up.
     pub usage: Usage,
-    /// The first 64 bits of their ids, ascending.
-    pub folded: Vec<u64>,
+    /// These containers, ascending.
+    pub folded: Vec<Folded>,
     /// How many of those that count had several recordings.
     pub doubled: u64,
+    /// What `folded` and the runs in `usage` take of each actor's budget.
+    pub costs: Costs,
     /// All others.
     pub rest: DayRecord,
+}
+
+/// What is remembered of a container that was added up, to notice if another day mentions it too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
+pub struct Folded {
+    /// The first 64 bits of its id.
+    pub number: u64,
+    /// Height at which its first recording begins.
+    pub height: u64,
+    /// The collector of that recording, by number.
+    pub recorder: u32,
 }
 
 /// The first 64 bits of a container's id. `None` for containerd, whose ids are names.
@@ -96,6 +114,7 @@ impl FoldedDay {
             usage: Usage::within(period),
             folded: Vec::new(),
             doubled: 0,
+            costs: Costs::default(),
             rest: record,
         }
     }
@@ -126,13 +145,9 @@ impl FoldedDay {
             usage: Usage::within(period),
             folded: Vec::new(),
             doubled: 0,
+            costs: Costs::default(),
             rest: record,
         };
-        let counts = |told: &Told| {
-            let recorder = folded.rest.recorder(told.recorder);
-            recorder.is_some_and(|recorder| sum.recorded_by.is_none_or(|wanted| recorder.is(wanted)))
-        };
-        let told: Vec<Told> = told.into_iter().filter(counts).collect();
         let mut recordings: HashMap<String, Vec<Told>> = HashMap::with_capacity(told.len());
         for told in told {
             recordings.entry(told.id.clone()).or_default().push(told);
@@ -140,12 +155,21 @@ impl FoldedDay {
         let mut gone = BTreeSet::new();
         for (id, recordings) in recordings {
             let number = number_of(&id).filter(|number| !apart.contains(number));
-            match number {
-                Some(number) if folded.fold(&recordings, day, watches, sum) => {
+            // The recordings are in the order of the ledger.
+            match number.zip(recordings.first()) {
+                Some((number, first)) if folded.fold(&recordings, day, watches, sum) => {
                     gone.extend(recordings.iter().map(|told| (told.recorder, id.clone())));
-                    folded.folded.push(number);
+                    folded.folded.push(Folded {
+                        number,
+                        height: first.begun.0,
+                        recorder: first.recorder,
+                    });
                 }
-                _ => folded.rest.told.extend(recordings),
+                Some(_) => {
+                    folded.charge_later_actors(&recordings, day, watches);
+                    folded.rest.told.extend(recordings);
+                }
+                None => folded.rest.told.extend(recordings),
             }
         }
         folded.folded.sort_unstable();
@@ -156,31 +180,66 @@ impl FoldedDay {
         folded
     }
 
+    /// A recording with its life, if the day tells all of that.
+    fn whole<'w>(
+        &self,
+        told: &Told,
+        day: Interval,
+        watches: &'w [Arc<Watch>],
+    ) -> Option<(Container, Life, &'w Watch)> {
+        let recorder = self.rest.recorder(told.recorder)?.clone();
+        let mut container = told.container(recorder).filter(Container::is_over)?;
+        let watch = &**watches.get(told.recorder as usize)?;
+        let life = container.take_life(watch);
+        let is_within = life
+            .runs
+            .iter()
+            .all(|run| day.from <= run.time.from && run.time.to < day.to);
+        let is_known = [&life.unknown, &life.unknown_pauses, &life.unknown_limits]
+            .iter()
+            .all(|unknown| unknown.is_empty());
+        (is_within && is_known && life.runs_with_gaps.is_empty()).then_some((container, life, watch))
+    }
+
+    /// Charges other actors whose recordings keep a container from being added up, if its first recording is whole.
+    fn charge_later_actors(&mut self, recordings: &[Told], day: Interval, watches: &[Arc<Watch>]) {
+        let [first, _, ..] = recordings else { return };
+        let Some((first, ..)) = self.whole(first, day, watches) else {
+            return;
+        };
+        let broken = recordings
+            .iter()
+            .filter(|told| self.whole(told, day, watches).is_none());
+        let actors: BTreeSet<&String> = broken
+            .filter_map(|told| Some(&self.rest.recorder(told.recorder)?.actor))
+            .collect();
+        for actor in actors.into_iter().filter(|actor| **actor != first.recorder.actor) {
+            self.costs.add(actor, FOREIGN_CONTAINER);
+        }
+    }
+
     /// Adds one container, if all its recordings are whole.
     fn fold(&mut self, recordings: &[Told], day: Interval, watches: &[Arc<Watch>], sum: Sum<'_>) -> bool {
-        let whole = recordings.iter().map(|told| {
-            let recorder = self.rest.recorder(told.recorder)?.clone();
-            let mut container = told.container(recorder).filter(Container::is_over)?;
-            let watch = watches.get(told.recorder as usize)?;
-            let life = container.take_life(watch);
-            let is_within = life
-                .runs
-                .iter()
-                .all(|run| day.from <= run.time.from && run.time.to < day.to);
-            let is_known = [&life.unknown, &life.unknown_pauses, &life.unknown_limits]
-                .iter()
-                .all(|unknown| unknown.is_empty());
-            (is_within && is_known && life.runs_with_gaps.is_empty()).then_some((container, life, watch))
-        });
+        let whole = recordings.iter().map(|told| self.whole(told, day, watches));
         let Some(mut whole) = whole.collect::<Option<Vec<_>>>() else {
             return false;
         };
+        for (place, (container, life, _)) in whole.iter().enumerate() {
+            // A further recording may be named as contradicting the first.
+            let fixed = if place == 0 {
+                size_of::<Folded>() as u64
+            } else {
+                ENTRY / 2
+            };
+            self.costs
+                .add(&container.recorder.actor, fixed + RUN * life.runs.len() as u64);
+        }
         whole.retain(|(container, _, watch)| sum.of.is_none_or(|filter| filter.holds(container, watch)));
         whole.sort_by_key(|(container, ..)| container.begun());
         self.doubled += u64::from(whole.len() > 1);
         let whole = whole.iter_mut();
         let recordings: Vec<Compared<'_>> = whole
-            .map(|(container, life, watch)| (&*container, std::mem::take(life), &***watch))
+            .map(|(container, life, watch)| (&*container, std::mem::take(life), *watch))
             .collect();
         compared::add(&mut self.usage, sum.by, recordings);
         true
@@ -190,7 +249,7 @@ impl FoldedDay {
     pub fn has_any_of(&self, numbers: &BTreeSet<u64>) -> bool {
         numbers
             .iter()
-            .any(|number| self.folded.binary_search(number).is_ok())
+            .any(|number| self.folded.binary_search_by_key(number, |one| one.number).is_ok())
     }
 
     /// Whether it would be the same with what collectors say of themselves now.

@@ -2,6 +2,7 @@
 
 use super::day::credible;
 use super::{Container, EventRef, Gatherer, Recorder};
+use crate::budget::{COLLECTOR, decoded_size};
 use crate::usage::{Interval, Watch, merged};
 use crate::verify::{Source, Unproven};
 use e2l_ledger::LogEntry;
@@ -48,20 +49,25 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(recorded.into_iter().collect())
     }
 
-    /// Those of the ids that are in the collector's list. A few ids are all kept where the list is long: looking them up costs less.
-    async fn listed_of(&self, recorder: &Recorder, mut ids: Vec<String>) -> Result<Vec<String>, S::Error> {
+    /// Those of the ids that are in the collector's list. They are all kept if the list is so long that looking them up costs less.
+    async fn listed_of(&self, recorder: &Recorder, ids: Vec<String>) -> Result<Vec<String>, S::Error> {
         let list = Index::Host(&recorder.name).log(&recorder.actor);
-        if ids.len() <= MOST_NAMED {
+        let is_long = match self.verifier.first_of_log(self.chaincode, &list, 1).await {
+            Ok(first) => first.proof.head.length > LISTED_PER_ID * ids.len() as u64,
             // An older file with proofs lacks this page. The result is the same without the check.
-            let first = self.verifier.first_of_log(self.chaincode, &list, 1).await;
-            if !first.is_ok_and(|first| first.proof.head.length <= LISTED_PER_ID * ids.len() as u64) {
-                return Ok(ids);
-            }
+            Err(_) => ids.len() <= MOST_NAMED,
+        };
+        if is_long {
+            return Ok(ids);
         }
-        let entries = self.log(&list).await?;
-        let listed: BTreeSet<&[u8]> = entries.iter().map(|entry| entry.value.as_slice()).collect();
-        ids.retain(|id| listed.contains(id.as_bytes()));
-        Ok(ids)
+        let (mut unseen, mut listed) = (BTreeSet::from_iter(ids), Vec::new());
+        let mut pages = self.verifier.log_pages(self.chaincode, &list);
+        while let Some(page) = pages.next().await? {
+            self.check_age(&page.block)?;
+            let entries = page.proof.entries.iter();
+            listed.extend(entries.filter_map(|entry| unseen.take(std::str::from_utf8(&entry.value).ok()?)));
+        }
+        Ok(listed)
     }
 
     pub(super) async fn histories(
@@ -73,7 +79,10 @@ impl<S: Source> Gatherer<'_, S> {
         let mut histories = std::pin::pin!(histories.buffer_unordered(S::SMALL_PAGES_AT_ONCE));
         let (mut containers, mut done) = (Vec::new(), 0);
         while let Some(container) = histories.try_next().await? {
-            containers.extend(container);
+            if let Some(container) = container {
+                self.budget.charge(&container.recorder.actor, container.size)?;
+                containers.push(container);
+            }
             done += 1;
             (self.progress)("container", done, all);
         }
@@ -97,13 +106,16 @@ impl<S: Source> Gatherer<'_, S> {
         id: &str,
         needed: &[Interval],
     ) -> Result<Option<Container>, S::Error> {
-        let mut entries = Vec::new();
-        let keep = |entry| {
+        let (mut entries, mut charged) = (Vec::new(), 0);
+        let keep = |entry: LogEntry| {
+            let size = entry.value.len() as u64 + decoded_size(&entry.value);
+            charged += size;
             entries.push(entry);
-            Ok(())
+            self.budget.charge(&recorder.actor, size)
         };
         self.sparse_history(&recorder.recording(id).log(), needed, keep)
             .await?;
+        self.budget.refund(&recorder.actor, charged);
         Ok(whole(recorder.clone(), id.to_owned(), &entries)?)
     }
 
@@ -145,8 +157,9 @@ impl<S: Source> Gatherer<'_, S> {
             }
             // A collector whose clock is ahead has not watched the time to come.
             event.time_nano = event.time_nano.min(entry.provenance.block_time_nano);
+            let before = watch.size();
             watch.note(&event, |id| ids.contains(id));
-            Ok(())
+            self.budget.charge(&recorder.actor, watch.size() - before)
         };
         self.sparse_history(&recorder.own_log(), &needed, note).await?;
         Ok((recorder, Arc::new(watch)))
@@ -164,6 +177,9 @@ impl<S: Source> Gatherer<'_, S> {
                 .entry(container.recorder.clone())
                 .or_default()
                 .push(container);
+        }
+        for recorder in wanted.keys().filter(|one| !recorders.contains(one)) {
+            self.budget.charge(&recorder.actor, COLLECTOR)?;
         }
         let (height, _) = self.as_of();
         let read: Vec<_> = wanted

@@ -153,18 +153,21 @@ fn many_collectors_record_one_container_on_one_day() {
         },
         value: value.clone(),
     };
-    let (mut record, mut shelved) = (DayRecord::default(), Vec::new());
-    record.push((0..MANY).map(entry).collect()).unwrap();
-    record.write(&mut shelved).unwrap();
-    let mut record = DayRecord::read(&shelved).unwrap();
-    record.push((0..=MANY).rev().map(entry).collect()).unwrap();
+    let mut record = DayRecord::default();
+    for number in 0..MANY {
+        record.push(0, entry(number)).unwrap();
+    }
+    let mut record: DayRecord = borsh::from_slice(&borsh::to_vec(&record).unwrap()).unwrap();
+    for number in (0..=MANY).rev() {
+        record.push(0, entry(number)).unwrap();
+    }
     assert_eq!((record.recorders.len(), record.told.len()), (MANY + 1, MANY + 1));
     for (number, told) in record.told.iter().enumerate() {
         assert_eq!(
             record.recorder(told.recorder).unwrap().name,
             format!("{number:06}")
         );
-        assert_eq!(told.events.len(), if number < MANY { 2 } else { 1 });
+        assert_eq!(told.events().count(), if number < MANY { 2 } else { 1 });
     }
 }
 

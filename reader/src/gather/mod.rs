@@ -3,6 +3,7 @@
 //! Lists of the events contract lead to the containers of a service, project, name or label. For all others the logs of the period's days
 //! are read. What was verified once is kept on a [`Shelf`].
 
+mod attributes;
 mod compared;
 mod container;
 mod day;
@@ -19,6 +20,7 @@ mod running;
 mod search;
 mod seen;
 mod sparse;
+mod told;
 
 pub use compared::compared_life;
 pub use container::{Container, EventRef};
@@ -28,6 +30,7 @@ pub use recorder::Recorder;
 pub use running::{Running, RunningNow};
 pub use search::{Object, Objects};
 
+use crate::budget::{Budget, ReadLimit};
 use crate::usage::{Interval, Life, Usage, Watch};
 use crate::verify::{Shelf, Source, Unproven, Verifier, actors_of};
 use day::is_container;
@@ -55,13 +58,6 @@ pub struct Question<'a> {
     pub recorded_by: Option<&'a str>,
     /// What to add them up by, where single containers are not wanted.
     pub sum_by: Option<&'a Key>,
-}
-
-impl Question<'_> {
-    /// Whether this collector's recordings count.
-    fn counts(&self, recorder: &Recorder) -> bool {
-        self.recorded_by.is_none_or(|wanted| recorder.is(wanted))
-    }
 }
 
 /// The answer.
@@ -95,6 +91,17 @@ impl Gathered {
     /// All collectors that have recorded anything, with what they say of themselves.
     pub fn watches(&self) -> impl Iterator<Item = (&Recorder, &Watch)> {
         self.watches.iter().map(|(recorder, watch)| (recorder, &**watch))
+    }
+
+    /// The times that overlap a period and in which a collector may have missed whole containers, with the reasons. They are sorted by collector.
+    pub fn gaps(&self, period: Interval) -> impl Iterator<Item = (&Recorder, Interval, &str)> {
+        self.watches().flat_map(move |(recorder, watch)| {
+            let within = watch
+                .gaps()
+                .iter()
+                .filter(move |(time, _)| time.common(period).is_some());
+            within.map(move |(time, reason)| (recorder, *time, reason.as_str()))
+        })
     }
 
     /// Every recording of the containers that were not added up, with what its collector says of itself.
@@ -144,6 +151,7 @@ pub struct Gatherer<'a, S> {
     /// What was recorded above this height is left out, and no older answer counts.
     up_to: Option<u64>,
     skips_routine: bool,
+    budget: Arc<Budget>,
     /// Is told the unit, how many are read, and how many there are.
     progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
     /// Height and time of the oldest block that an answer was given for.
@@ -169,6 +177,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             shelf,
             up_to: None,
             skips_routine: true,
+            budget: Arc::new(Budget::new(ReadLimit::NONE)),
             progress,
             as_of: std::sync::Mutex::default(),
             days: Mutex::default(),
@@ -185,12 +194,23 @@ impl<'a, S: Source> Gatherer<'a, S> {
         }
     }
 
+    /// Leaves out every actor whose recordings take more memory than the budget allows. The caller must tell its user who was
+    /// [left out](Budget::left_out). Without this there is no limit.
+    pub fn within(self, budget: Arc<Budget>) -> Self {
+        Self { budget, ..self }
+    }
+
     /// Reads routine events too. The usage is the same, but statements of the first rules carry the proofs of such a reading.
     pub fn reading_everything(self) -> Self {
         Self {
             skips_routine: false,
             ..self
         }
+    }
+
+    /// Says which actors were left out.
+    pub fn budget(&self) -> &Budget {
+        &self.budget
     }
 
     /// The verifier that it reads with.
@@ -208,6 +228,17 @@ impl<'a, S: Source> Gatherer<'a, S> {
     /// # Errors
     /// There is no answer, or what it says is not proven.
     pub async fn gather(&self, question: Question<'_>) -> Result<Gathered, S::Error> {
+        self.budget
+            .repeat_until_it_fits(|| self.gather_once(question))
+            .await
+    }
+
+    /// Whether this collector's recordings count.
+    fn counts(&self, recorder: &Recorder, question: Question<'_>) -> bool {
+        question.recorded_by.is_none_or(|wanted| recorder.is(wanted)) && self.budget.admits(&recorder.actor)
+    }
+
+    async fn gather_once(&self, question: Question<'_>) -> Result<Gathered, S::Error> {
         let lists = question
             .of
             .and_then(|filter| filter.lists(|label| self.is_always_listed(label)));
@@ -215,8 +246,9 @@ impl<'a, S: Source> Gatherer<'a, S> {
             Some(lists) => self.listed(lists, question).await?,
             None => self.of_period(question).await?,
         };
-        seen.retain(|recorder| question.counts(recorder));
+        seen.retain(|recorder| self.counts(recorder, question));
         let (mut containers, others) = seen.split();
+        self.budget.charge_all(seen.costs())?;
         // Lists have only what was recorded. Inventories may name anything.
         let others = match &lists {
             Some(_) => others,
@@ -230,6 +262,9 @@ impl<'a, S: Source> Gatherer<'a, S> {
                 watch.is_some_and(|watch| filter.holds(container, watch))
             });
         }
+        if question.sum_by.is_some() {
+            self.charge_reasons(&containers, &watches)?;
+        }
         let (containers, others) = compared::split(containers);
         let as_of = self.as_of();
         Ok(Gathered {
@@ -241,6 +276,23 @@ impl<'a, S: Source> Gatherer<'a, S> {
             time_nano: as_of.1,
             is_listed: lists.is_some(),
             watches,
+        })
+    }
+
+    /// Charges what the reasons of gaps will take: each container may get a line of its own that repeats them.
+    fn charge_reasons(
+        &self,
+        containers: &[Container],
+        watches: &BTreeMap<Recorder, Arc<Watch>>,
+    ) -> Result<(), Unproven> {
+        let sizes = BTreeMap::from_iter(
+            watches
+                .iter()
+                .map(|(recorder, watch)| (recorder, watch.reasons_size())),
+        );
+        containers.iter().try_for_each(|Container { recorder, .. }| {
+            self.budget
+                .charge(&recorder.actor, sizes.get(recorder).copied().unwrap_or_default())
         })
     }
 
@@ -264,8 +316,16 @@ impl<'a, S: Source> Gatherer<'a, S> {
         *as_of = Some(as_of.map_or(shown, |lowest| lowest.min(shown)));
     }
 
+    /// A log, without the entries of actors that are left out.
     async fn log(&self, log: &[u8]) -> Result<Vec<LogEntry>, S::Error> {
-        let mut read = self.verifier.cached_log(self.chaincode, log, self.shelf).await?;
+        self.log_within(log, &self.budget).await
+    }
+
+    async fn log_within(&self, log: &[u8], budget: &Budget) -> Result<Vec<LogEntry>, S::Error> {
+        let (mut read, _) = self
+            .verifier
+            .cached_log(self.chaincode, log, budget, self.shelf)
+            .await?;
         self.check_age(&read.block)?;
         if let Some(height) = self.up_to {
             read.entries.retain(|entry| entry.provenance.height <= height);
@@ -289,6 +349,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
     async fn listed(&self, lists: &[Index<'_>], question: Question<'_>) -> Result<Seen, S::Error> {
         let mut seen = Seen::within(question.period);
         let mut actors = actors_of(self.verifier.anchor());
+        actors.retain(|actor| self.budget.admits(actor));
         if let Some(wanted) = question.recorded_by {
             actors.retain(|actor| wanted.split('/').next() == Some(actor));
         }

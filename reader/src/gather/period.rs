@@ -4,20 +4,22 @@ use super::day::{DAY, DayRecord, is_container, time_of};
 use super::fold::{FoldedDay, Sum};
 use super::seen::Seen;
 use super::{Gatherer, Question, Recorder};
-use crate::usage::Watch;
-use crate::verify::{Source, actors_of};
+use crate::budget::{Budget, COLLECTOR, Costs, ReadLimit};
+use crate::verify::{Selection, Source, actors_of};
 use e2l_ledger::event::logs::{DAYS, collectors, of_day};
 use e2l_ledger::event::{Day, Event};
 use e2l_ledger::{Domain, LogHead};
 use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt};
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Part of the names on the shelf. Raise it when what is kept has another form, or when the same events come to something else.
-const VERSION: u32 = 6;
+const VERSION: u32 = 7;
 /// Days that are read at the same time: while one is computed, a peer prepares others.
 pub(super) const DAYS_AT_ONCE: usize = 3;
+
+/// The actors for which a day is read; `None` for all.
+type ReadFor = Option<BTreeSet<String>>;
 
 impl<S: Source> Gatherer<'_, S> {
     /// Containers that the logs of the period's days mention.
@@ -35,14 +37,18 @@ impl<S: Source> Gatherer<'_, S> {
         days.retain(|day| *day <= last);
         // If that day has no events, start at the last earlier day that has some.
         let first = days.range(..=first).next_back().copied().unwrap_or(first);
-        let mut wanted: BTreeSet<Day> = days.range(first..).copied().collect();
-        // For a silent collector, also read the last days on which it reported.
-        let mut collectors = self.collectors().await?;
-        // Skip the histories of collectors that were not asked for: they may be very long.
-        collectors.retain(|one| question.counts(one));
-        for watch in self.own_words(&collectors).await? {
-            if let Some(spoke) = watch.last_day(Day::of(period.from)).filter(|day| *day < first) {
-                wanted.extend(days.range(..=spoke).rev().take(2));
+        let mut wanted: BTreeMap<Day, ReadFor> = days.range(first..).map(|day| (*day, None)).collect();
+        // For a silent collector, also read the last days on which it reported. Of other actors only the containers that it had
+        // open are kept of those days, so that it cannot use up their budgets.
+        let collectors = self.collectors(|one| self.counts(one, question)).await?;
+        for (collector, watch) in collectors.iter().zip(self.own_words(&collectors).await?) {
+            let spoke = watch.last_day(Day::of(period.from)).filter(|day| *day < first);
+            for day in spoke
+                .into_iter()
+                .flat_map(|spoke| days.range(..=spoke).rev().take(2))
+            {
+                let actors = wanted.entry(*day).or_default().get_or_insert_default();
+                actors.insert(collector.actor.clone());
             }
         }
         let days = wanted;
@@ -52,7 +58,7 @@ impl<S: Source> Gatherer<'_, S> {
             for (recorder, id) in &reported_later {
                 seen.lacks_events(recorder.clone(), id.clone());
             }
-            let again = seen.several_days();
+            let again = seen.several_days(&self.budget)?;
             if again.is_empty() {
                 return Ok(seen);
             }
@@ -86,19 +92,37 @@ impl<S: Source> Gatherer<'_, S> {
         if let Some(days) = &*known {
             return Ok(days.clone());
         }
-        let entries = self.log(DAYS).await?.into_iter();
+        // Every actor needs all of this list, whoever has added a day to it. It has one entry a day.
+        let entries = self
+            .log_within(DAYS, &Budget::new(ReadLimit::NONE))
+            .await?
+            .into_iter();
         let days = entries.filter_map(|entry| Day::parse(std::str::from_utf8(&entry.value).ok()?));
         Ok(known.insert(days.collect()).clone())
     }
 
-    /// All collectors that have said anything about themselves.
-    pub(super) async fn collectors(&self) -> Result<Vec<Recorder>, S::Error> {
+    /// The collectors that have said anything about themselves, as far as they count and the budget admits their actors.
+    pub(super) async fn collectors(
+        &self,
+        counts: impl Fn(&Recorder) -> bool,
+    ) -> Result<Vec<Recorder>, S::Error> {
+        let mut collectors = self.all_collectors().await?;
+        collectors.retain(|one| counts(one) && self.budget.admits(&one.actor));
+        let mut costs = Costs::default();
+        for Recorder { actor, .. } in &collectors {
+            self.budget.check(actor, costs.add(actor, COLLECTOR))?;
+        }
+        Ok(collectors)
+    }
+
+    async fn all_collectors(&self) -> Result<Vec<Recorder>, S::Error> {
         let mut known = self.collectors.lock().await;
         if let Some(collectors) = &*known {
             return Ok(collectors.clone());
         }
         let actors = actors_of(self.verifier.anchor());
-        let logs: Vec<Vec<u8>> = actors.iter().map(|actor| collectors(actor)).collect();
+        let admitted = actors.iter().filter(|actor| self.budget.admits(actor));
+        let logs: Vec<Vec<u8>> = admitted.map(|actor| collectors(actor)).collect();
         let lists = try_join_all(logs.iter().map(|log| self.log(log))).await?;
         let senders = lists.iter().flatten().map(|entry| &*entry.provenance.sender);
         Ok(known.insert(senders.map(Recorder::from).collect()).clone())
@@ -106,17 +130,16 @@ impl<S: Source> Gatherer<'_, S> {
 
     async fn days(
         &self,
-        days: &BTreeSet<Day>,
+        days: &BTreeMap<Day, ReadFor>,
         question: Question<'_>,
         apart: &BTreeSet<u64>,
     ) -> Result<Seen, S::Error> {
         let mut seen = Seen::within(question.period);
-        let each: Vec<Day> = days.iter().copied().collect();
-        let parts = futures::stream::iter(each).map(|day| self.day(day, question, apart));
+        let parts = futures::stream::iter(days.clone()).map(|day| self.day(day, question, apart));
         let mut parts = std::pin::pin!(parts.buffered(DAYS_AT_ONCE));
         let mut done = 0;
         while let Some(part) = parts.try_next().await? {
-            seen.note(part);
+            seen.note(part, &self.budget)?;
             done += 1;
             (self.progress)("day", done, days.len() as u64);
         }
@@ -126,14 +149,14 @@ impl<S: Source> Gatherer<'_, S> {
     /// A day, added up as far as it can be if that is wanted.
     async fn day(
         &self,
-        day: Day,
+        (day, read_for): (Day, ReadFor),
         question: Question<'_>,
         apart: &BTreeSet<u64>,
     ) -> Result<FoldedDay, S::Error> {
         let (period, time) = (question.period, time_of(day));
         let Some(by) = question.sum_by else {
             return Ok(FoldedDay::apart(
-                self.record(day, question.recorded_by).await?,
+                self.record(day, &read_for, question).await?,
                 period,
             ));
         };
@@ -144,48 +167,27 @@ impl<S: Source> Gatherer<'_, S> {
         };
         // Totals of a part of a day are not kept: they are rarely asked for again.
         let is_part = period.common(time) != Some(time);
-        let name = format!(
-            "{VERSION}-{day}-{}",
-            Domain::Value.hash(sum.to_string().as_bytes())
-        );
+        let exceeded = self.budget.exceeded();
+        let subject = format!("{sum}\n{:?}\n{exceeded:?}", self.budget.limit());
+        let name = format!("{VERSION}-{day}-{}", Domain::Value.hash(subject.as_bytes()));
         let kept = if is_part { None } else { self.kept(&name) };
         let kept = kept.and_then(|bytes| FoldedDay::read(&bytes));
         if let Some(kept) = kept.filter(|kept| !kept.has_any_of(apart))
             && self.is_head(day, &kept.rest.head).await
         {
-            let watches = self.words_of(&kept.rest.recorders, question).await?;
+            let watches = self.own_words(&kept.rest.recorders).await?;
             if kept.rests_on(&watches, time) {
                 return Ok(kept);
             }
         }
-        let record = self.record(day, question.recorded_by).await?;
-        let watches = self.words_of(&record.recorders, question).await?;
+        let record = self.record(day, &read_for, question).await?;
+        let watches = self.own_words(&record.recorders).await?;
         let folded = FoldedDay::of(record, (time, period), &watches, sum, apart);
-        if !is_part {
+        // An actor that has reached its limit meanwhile is missing in these totals, and their name does not say so.
+        if !is_part && self.budget.exceeded() == exceeded {
             self.keep(&name, || folded.write());
         }
         Ok(folded)
-    }
-
-    /// What these collectors say of themselves, in their order. Those that were not asked for are not read, and say nothing.
-    async fn words_of(
-        &self,
-        recorders: &[Recorder],
-        question: Question<'_>,
-    ) -> Result<Vec<Arc<Watch>>, S::Error> {
-        let counts = |one: &Recorder| question.counts(one);
-        let wanted: Vec<Recorder> = recorders.iter().filter(|one| counts(one)).cloned().collect();
-        let (mut read, nothing) = (
-            self.own_words(&wanted).await?.into_iter(),
-            Arc::<Watch>::default(),
-        );
-        let word = |one| {
-            counts(one)
-                .then(|| read.next())
-                .flatten()
-                .unwrap_or_else(|| nothing.clone())
-        };
-        Ok(recorders.iter().map(word).collect())
     }
 
     /// Whether a day's log still ends with this head. If the peer is behind or has another log the answer is no, and the day is read again.
@@ -202,16 +204,32 @@ impl<S: Source> Gatherer<'_, S> {
         is_same
     }
 
-    /// What a day tells, of all collectors or of those that `recorded_by` names. What the shelf has is not asked for again.
-    async fn record(&self, day: Day, recorded_by: Option<&str>) -> Result<DayRecord, S::Error> {
-        let log = of_day(day);
-        let (mut record, head, block) = self
+    /// What the collectors that count have recorded on a day. What the shelf has is not asked for again.
+    async fn record(
+        &self,
+        day: Day,
+        read_for: &ReadFor,
+        question: Question<'_>,
+    ) -> Result<DayRecord, S::Error> {
+        let of = Selection {
+            sent_by: question.recorded_by,
+            limit: self.budget.limit(),
+        };
+        let (mut read, head, block) = self
             .verifier
-            .summary::<DayRecord>(self.chaincode, &log, recorded_by, self.shelf)
+            .summary::<DayRecord>(self.chaincode, &of_day(day), of, self.shelf)
             .await?;
         self.saw(&block);
-        record.head = head;
-        Ok(record)
+        if let Some(actors) = read_for {
+            self.budget.charge_all(&read.summary.keep_for(actors))?;
+            // An actor that is not needed on this day may have any amount there.
+            let needed =
+                BTreeSet::from_iter(read.summary.recorders.iter().map(|one| &one.actor).chain(actors));
+            read.costs.retain(|actor| needed.contains(actor));
+        }
+        read.fit_into(&self.budget);
+        read.summary.head = head;
+        Ok(read.summary)
     }
 
     fn kept(&self, name: &str) -> Option<Vec<u8>> {

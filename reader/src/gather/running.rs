@@ -2,6 +2,8 @@
 
 use super::day::is_container;
 use super::{Gatherer, Recorder};
+use crate::budget::{COLLECTOR, ENTRY};
+use crate::shortened::shortened;
 use crate::usage::inventory_with_starts;
 use crate::verify::{LogRead, Source, Unproven};
 use e2l_ledger::LogEntry;
@@ -10,6 +12,7 @@ use e2l_ledger::event::{Event, EventKind, Glance};
 use futures::future::{try_join, try_join_all};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 /// Entries of a day's log that are asked for together.
 const PAGE: u64 = 1024;
@@ -58,7 +61,13 @@ impl<S: Source> Gatherer<'_, S> {
     /// # Errors
     /// There is no answer, or it is not proven.
     pub async fn running(&self, named: usize) -> Result<RunningNow, S::Error> {
-        let (days, collectors) = try_join(self.days_with_events(), self.collectors()).await?;
+        self.budget
+            .repeat_until_it_fits(|| self.running_once(named))
+            .await
+    }
+
+    async fn running_once(&self, named: usize) -> Result<RunningNow, S::Error> {
+        let (days, collectors) = try_join(self.days_with_events(), self.collectors(|_| true)).await?;
         let mut scan = Scan {
             overdue: collectors.into_iter().collect(),
             ..Scan::default()
@@ -93,7 +102,7 @@ impl<S: Source> Gatherer<'_, S> {
         let length = last.map_or(0, |last| last.position + 1);
         let pages = futures::stream::iter((0..length.div_ceil(PAGE)).rev()).map(|page| {
             let positions = page * PAGE..length.min((page + 1) * PAGE);
-            self.verifier.log_range(self.chaincode, log, positions)
+            self.changes_at(log, positions)
         });
         let mut pages = std::pin::pin!(pages.buffered(AT_ONCE));
         while let Some(entries) = pages.try_next().await? {
@@ -101,10 +110,39 @@ impl<S: Source> Gatherer<'_, S> {
                 if !is_needed(entry, scan) {
                     return Ok(());
                 }
-                scan.note(entry)?;
+                if self.budget.admits(&entry.provenance.sender.actor) {
+                    let collectors = scan.overdue.len();
+                    scan.note(entry)?;
+                    if scan.overdue.len() > collectors {
+                        self.budget.charge(&entry.provenance.sender.actor, COLLECTOR)?;
+                    }
+                }
             }
         }
         Ok(())
+    }
+
+    /// The entries at these positions. Only those that say what runs keep their content, and are charged to the budget.
+    async fn changes_at(&self, log: &[u8], mut positions: Range<u64>) -> Result<Vec<LogEntry>, S::Error> {
+        let mut entries = Vec::new();
+        while !positions.is_empty() {
+            for mut entry in self
+                .verifier
+                .start_of_range(self.chaincode, log, positions.clone())
+                .await?
+            {
+                positions.start += 1;
+                let actor = &entry.provenance.sender.actor;
+                match named_containers(&entry.value).filter(|_| self.budget.admits(actor)) {
+                    Some(count) => self
+                        .budget
+                        .charge(actor, 2 * ENTRY * count + entry.value.len() as u64)?,
+                    None => entry.value = Vec::new(),
+                }
+                entries.push(entry);
+            }
+        }
+        Ok(entries)
     }
 
     /// Takes a container's name from its last events. The very last may be a gap, which has no name.
@@ -112,9 +150,22 @@ impl<S: Source> Gatherer<'_, S> {
         let log = container.recorder.recording(&container.id).log();
         let read = self.verifier.newest_of_log(self.chaincode, &log, 4).await?;
         let mut entries = read.entries.iter().rev();
-        container.name =
-            entries.find_map(|entry| Event::decode(&entry.value).ok()?.attributes.remove("name"));
+        let name = entries.find_map(|entry| Event::decode(&entry.value).ok()?.attributes.remove("name"));
+        container.name = name.map(|name| shortened(&name).into_owned());
         Ok(())
+    }
+}
+
+/// Of how many containers an event says whether they run; `None` for an event that [`Scan::note`] ignores.
+fn named_containers(encoded: &[u8]) -> Option<u64> {
+    let event = Glance::of(encoded)?.ok()?;
+    match (event.kind, event.action) {
+        (EventKind::Container, "start" | "die" | "destroy") => Some(1),
+        (EventKind::Collector, "inventory") => {
+            let named = event.attributes().filter(|(name, _)| *name == "containers");
+            Some(named.flat_map(|(_, ids)| ids.split(' ')).count() as u64)
+        }
+        _ => None,
     }
 }
 

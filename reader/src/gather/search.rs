@@ -2,16 +2,21 @@
 
 use super::period::DAYS_AT_ONCE;
 use super::{Gatherer, Recorder};
+use crate::budget::{Budget, COLLECTOR, ENTRY};
+use crate::newest_gaps::NewestGaps;
 use crate::shortened::{brief_gap, shortened};
-use crate::verify::{LogRead, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven, only_sent_by};
+use crate::verify::{Bounded, LogRead, SHORT_LOGS_AT_ONCE, Selection, Source, Summary, Unproven};
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::LogEntry;
 use e2l_ledger::attributes::SHORTENED;
 use e2l_ledger::event::logs::{of_day, recorded};
 use e2l_ledger::event::{Event, EventKind, Glance, Observation};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
+use e2l_ledger::{LogEntry, Member};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// Whole histories that are read at the same time. Each may take as much memory as its actor's limit.
+const HISTORIES_AT_ONCE: usize = 3;
 
 /// A container or service, as one collector has named it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
@@ -29,6 +34,12 @@ impl Object {
     pub fn is_named(&self, text: &str) -> bool {
         self.name == shortened(text)
     }
+
+    /// Bytes of memory, estimated.
+    fn size(&self) -> u64 {
+        let texts = [&self.id, &self.name, &self.recorder.actor, &self.recorder.name];
+        2 * ENTRY + texts.map(String::len).iter().sum::<usize>() as u64
+    }
 }
 
 /// The containers and services that events mention.
@@ -36,16 +47,19 @@ impl Object {
 pub struct Objects {
     /// Each with the time of its last event.
     pub found: BTreeMap<Object, i64>,
-    /// Ids of objects whose name was lost when an event was shortened.
-    pub nameless: BTreeSet<String>,
+    /// Objects whose name was lost when an event was shortened, each as its recording actor and its id.
+    pub nameless: BTreeSet<(String, String)>,
     /// Events that say that others may be missing, each as [`brief_gap`] leaves it.
-    pub gaps: Vec<PageEntry>,
+    pub gaps: NewestGaps<PageEntry>,
 }
 
-impl Objects {
-    fn note(&mut self, entry: PageEntry) -> Result<(), Unproven> {
+impl Summary for Objects {
+    const NAME: &str = "objects-3";
+
+    fn push(&mut self, _: u64, entry: PageEntry) -> Result<u64, Unproven> {
+        let (sender, mut grown) = (entry.provenance.sender.clone(), 0);
         let Some(Ok(event)) = Glance::of(&entry.value) else {
-            return Ok(Event::decode(&entry.value).map(drop)?);
+            return Ok(Event::decode(&entry.value).map(|_| 0)?);
         };
         let attribute = |wanted: &str| {
             event
@@ -53,8 +67,13 @@ impl Objects {
                 .find_map(|(key, value)| (key == wanted).then_some(value))
         };
         let (name, is_gap) = (attribute("name"), event.observation == Observation::Gap);
-        if name.is_none() && attribute(SHORTENED).is_some() {
-            self.nameless.insert(event.actor_id.to_owned());
+        if name.is_none()
+            && attribute(SHORTENED).is_some()
+            && self
+                .nameless
+                .insert((sender.actor.clone(), event.actor_id.to_owned()))
+        {
+            grown += 2 * ENTRY;
         }
         // A gap may be all that is known of a container.
         if event.subject.local_id().is_some() && (event.kind != EventKind::Collector || is_gap) {
@@ -67,41 +86,48 @@ impl Objects {
                 let object = Object {
                     id: event.actor_id.to_owned(),
                     name: shortened(name).into_owned(),
-                    recorder: Recorder::from(&*entry.provenance.sender),
+                    recorder: Recorder::from(&*sender),
                 };
-                self.found.insert(object, event.time_nano);
+                let size = object.size();
+                if self.found.insert(object, event.time_nano).is_none() {
+                    grown += size;
+                }
             }
         }
         if is_gap {
             let value = brief_gap(&entry.value)?;
-            self.gaps.push(PageEntry { value, ..entry });
+            let place = (entry.provenance.height, entry.provenance.index);
+            self.gaps.add(&sender.actor, place, PageEntry { value, ..entry });
         }
-        Ok(())
+        Ok(grown)
     }
 
-    /// Adds a later day's objects that match the text.
-    fn add_matches(&mut self, day: Self, text: &str) {
-        let found = day.found.into_iter();
-        self.found
-            .extend(found.filter(|(object, _)| object.id.starts_with(text) || object.is_named(text)));
-        self.nameless.extend(day.nameless);
-        self.gaps.extend(day.gaps);
+    /// The actor's few gaps stay.
+    fn forget(&mut self, actor: &str) {
+        self.found.retain(|object, _| object.recorder.actor != actor);
+        self.nameless.retain(|(by, _)| by != actor);
     }
 }
 
-impl Summary for Objects {
-    const NAME: &str = "objects-2";
-
-    fn push(&mut self, entries: Vec<PageEntry>) -> Result<(), Unproven> {
-        entries.into_iter().try_for_each(|entry| self.note(entry))
-    }
-
-    fn read(bytes: &[u8]) -> Option<Self> {
-        borsh::from_slice(bytes).ok()
-    }
-
-    fn write(&self, out: &mut Vec<u8>) -> std::io::Result<()> {
-        borsh::to_writer(out, self)
+impl Objects {
+    /// Adds a later day's objects that match the text, and charges them to the budget.
+    fn add_matches(&mut self, day: Self, text: &str, budget: &Budget) -> Result<(), Unproven> {
+        let found = day.found.into_iter();
+        for (object, time) in found.filter(|(object, _)| object.id.starts_with(text) || object.is_named(text))
+        {
+            if !self.found.contains_key(&object) {
+                budget.charge(&object.recorder.actor, object.size())?;
+            }
+            self.found.insert(object, time);
+        }
+        for nameless in day.nameless {
+            if !self.nameless.contains(&nameless) {
+                budget.charge(&nameless.0, 2 * ENTRY)?;
+                self.nameless.insert(nameless);
+            }
+        }
+        self.gaps.append(day.gaps);
+        Ok(())
     }
 }
 
@@ -112,6 +138,12 @@ impl<S: Source> Gatherer<'_, S> {
     /// # Errors
     /// There is no answer, or it is not proven.
     pub async fn search(&self, text: &str, recorded_by: Option<&str>) -> Result<Objects, S::Error> {
+        self.budget
+            .repeat_until_it_fits(|| self.search_once(text, recorded_by))
+            .await
+    }
+
+    async fn search_once(&self, text: &str, recorded_by: Option<&str>) -> Result<Objects, S::Error> {
         let days = self.days_with_events().await?.into_iter();
         let logs: Vec<_> = days.map(|day| of_day(day).to_vec()).collect();
         let (mut objects, mut done) = (Objects::default(), 0);
@@ -123,7 +155,7 @@ impl<S: Source> Gatherer<'_, S> {
             let mut days = std::pin::pin!(days.buffered(DAYS_AT_ONCE));
             while let Some((day, block)) = days.try_next().await? {
                 self.check_age(&block)?;
-                objects.add_matches(day, text);
+                objects.add_matches(day, text, &self.budget)?;
                 done += 1;
                 (self.progress)("day", done, logs.len() as u64);
             }
@@ -138,22 +170,29 @@ impl<S: Source> Gatherer<'_, S> {
         whole: Option<LogRead>,
         recorded_by: Option<&str>,
     ) -> Result<(Objects, FinalHeader), S::Error> {
-        let Some(whole) = whole else {
-            let (objects, _, block) = self
-                .verifier
-                .summary(self.chaincode, log, recorded_by, self.shelf)
-                .await?;
-            return Ok((objects, block));
+        let of = Selection {
+            sent_by: recorded_by,
+            limit: self.budget.limit(),
         };
-        let mut objects = Objects::default();
-        for page in whole.proofs {
-            objects.push(only_sent_by(recorded_by, page.entries))?;
-        }
-        Ok((objects, whole.block))
+        let (mut objects, block) = match whole {
+            Some(whole) => {
+                let mut objects = Bounded::default();
+                for page in whole.proofs {
+                    objects.push(page.from, page.entries, of)?;
+                }
+                (objects, whole.block)
+            }
+            None => {
+                let (objects, _, block) = self.verifier.summary(self.chaincode, log, of, self.shelf).await?;
+                (objects, block)
+            }
+        };
+        objects.fit_into(&self.budget);
+        Ok((objects.summary, block))
     }
 
-    /// All events of some containers and the gaps of whole hosts, in the order of the ledger. Only collectors that `counts` accepts are read.
-    /// The hosts' gaps are as [`brief_gap`] leaves them.
+    /// All events of some containers, and the newest gaps of whole hosts that `matter`, in the order of the ledger. Only collectors that
+    /// `counts` accepts are read. The hosts' gaps are as [`brief_gap`] leaves them.
     ///
     /// # Errors
     /// There is no answer, or it is not proven.
@@ -161,35 +200,55 @@ impl<S: Source> Gatherer<'_, S> {
         &self,
         ids: &[String],
         counts: impl Fn(&Recorder) -> bool,
+        matters: impl Fn(&Event, &Member) -> bool,
     ) -> Result<Vec<LogEntry>, S::Error> {
-        let of_containers = futures::stream::iter(ids).map(async |id| {
-            let mut entries = Vec::new();
-            let listed = self.log(&recorded(id)).await?;
-            let recorders = listed
-                .iter()
-                .map(|entry| Recorder::from(&*entry.provenance.sender));
-            for recorder in recorders.filter(&counts) {
-                entries.extend(self.log(&recorder.recording(id).log()).await?);
+        let read = || async {
+            let of_containers = futures::stream::iter(ids).map(|id| self.recordings_of(id, &counts));
+            let mut entries = of_containers.buffered(HISTORIES_AT_ONCE).try_concat().await?;
+            let collectors = futures::stream::iter(self.collectors(&counts).await?);
+            let of_hosts = collectors.map(|collector| self.gaps_of(collector, &matters));
+            let mut of_hosts = std::pin::pin!(of_hosts.buffered(S::SMALL_PAGES_AT_ONCE));
+            let mut gaps = NewestGaps::default();
+            while let Some(of_host) = of_hosts.try_next().await? {
+                gaps.append(of_host);
             }
-            Ok::<_, S::Error>(entries)
-        });
-        let mut entries = of_containers
-            .buffered(S::SMALL_PAGES_AT_ONCE)
-            .try_concat()
-            .await?;
-        let collectors = self.collectors().await?.into_iter().filter(&counts);
-        let gaps = futures::stream::iter(collectors).map(|collector| self.gaps_of(collector));
-        entries.extend(gaps.buffered(S::SMALL_PAGES_AT_ONCE).try_concat().await?);
-        entries.sort_by_key(|entry| (entry.provenance.height, entry.provenance.index));
+            entries.extend(gaps.into_vec());
+            entries.sort_by_key(|entry| (entry.provenance.height, entry.provenance.index));
+            Ok(entries)
+        };
+        self.budget.repeat_until_it_fits(read).await
+    }
+
+    /// What the collectors that count have recorded of one container.
+    async fn recordings_of(
+        &self,
+        id: &str,
+        counts: impl Fn(&Recorder) -> bool,
+    ) -> Result<Vec<LogEntry>, S::Error> {
+        let listed = self.log(&recorded(id)).await?.into_iter();
+        let recorders = listed.map(|entry| Recorder::from(&*entry.provenance.sender));
+        let mut entries = Vec::new();
+        for recorder in recorders.filter(counts) {
+            let history = self.log(&recorder.recording(id).log()).await?;
+            let size: u64 = history.iter().map(|entry| ENTRY + entry.value.len() as u64).sum();
+            self.budget.charge(&recorder.actor, COLLECTOR + size)?;
+            entries.extend(history);
+        }
         Ok(entries)
     }
 
-    async fn gaps_of(&self, collector: Recorder) -> Result<Vec<LogEntry>, S::Error> {
-        let mut gaps = Vec::new();
+    async fn gaps_of(
+        &self,
+        collector: Recorder,
+        matters: impl Fn(&Event, &Member) -> bool,
+    ) -> Result<NewestGaps<LogEntry>, S::Error> {
+        let mut gaps = NewestGaps::default();
         let keep = |entry: LogEntry| {
-            if Event::decode(&entry.value)?.observation == Observation::Gap {
+            let event = Event::decode(&entry.value)?;
+            if event.observation == Observation::Gap && matters(&event, &entry.provenance.sender) {
+                let place = (entry.provenance.height, entry.provenance.index);
                 let value = brief_gap(&entry.value)?;
-                gaps.push(LogEntry { value, ..entry });
+                gaps.add(&collector.actor, place, LogEntry { value, ..entry });
             }
             Ok(())
         };

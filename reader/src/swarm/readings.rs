@@ -17,7 +17,8 @@ const ROOM: usize = 4096;
 struct Reading<V> {
     value: V,
     ended: Duration,
-    is_empty: bool,
+    /// Bytes of memory; 0 for an empty log.
+    size: u64,
 }
 
 /// See the module.
@@ -41,10 +42,10 @@ impl<K: Ord, V> Readings<K, V> {
             .is_none_or(|known| may_repeat && now > known.ended + FRESH)
     }
 
-    /// Those of these logs that must be read for the first time. Empty logs may be forgotten here, and nowhere else.
+    /// Those of these logs that must be read for the first time. Empty logs may be forgotten here.
     pub fn unread(&mut self, keys: BTreeSet<K>) -> Vec<K> {
         if self.added >= ROOM {
-            self.known.retain(|_, known| !known.is_empty);
+            self.known.retain(|_, known| known.size > 0);
             self.added = 0;
         }
         keys.into_iter()
@@ -52,12 +53,12 @@ impl<K: Ord, V> Readings<K, V> {
             .collect()
     }
 
-    /// Keeps what was read, during this time, of a log with so many events.
-    pub fn keep(&mut self, key: K, value: V, events: usize, time: Range<Duration>) {
+    /// Keeps what was read of a log during this time. `size` is its memory in bytes, and 0 for an empty log.
+    pub fn keep(&mut self, key: K, value: V, size: u64, time: Range<Duration>) {
         let reading = Reading {
             value,
             ended: time.end,
-            is_empty: events == 0,
+            size,
         };
         match self.known.insert(key, reading) {
             Some(_) => {
@@ -70,6 +71,18 @@ impl<K: Ord, V> Readings<K, V> {
     /// Returns the last reading of a log, or the default value if the log was never read.
     pub fn get(&self, key: &K) -> &V {
         self.known(key).unwrap_or(&self.default)
+    }
+
+    /// Forgets all readings if there are more than `most`.
+    pub fn forget_all_above(&mut self, most: usize) {
+        if self.known.len() > most {
+            self.known.clear();
+        }
+    }
+
+    /// The size of a log's last reading; 0 if there is none.
+    pub fn size(&self, key: &K) -> u64 {
+        self.known.get(key).map_or(0, |known| known.size)
     }
 
     /// Returns the last reading of a log, if there is one.

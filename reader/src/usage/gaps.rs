@@ -4,7 +4,7 @@ use super::interval::{Interval, merged};
 use std::collections::BTreeMap;
 
 /// How many different reasons of one collector's gaps a line of usage names. An honest collector has fewer than 20.
-const NAMED_REASONS: usize = 32;
+pub(super) const NAMED_REASONS: usize = 32;
 
 /// Intervals that may overlap, ascending by start. Each end is raised to the latest end so far, so the ends ascend too.
 #[derive(Debug, Clone, Default)]

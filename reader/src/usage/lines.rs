@@ -114,6 +114,20 @@ impl Usage {
             .collect()
     }
 
+    /// The groups that `known` lacks, each once for every actor that has containers in it.
+    pub(crate) fn new_groups<'a>(&'a self, known: &'a Self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let new = self
+            .groups
+            .iter()
+            .filter(|(name, _)| !known.groups.contains_key(*name));
+        new.flat_map(|(name, group)| {
+            group
+                .recorded_by
+                .keys()
+                .map(|actor| (name.as_str(), actor.as_str()))
+        })
+    }
+
     /// Whether nothing ran.
     pub fn is_empty(&self) -> bool {
         self.groups.is_empty()

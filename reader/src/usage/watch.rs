@@ -1,8 +1,10 @@
 //! What a collector says of itself: until when it watched, what ran then, and when it may have missed something.
 
 use super::capacity::{Capacity, elapsed};
-use super::gaps::Gaps;
+use super::gaps::{Gaps, NAMED_REASONS};
 use super::interval::{Interval, held_at};
+use super::life::Why;
+use crate::budget::ENTRY;
 use crate::shortened::shortened;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::{Day, Event, EventKind, Observation};
@@ -49,6 +51,8 @@ pub struct Watch {
     id: String,
     /// What the engine ran on from a moment on. The second part of the key keeps the order of the ledger within one moment.
     hosts: BTreeMap<(i64, usize), Host>,
+    /// Bytes of memory that gaps, hosts and inventories take, estimated.
+    size: u64,
     /// Made when it is first needed after the last event.
     index: OnceLock<Index>,
 }
@@ -93,22 +97,26 @@ impl Watch {
             let reason = attribute("reason").unwrap_or_default();
             let bounds = number(attribute("from")).zip(number(attribute("to")));
             if let Some((from, to)) = bounds.filter(|_| reason != NOTHING_LOST) {
-                self.gaps
-                    .push((Interval::new(from, to), shortened(reason).into_owned()));
+                let reason = shortened(reason).into_owned();
+                // The index has each gap again.
+                self.size += 2 * (ENTRY + reason.len() as u64);
+                self.gaps.push((Interval::new(from, to), reason));
                 self.id.clone_from(&event.actor_id);
             }
             return;
         }
         self.first.get_or_insert(event.time_nano);
         self.last = self.last.max(Some(event.time_nano));
-        self.days.insert(Day::of(event.time_nano));
+        self.size += 32 * u64::from(self.days.insert(Day::of(event.time_nano)));
         match event.action.as_str() {
             INVENTORY => {
                 for id in inventory(event).filter(|id| wanted(id)) {
+                    self.size += 16;
                     self.alive.entry(id.to_owned()).or_default().push(event.time_nano);
                 }
                 let paused = attribute("paused").unwrap_or_default().split(' ');
                 for id in paused.filter(|id| !id.is_empty() && wanted(id)) {
+                    self.size += 16;
                     self.paused
                         .entry(id.to_owned())
                         .or_default()
@@ -128,11 +136,29 @@ impl Watch {
                     .last_key_value()
                     .is_none_or(|(_, before)| *before != host)
                 {
+                    let texts = [&host.name, &host.swarm_node].into_iter().flatten();
+                    self.size += 2 * (2 * ENTRY + texts.map(String::len).sum::<usize>() as u64);
                     self.hosts.insert((event.time_nano, self.hosts.len()), host);
                 }
             }
             _ => {}
         }
+    }
+
+    /// Bytes of memory, estimated.
+    pub(crate) fn size(&self) -> u64 {
+        self.size
+    }
+
+    /// Most bytes that the reasons of its gaps add to one line of usage.
+    pub(crate) fn reasons_size(&self) -> u64 {
+        let reasons = BTreeSet::from_iter(self.gaps.iter().map(|(_, reason)| reason));
+        let longest = reasons
+            .iter()
+            .map(|reason| reason.len())
+            .max()
+            .unwrap_or_default();
+        (reasons.len().min(NAMED_REASONS) * (size_of::<Why>() + longest)) as u64
     }
 
     pub(super) fn index(&self) -> &Index {

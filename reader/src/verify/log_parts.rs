@@ -4,8 +4,13 @@ use super::log_pages::Page;
 use super::source::Source;
 use super::unproven::Unproven;
 use super::verifier::{LogRead, Verifier};
+use crate::budget::decoded_size;
 use e2l_ledger::LogEntry;
+use std::collections::VecDeque;
 use std::ops::Range;
+
+/// Most memory that the newest entries of a log take once they are decoded, bytes. That is about 8,000 usual events.
+const NEWEST_BYTES: u64 = 32 << 20;
 
 impl<S: Source> Verifier<S> {
     /// The first page of a log, with about `wanted` entries. It proves how long the log is.
@@ -20,29 +25,10 @@ impl<S: Source> Verifier<S> {
         Ok(Page { proof, block })
     }
 
-    /// The entries at these positions, which the caller knows to exist.
-    ///
-    /// # Errors
-    /// There is no answer, it is not proven, or entries are missing.
-    pub async fn log_range(
-        &self,
-        chaincode: &str,
-        log: &[u8],
-        mut range: Range<u64>,
-    ) -> Result<Vec<LogEntry>, S::Error> {
-        let mut entries = Vec::new();
-        while !range.is_empty() {
-            let page = self.start_of_range(chaincode, log, range.clone()).await?;
-            range.start += page.len() as u64;
-            entries.extend(page);
-        }
-        Ok(entries)
-    }
-
     /// The first entries at these positions: as many as one answer has, and at least one. The range must not be empty.
     ///
     /// # Errors
-    /// As [`log_range`](Self::log_range).
+    /// There is no answer, it is not proven, or entries are missing.
     pub(crate) async fn start_of_range(
         &self,
         chaincode: &str,
@@ -59,18 +45,29 @@ impl<S: Source> Verifier<S> {
         Ok(entries.collect())
     }
 
-    /// The newest `count` entries of a log, or all if it has fewer. The result has no `proofs`.
+    /// The newest `count` entries of a log, or all if it has fewer. Of very large entries only the newest 32 MiB are returned. The result has no `proofs`.
     ///
     /// # Errors
     /// There is no answer, or it is not proven.
     pub async fn newest_of_log(&self, chaincode: &str, log: &[u8], count: u64) -> Result<LogRead, S::Error> {
         let Page { proof, block } = self.first_of_log(chaincode, log, 1).await?;
         let length = proof.head.length;
-        let entries = self
-            .log_range(chaincode, log, length.saturating_sub(count)..length)
-            .await?;
+        let (mut entries, mut size) = (VecDeque::new(), 0);
+        let mut range = length.saturating_sub(count)..length;
+        while !range.is_empty() {
+            for entry in self.start_of_range(chaincode, log, range.clone()).await? {
+                range.start += 1;
+                size += decoded_size(&entry.value);
+                entries.push_back(entry);
+            }
+            while size > NEWEST_BYTES
+                && let Some(oldest) = entries.pop_front()
+            {
+                size -= decoded_size(&oldest.value);
+            }
+        }
         Ok(LogRead {
-            entries,
+            entries: entries.into(),
             block,
             proofs: Vec::new(),
         })

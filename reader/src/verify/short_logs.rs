@@ -5,12 +5,14 @@ use super::verifier::{LogRead, Verifier};
 
 /// Most entries of a short log.
 const SHORT_LOG: u32 = 16;
+/// No further logs are asked for once the answers have so many bytes.
+const MOST_BYTES: usize = 8 << 20;
 /// Logs in one request. A peer answers for no more.
 pub(crate) const SHORT_LOGS_AT_ONCE: usize = 64;
 
 impl<S: Source> Verifier<S> {
-    /// Reads those of these logs that have at most 16 entries. The result has `None` for a longer log, and for one that the source has left
-    /// out: read it with [`log`](Self::log).
+    /// Reads those of these logs that have at most 16 entries. The result has `None` for a longer log, for one that the source has left
+    /// out, and for all that follow the first 8 MiB. Read those one by one.
     ///
     /// # Errors
     /// There is no answer, or it is not proven.
@@ -19,14 +21,18 @@ impl<S: Source> Verifier<S> {
         chaincode: &str,
         logs: &[Vec<u8>],
     ) -> Result<Vec<Option<LogRead>>, S::Error> {
-        let mut found = Vec::with_capacity(logs.len());
-        while let Some(rest) = logs.get(found.len()..).filter(|rest| !rest.is_empty()) {
+        let (mut found, mut bytes) = (Vec::with_capacity(logs.len()), 0);
+        while let Some(rest) = logs
+            .get(found.len()..)
+            .filter(|rest| !rest.is_empty() && bytes < MOST_BYTES)
+        {
             let asked = &rest[..rest.len().min(SHORT_LOGS_AT_ONCE)];
             let sent = self.source().first_pages(chaincode, asked, SHORT_LOG).await?;
             if sent.is_empty() {
                 break;
             }
             for (log, page) in asked.iter().zip(sent) {
+                bytes += page.len();
                 found.push(self.whole_log(&page, chaincode, log).await?);
             }
         }

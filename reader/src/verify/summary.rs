@@ -3,7 +3,8 @@
 use super::source::Source;
 use super::unproven::Unproven;
 use super::verifier::{LogRead, Verifier};
-use borsh::BorshDeserialize;
+use crate::budget::{Budget, Costs, ENTRY, ReadLimit};
+use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
 use e2l_ledger::{Domain, LogEntry, LogHead};
 
@@ -16,25 +17,93 @@ pub trait Shelf: Sync {
 }
 
 /// What a reader keeps of a log.
-pub(crate) trait Summary: Default {
+pub(crate) trait Summary: Default + BorshSerialize + BorshDeserialize {
     /// Name and version on the shelf. Raise the version when the encoding or the meaning changes.
     const NAME: &str;
     /// Logs with fewer entries are not kept.
     const SHORTEST: u64 = 1;
 
-    /// Takes the next entries of the log.
-    fn push(&mut self, entries: Vec<PageEntry>) -> Result<(), Unproven>;
-    /// Reads what [`write`](Self::write) has written; `None` for something else.
-    fn read(bytes: &[u8]) -> Option<Self>;
-    /// Appends its encoding.
-    fn write(&self, out: &mut Vec<u8>) -> std::io::Result<()>;
+    /// Takes the log's entry at a position. Returns by how many bytes of memory the summary has grown.
+    fn push(&mut self, position: u64, entry: PageEntry) -> Result<u64, Unproven>;
+    /// Drops what was kept of an actor's entries.
+    fn forget(&mut self, actor: &str);
+}
+
+/// Whose entries a summary takes.
+#[derive(Clone, Copy)]
+pub(crate) struct Selection<'a> {
+    /// An actor, or a member as `actor/name`. Entries of other senders are verified and dropped.
+    pub sent_by: Option<&'a str>,
+    /// An actor that reaches its limit is dropped from the summary.
+    pub limit: &'a ReadLimit,
+}
+
+/// A summary with what each actor's entries take in it.
+#[derive(Default, BorshSerialize, BorshDeserialize)]
+pub(crate) struct Bounded<T> {
+    pub summary: T,
+    /// An actor whose costs have reached its limit is no longer in the summary.
+    pub costs: Costs,
+    /// Whether the limit has dropped any entry.
+    is_cut: bool,
+}
+
+impl<T: Summary> Bounded<T> {
+    /// Takes the entries of a page that begins at position `from`.
+    pub fn push(&mut self, from: u64, entries: Vec<PageEntry>, of: Selection<'_>) -> Result<(), Unproven> {
+        for (entry, position) in entries.into_iter().zip(from..) {
+            let sender = entry.provenance.sender.clone();
+            let (actor, limit) = (&sender.actor, of.limit.of(&sender.actor));
+            let is_wanted = of
+                .sent_by
+                .is_none_or(|wanted| is_sender(wanted, actor, &sender.name));
+            if !is_wanted {
+                continue;
+            }
+            if self.costs.of(actor) >= limit {
+                self.is_cut = true;
+                continue;
+            }
+            let grown = self.summary.push(position, entry)?;
+            if self.costs.add(actor, grown) >= limit {
+                self.summary.forget(actor);
+                self.is_cut = true;
+            }
+        }
+        Ok(())
+    }
+
+    /// Drops the actors that have reached a limit. That may be lower than the limit that the summary was made with.
+    fn cut_to(mut self, limit: &ReadLimit) -> Self {
+        for (actor, _) in self
+            .costs
+            .iter()
+            .filter(|(actor, bytes)| *bytes >= limit.of(actor))
+        {
+            self.summary.forget(actor);
+            self.is_cut = true;
+        }
+        self
+    }
+
+    /// Tells the budget who has reached the limit here, and drops every actor that the budget leaves out.
+    pub fn fit_into(&mut self, budget: &Budget) {
+        for (actor, bytes) in self.costs.iter() {
+            if budget.check(actor, bytes).is_err() || !budget.admits(actor) {
+                self.summary.forget(actor);
+            }
+        }
+    }
 }
 
 /// A summary of all entries of a log as of a block, and the head that these entries make.
-type Summarised<T> = (T, LogHead, FinalHeader);
+type Summarised<T> = (Bounded<T>, LogHead, FinalHeader);
 
 impl<S: Source> Verifier<S> {
     /// As [`log`](Self::log), but asks only for the entries that the shelf lacks. The result has no `proofs`.
+    ///
+    /// Also returns whether the result has all entries. It lacks those of actors that the budget leaves out. An actor whose entries in this log reach its limit becomes one of
+    /// them. Nothing is charged: that is for the caller who keeps the entries.
     ///
     /// # Errors
     /// There is no answer, or it is not proven.
@@ -42,54 +111,66 @@ impl<S: Source> Verifier<S> {
         &self,
         chaincode: &str,
         log: &[u8],
+        budget: &Budget,
         shelf: Option<&dyn Shelf>,
-    ) -> Result<LogRead, S::Error> {
-        let (Entries(entries), _, block) = self.summary(chaincode, log, None, shelf).await?;
-        let entries = entries.into_iter().zip(0..);
-        let entries = entries.map(|(PageEntry { provenance, value }, position)| LogEntry {
+    ) -> Result<(LogRead, bool), S::Error> {
+        let of = Selection {
+            sent_by: None,
+            limit: budget.limit(),
+        };
+        let (mut read, head, block) = self.summary::<Entries>(chaincode, log, of, shelf).await?;
+        read.fit_into(budget);
+        let is_whole = read.summary.0.len() as u64 >= head.length;
+        let entries = read.summary.0.into_iter();
+        let entries = entries.map(|(position, PageEntry { provenance, value })| LogEntry {
             position,
             provenance,
             value,
         });
-        Ok(LogRead {
+        let read = LogRead {
             entries: entries.collect(),
             block,
             proofs: Vec::new(),
-        })
+        };
+        Ok((read, is_whole))
     }
 
     /// Brings the shelf's summary of a log up to date. The last page proves that the log still begins with the kept entries.
-    ///
-    /// `sent_by` names an actor, or a member as `actor/name`. Entries of other senders are then verified and dropped, so they take no memory.
     pub(crate) async fn summary<T: Summary>(
         &self,
         chaincode: &str,
         log: &[u8],
-        sent_by: Option<&str>,
+        of: Selection<'_>,
         shelf: Option<&dyn Shelf>,
     ) -> Result<Summarised<T>, S::Error> {
-        let subject = match sent_by {
-            None => log.to_vec(),
-            Some(sender) => [log, b"\0", sender.as_bytes()].concat(),
+        // A whole summary serves every limit. One that was cut serves only the limit that has cut it.
+        let name = |is_cut: bool| {
+            let subject = format!(
+                "{}\n{:?}\n{:?}",
+                log.escape_ascii(),
+                of.sent_by,
+                is_cut.then_some(of.limit)
+            );
+            format!("{}-{}", T::NAME, Domain::Value.hash(subject.as_bytes()))
         };
-        let name = format!("{}-{}", T::NAME, Domain::Value.hash(&subject));
-        let kept = shelf.and_then(|shelf| decode::<T>(&shelf.get(&name)?));
-        let kept_head = kept.as_ref().map(|(_, head)| head.clone());
+        let load = |is_cut| borsh::from_slice::<(Bounded<T>, LogHead)>(&shelf?.get(&name(is_cut))?).ok();
+        let kept = load(true).or_else(|| load(false));
+        let kept_as = kept.as_ref().map(|(kept, head)| (kept.is_cut, head.clone()));
+        let kept = kept.map(|(kept, head)| (kept.cut_to(of.limit), head));
         // The peer may be behind what was kept. Reading from the start tells that from a lie.
         let continued = match kept {
-            Some(kept) => self.read_on(chaincode, log, sent_by, kept).await.ok(),
+            Some(kept) => self.read_on(chaincode, log, of, kept).await.ok(),
             None => None,
         };
         let (summary, head, block) = match continued {
             Some(read) => read,
-            None => self.read_on(chaincode, log, sent_by, Default::default()).await?,
+            None => self.read_on(chaincode, log, of, Default::default()).await?,
         };
-        if let Some(shelf) = shelf.filter(|_| head.length >= T::SHORTEST && kept_head.as_ref() != Some(&head))
+        let is_new = kept_as != Some((summary.is_cut, head.clone()));
+        if let Some(shelf) = shelf.filter(|_| is_new && head.length >= T::SHORTEST)
+            && let Ok(bytes) = borsh::to_vec(&(&summary, &head))
         {
-            let mut bytes = Vec::new();
-            if borsh::to_writer(&mut bytes, &head).is_ok() && summary.write(&mut bytes).is_ok() {
-                shelf.put(&name, &bytes);
-            }
+            shelf.put(&name(summary.is_cut), &bytes);
         }
         Ok((summary, head, block))
     }
@@ -98,12 +179,12 @@ impl<S: Source> Verifier<S> {
         &self,
         chaincode: &str,
         log: &[u8],
-        sent_by: Option<&str>,
-        (mut summary, head): (T, LogHead),
+        of: Selection<'_>,
+        (mut summary, head): (Bounded<T>, LogHead),
     ) -> Result<Summarised<T>, S::Error> {
         let (mut pages, mut block) = (self.log_pages(chaincode, log).after(head), None);
         while let Some(page) = pages.next().await? {
-            summary.push(only_sent_by(sent_by, page.proof.entries))?;
+            summary.push(page.proof.from, page.proof.entries, of)?;
             block = Some(page.block);
         }
         let block = block.ok_or_else(|| Unproven::OtherSubject("no page of the list".to_owned()))?;
@@ -111,44 +192,27 @@ impl<S: Source> Verifier<S> {
     }
 }
 
-/// The entries of the actor or member that is `wanted`; all of them if none is.
-pub(crate) fn only_sent_by(wanted: Option<&str>, mut entries: Vec<PageEntry>) -> Vec<PageEntry> {
-    entries.retain(|entry| {
-        let sender = &entry.provenance.sender;
-        wanted.is_none_or(|wanted| is_sender(wanted, &sender.actor, &sender.name))
-    });
-    entries
-}
-
 /// Whether `wanted` names this member as `actor/name`, or its actor.
 pub(crate) fn is_sender(wanted: &str, actor: &str, name: &str) -> bool {
     wanted == actor || wanted.split_once('/') == Some((actor, name))
 }
 
-fn decode<T: Summary>(mut bytes: &[u8]) -> Option<(T, LogHead)> {
-    let head = LogHead::deserialize(&mut bytes).ok()?;
-    Some((T::read(bytes)?, head))
-}
-
-/// The whole log.
-#[derive(Default)]
-struct Entries(Vec<PageEntry>);
+/// All entries of a log, each with its position.
+#[derive(Default, BorshSerialize, BorshDeserialize)]
+struct Entries(Vec<(u64, PageEntry)>);
 
 impl Summary for Entries {
-    const NAME: &str = "entries-1";
+    const NAME: &str = "entries-2";
     // A short log comes with the one page that is needed in any case.
     const SHORTEST: u64 = 64;
 
-    fn push(&mut self, entries: Vec<PageEntry>) -> Result<(), Unproven> {
-        self.0.extend(entries);
-        Ok(())
+    fn push(&mut self, position: u64, entry: PageEntry) -> Result<u64, Unproven> {
+        let size = ENTRY + entry.value.len() as u64;
+        self.0.push((position, entry));
+        Ok(size)
     }
 
-    fn read(bytes: &[u8]) -> Option<Self> {
-        borsh::from_slice(bytes).ok().map(Self)
-    }
-
-    fn write(&self, out: &mut Vec<u8>) -> std::io::Result<()> {
-        borsh::to_writer(out, &self.0)
+    fn forget(&mut self, actor: &str) {
+        self.0.retain(|(_, entry)| entry.provenance.sender.actor != actor);
     }
 }

@@ -166,6 +166,48 @@ async fn forged_votes_do_not_prolong_a_dispute() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "waits for most of a minute: `make test-long` runs it"]
+async fn an_acknowledgement_from_before_a_crash_prolongs_a_dispute_only_while_it_is_shown() {
+    let mut stage = Stage::set("majority").await;
+    let of_height = |height| {
+        Vote::Acknowledgement(Acknowledgement {
+            network: stage.members.digest(),
+            height,
+            proposal: Digest([7; 32]),
+        })
+    };
+    // An honest peer has signed this if it crashed between its acknowledgement and its block.
+    let honest = stage.members.identity(HONEST[0], Role::Peer, "peer").unwrap();
+    let SignedVote { vote, signature } = SignedVote::sign(of_height(2), &*honest);
+    let unexecuted = Signed {
+        statement: vote,
+        signature,
+        certificate: honest.certificate().der().to_vec(),
+    };
+    let false_vote = SignedVote::sign(of_height(1), &*stage.liar.identity);
+    let batch = stage.batch(0);
+    let liar = &stage.liar;
+    liar.show_votes(vec![unexecuted.encode().into()]);
+    liar.sign_no_votes();
+    for actor in HONEST {
+        liar.announce(actor, &liar.identity, &false_vote).await;
+    }
+    liar.propose(liar.continue_story(&mut liar.beginning.clone(), batch), None);
+    // Without that acknowledgement the dispute would end after 20 s.
+    tokio::time::sleep(Duration::from_secs(28)).await;
+    let is_stopped = |one: &StatusReply| (one.applied_height, one.final_height) == (1, 0);
+    stage
+        .until("finality has stopped", PATIENCE, |all| all.iter().all(is_stopped))
+        .await;
+    stage.liar.stop().await;
+    stage
+        .until("the dispute ends", 2 * PATIENCE, |all| {
+            all.iter().all(|one| one.final_height == 1)
+        })
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_piles_up_unendorsed_blocks_is_removed_and_they_are_proven() {
     let mut stage = Stage::set("all").await;
     let mut story = stage.pile_up().await;

@@ -171,10 +171,11 @@ fn a_container_is_not_hidden_by_an_empty_recording_that_comes_first() {
     assert!(!rows.is_empty(), "{rows:?}");
 }
 
-/// Runs `e2l`, and returns the most memory that it has had, MiB.
-fn peak_memory(scene: &Scene, arguments: &[&str]) -> u64 {
+/// Runs `e2l` with a read limit, and returns the most memory that it has had, MiB.
+pub fn peak_memory(scene: &Scene, limit: &str, arguments: &[&str]) -> u64 {
     let mut command = scene.network.e2l_command("user", arguments);
     let mut child = command
+        .env("E2L_READ_LIMIT", limit)
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .spawn()
@@ -184,9 +185,9 @@ fn peak_memory(scene: &Scene, arguments: &[&str]) -> u64 {
         peak = peak.max(process_memory(child.id(), "VmHWM").unwrap_or_default() >> 20);
         std::thread::sleep(std::time::Duration::from_millis(2));
     }
-    // 1 says that nothing was found.
+    // 1 says that nothing was found, and 3 that an actor was left out.
     assert!(
-        matches!(child.wait().unwrap().code(), Some(0 | 1)),
+        matches!(child.wait().unwrap().code(), Some(0 | 1 | 3)),
         "{arguments:?}"
     );
     peak
@@ -223,7 +224,8 @@ fn readers_do_not_keep_what_another_actor_has_padded() {
         // The day before has no containers, but all gaps are read.
         "usage --since 4d --until 3d",
     ];
-    let peaks = commands.map(|command| peak_memory(&scene, &command.split(' ').collect::<Vec<_>>()));
+    let peaks =
+        commands.map(|command| peak_memory(&scene, "512MiB", &command.split(' ').collect::<Vec<_>>()));
     println!("{commands:?}: {peaks:?} MiB");
     assert!(
         peaks.iter().all(|peak| *peak < 150),

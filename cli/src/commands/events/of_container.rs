@@ -5,9 +5,9 @@ use crate::commands::history::search::choose;
 use crate::error::CliResult;
 use crate::history_read::Reader;
 use crate::session::Session;
-use e2l_client::{log_events, wire};
-use e2l_ledger::COLLECTOR;
-use e2l_ledger::event::Subject;
+use e2l_client::{log_events, says_gap, wire};
+use e2l_ledger::event::{Event, Subject};
+use e2l_ledger::{COLLECTOR, Member};
 use e2l_reader::{EVENTS_CONTRACT, Endorsers, Recorder};
 use futures::StreamExt;
 use futures::stream::BoxStream;
@@ -31,7 +31,8 @@ pub async fn height(session: &Session, args: &EventsArgs) -> CliResult<Option<u6
     Ok(Some(session.status().await?.final_height).filter(|height| *height > 0))
 }
 
-/// As [`Session::events`]. The events up to `height` come from histories, later ones from blocks.
+/// As [`Session::events`]. The events up to `height` come from histories, later ones from blocks. If the histories exceed the read limit,
+/// all events come from blocks: that is slower, and needs little memory.
 ///
 /// # Errors
 /// No peer answers, or an answer is not proven; the text is the start of several ids.
@@ -40,7 +41,9 @@ pub async fn events(
     request: wire::EventsRequest,
     height: u64,
 ) -> CliResult<BoxStream<'static, CliResult<wire::EventsReply>>> {
-    let mut past = past(session, &request.filter.clone().unwrap_or_default(), height).await?;
+    let Some(mut past) = past(session, &request.filter.clone().unwrap_or_default(), height).await? else {
+        return session.events(request, true).await;
+    };
     if let Ok(limit @ 1..) = usize::try_from(request.limit) {
         past.events.drain(..past.events.len().saturating_sub(limit));
     }
@@ -57,27 +60,42 @@ pub async fn events(
     Ok(past.chain(session.events(later, true).await?).boxed())
 }
 
-async fn past(session: &Session, filter: &wire::EventFilter, height: u64) -> CliResult<wire::EventsReply> {
+/// The events up to `height`; `None` if the read limit would leave an actor out.
+async fn past(
+    session: &Session,
+    filter: &wire::EventFilter,
+    height: u64,
+) -> CliResult<Option<wire::EventsReply>> {
     let verifier = session.verifier()?;
     verifier.may_be_newest(height)?;
     let (_, block) = verifier.block(height).await?;
-    let reader = Reader::new(session, EVENTS_CONTRACT, true);
+    // A name alone may be that of any actor's collector.
+    let budget = session.budget(Some(filter.collector.as_str()).filter(|name| name.contains('/')));
+    let reader = Reader::new(session, EVENTS_CONTRACT, true).within(budget);
+    let is_complete = || reader.budget().left_out().is_empty();
     let (wanted, mut ids) = (filter.collector.as_str(), filter.container_ids.clone());
     let counts = |one: &Recorder| wanted.is_empty() || one.name == wanted || one.is(wanted);
-    if ids.is_empty() {
+    if ids.is_empty() && is_complete() {
         ids = unlisted(&reader, filter, counts).await?;
     }
+    if !is_complete() {
+        return Ok(None);
+    }
+    let matters = |gap: &Event, sender: &Member| says_gap(filter, gap, sender);
     let entries = reader
-        .gather(async |gatherer| gatherer.up_to(height).events_of(&ids, counts).await)
+        .gather(async |gatherer| gatherer.up_to(height).events_of(&ids, counts, matters).await)
         .await?;
+    if !is_complete() {
+        return Ok(None);
+    }
     let found = log_events(entries, filter, session.anchor(), &Endorsers::from(&block));
-    Ok(wire::EventsReply {
+    Ok(Some(wire::EventsReply {
         events: found.events,
         gaps: found.gaps,
         as_of_height: height,
         as_of_time_nano: block.header.time_nano,
         caught_up: true,
-    })
+    }))
 }
 
 /// The containers that had a name which no list has, or else the one whose id begins with the text.
@@ -87,7 +105,6 @@ async fn unlisted(
     counts: impl Fn(&Recorder) -> bool,
 ) -> CliResult<Vec<String>> {
     let text = filter.container.as_str();
-    // A name alone may be that of any actor's collector.
     let actor = filter.collector.split_once('/').map(|(actor, _)| actor);
     let mut found = reader
         .gather(async |gatherer| gatherer.search(text, actor).await)

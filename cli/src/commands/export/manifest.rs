@@ -12,15 +12,15 @@ use crate::strict_json;
 use e2l_ledger::Digest;
 use e2l_ledger::event::Day;
 use e2l_ledger::proof::Anchor;
-use e2l_reader::time_of;
+use e2l_reader::{ReadLimit, time_of};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 /// Name of the file.
 pub const MANIFEST: &str = "manifest.json";
-/// Version 2 added `proofs`, and version 3 `recorded_by`.
-const VERSION: u32 = 3;
+/// Version 2 added `proofs`, version 3 `recorded_by`, and version 4 `without`.
+const VERSION: u32 = 4;
 
 /// The one word that tells a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,6 +52,9 @@ pub struct Manifest {
     /// The only actor or collector whose recordings the rows have, as `ACTOR` or `ACTOR/NAME`. Without it they have everybody's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recorded_by: Option<String>,
+    /// The actors whose recordings the rows lack.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub without: BTreeSet<String>,
     /// One for each day, in order.
     pub files: Vec<DayFile>,
     /// The block as of which they are all that there was, with proof that it is final.
@@ -91,6 +94,7 @@ impl Manifest {
             format,
             proofs: false,
             recorded_by: None,
+            without: BTreeSet::new(),
             files: Vec::new(),
             as_of: None,
         }
@@ -128,6 +132,18 @@ impl Manifest {
         stretches.map(words).collect()
     }
 
+    /// Leaves out the same actors as the export did, and limits no other.
+    pub fn read_limit(&self) -> ReadLimit {
+        let limit = self
+            .without
+            .iter()
+            .fold(ReadLimit::NONE, |limit, actor| limit.with(actor, 0));
+        match &self.recorded_by {
+            Some(member) => limit.only(member),
+            None => limit,
+        }
+    }
+
     /// Whether two are of the same rows in the same form.
     pub fn is_like(&self, other: &Self) -> bool {
         let of = |manifest: &Self| {
@@ -139,7 +155,7 @@ impl Manifest {
             } = manifest;
             (*network, manifest.chaincode.clone(), *rows_of, *format)
         };
-        of(self) == of(other) && self.recorded_by == other.recorded_by
+        of(self) == of(other) && self.recorded_by == other.recorded_by && self.without == other.without
     }
 
     /// Reads the manifest of a directory; `None` if it has none.
@@ -206,8 +222,10 @@ impl Manifest {
         if self.network != *genesis.network() {
             return Err(refused("it is of another network than the genesis".to_owned()));
         }
-        if self.rows_of == What::Events && self.recorded_by.is_some() {
-            return Err(refused("no export of events has `recorded_by`".to_owned()));
+        if self.rows_of == What::Events && (self.recorded_by.is_some() || !self.without.is_empty()) {
+            return Err(refused(
+                "no export of events has `recorded_by` or `without`".to_owned(),
+            ));
         }
         let as_of = self
             .as_of

@@ -12,7 +12,7 @@ use e2l_ledger::Domain;
 use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::of_day;
 use e2l_ledger::proof::Anchor;
-use e2l_reader::{Gatherer, Heights, Source, Unproven, Verifier, learn_changes};
+use e2l_reader::{Budget, Gatherer, Heights, Source, Unproven, Verifier, learn_changes};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -191,6 +191,7 @@ pub async fn verify_day(
         learn_changes(head.source(), &anchor).await?;
         let events = events_on(&head, &manifest.chaincode, day).await?;
         let gatherer = Gatherer::new(&rows, &manifest.chaincode, None, &|_, _, _| {});
+        let gatherer = gatherer.within(Arc::new(Budget::new(manifest.read_limit())));
         let count = write_day(&gatherer, manifest, day, again.reopen()?).await?;
         // Old pages of events stay good while the day has no new events. Runs and usage also depend on other days.
         let is_events = manifest.rows_of == What::Events;

@@ -5,6 +5,7 @@ use super::files::RowFile;
 use super::manifest::Manifest;
 use crate::commands::usage::reasons;
 use crate::error::{CliError, CliResult};
+use crate::read_limit;
 use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::of_day;
 use e2l_reader::{
@@ -17,7 +18,7 @@ use std::fs::File;
 /// Writes a day's rows in the manifest's format, and returns how many there are.
 ///
 /// # Errors
-/// An answer is missing or not proven, or the file cannot be written.
+/// An answer is missing or not proven, an actor has reached its read limit, or the file cannot be written.
 pub async fn write_day<S: Source<Error = CliError>>(
     gatherer: &Gatherer<'_, S>,
     manifest: &Manifest,
@@ -26,20 +27,35 @@ pub async fn write_day<S: Source<Error = CliError>>(
 ) -> CliResult<u64> {
     let columns = manifest.rows_of.columns();
     let mut rows = RowFile::new(file, manifest.format, &columns)?;
+    match manifest.rows_of {
+        What::Events => events(gatherer.verifier(), &manifest.chaincode, day, &mut rows).await?,
+        What::Runs => runs(&containers(gatherer, manifest, day).await?, day, &mut rows)?,
+        What::Usage => usage(&containers(gatherer, manifest, day).await?, day, &mut rows)?,
+    }
+    let count = rows.rows;
+    rows.finish()?;
+    Ok(count)
+}
+
+/// The containers of a day. A file must not lack an actor unless the manifest says so.
+async fn containers<S: Source<Error = CliError>>(
+    gatherer: &Gatherer<'_, S>,
+    manifest: &Manifest,
+    day: Day,
+) -> CliResult<Gathered> {
     let question = Question {
         period: time_of(day),
         of: None,
         recorded_by: manifest.recorded_by.as_deref(),
         sum_by: None,
     };
-    match manifest.rows_of {
-        What::Events => events(gatherer.verifier(), &manifest.chaincode, day, &mut rows).await?,
-        What::Runs => runs(&gatherer.gather(question).await?, day, &mut rows)?,
-        What::Usage => usage(&gatherer.gather(question).await?, day, &mut rows)?,
-    }
-    let count = rows.rows;
-    rows.finish()?;
-    Ok(count)
+    let gathered = gatherer.gather(question).await?;
+    read_limit::check_complete(gatherer.budget()).map_err(|error| {
+        error
+            .within(&format!("{day} is not exported"))
+            .and_next("An export without an actor needs a directory of its own")
+    })?;
+    Ok(gathered)
 }
 
 async fn events<S: Source<Error = CliError>>(

@@ -5,6 +5,7 @@ use super::search::{absent, choose, search};
 use crate::error::{CliError, CliResult};
 use crate::history_read::{Reader, WholeLog};
 use crate::output::sanitise;
+use crate::read_limit;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::{Recording, collectors, recorded};
@@ -71,7 +72,12 @@ async fn searched(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliR
                 .note(&format!("`{text}` is {id}, {}", search.scope()));
             all_of(reader, &id, wanted).await
         }
-        None => Err(absent(text, wanted, &search)),
+        None => {
+            // An actor that is left out may have recorded it.
+            read_limit::check_complete(reader.budget())
+                .map_err(|error| error.within(&format!("`{}` was not found", sanitise(text))))?;
+            Err(absent(text, wanted, &search))
+        }
     }
 }
 
@@ -116,7 +122,11 @@ async fn collector(
     let Some(actor) = actor.filter(|actor| reader.session().actors().contains(*actor)) else {
         return Ok(None);
     };
-    let listed = reader.log(&collectors(actor)).await?.entries;
+    let listed = reader.log(&collectors(actor)).await?;
+    if listed.is_cut {
+        return Err(read_limit::only_left_out(reader.budget(), &sanitise(text)));
+    }
+    let listed = listed.entries;
     let all = listed.iter().map(|entry| Recording::Collector {
         actor,
         collector: &entry.provenance.sender.name,
@@ -191,6 +201,9 @@ struct Recordings {
 impl Recordings {
     async fn read(reader: &Reader<'_>, id: &str, subject: Subject<'_>) -> CliResult<Self> {
         let list = reader.log(&recorded(id)).await?;
+        if list.is_cut && list.entries.is_empty() {
+            return Err(read_limit::only_left_out(reader.budget(), id));
+        }
         let log = |entry: &LogEntry| {
             let sender = &entry.provenance.sender;
             Recording::by(&sender.actor, &sender.name, subject).log()

@@ -124,7 +124,8 @@ impl Listed {
         counts: impl Fn(Subject<'_>) -> bool,
     ) -> CliResult<Self> {
         let mut listed = Self::default();
-        let actors = reader.session().actors();
+        let mut actors = reader.session().actors();
+        actors.retain(|actor| reader.budget().limit().of(actor) > 0);
         for actor in actors
             .iter()
             .filter(|actor| wanted.is_none_or(|wanted| actor_of(wanted) == **actor))

@@ -6,10 +6,11 @@ use crate::error::{CliError, CliResult};
 use crate::gaps::Gaps;
 use crate::history_read::Reader;
 use crate::output::{sanitise, short_id, stamp};
+use crate::read_limit;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::{Event, Subject};
 use e2l_ledger::proof::PageEntry;
-use e2l_reader::{Endorsers, EventRecord, Object, Place, Unproven};
+use e2l_reader::{Endorsers, EventRecord, Object, Place, ReadLimit, Unproven};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Containers and services that a text may stand for: by id, time of the last event and name.
@@ -24,8 +25,10 @@ pub struct Search {
     verified: bool,
     height: u64,
     time_nano: i64,
-    /// Objects of which a shortened event says no name: it may be any.
-    nameless: BTreeSet<String>,
+    /// How many objects have a shortened event that says no name: it may be any.
+    nameless: usize,
+    /// Says which actors' events were not searched.
+    limit: ReadLimit,
 }
 
 impl Search {
@@ -46,7 +49,7 @@ pub async fn search(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> Cl
     let read = reader.gather(async |gatherer| Ok((gatherer.search(text, actor).await?, gatherer.as_of())));
     let (objects, (height, time_nano)) = read.await?;
     let mut gaps = Gaps::default();
-    for PageEntry { provenance, value } in objects.gaps {
+    for PageEntry { provenance, value } in objects.gaps.into_vec() {
         let gap = Event::decode(&value).map_err(Unproven::from)?;
         gaps.note(&EventRecord::new(
             gap,
@@ -68,7 +71,8 @@ pub async fn search(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> Cl
         verified: reader.verifies(),
         height,
         time_nano,
-        nameless: objects.nameless,
+        nameless: BTreeSet::from_iter(objects.nameless.iter().map(|(_, id)| id)).len(),
+        limit: reader.budget().limit().clone(),
     })
 }
 
@@ -103,7 +107,10 @@ pub fn choose(text: &str, found: &Candidates) -> CliResult<Option<String>> {
 
 /// Nothing begins so: proven when every event was verified, else as good as the peer's word.
 pub fn absent(text: &str, wanted: Option<&str>, search: &Search) -> CliError {
-    let of = wanted.map_or_else(String::new, |wanted| format!(" that {wanted} has recorded"));
+    let of = match read_limit::by_whom(wanted, &search.limit) {
+        by if by.is_empty() => by,
+        by => format!(" that was recorded{by}"),
+    };
     let what =
         format!("no container or service{of} has `{text}` as its id, the start of its id, or its name");
     let what = match search.verified {
@@ -118,7 +125,7 @@ pub fn absent(text: &str, wanted: Option<&str>, search: &Search) -> CliError {
         Some(gaps) => format!("{what}; {gaps}"),
         None => what,
     };
-    let what = match search.nameless.len() {
+    let what = match search.nameless {
         0 => what,
         count => format!(
             "{what}; it may be the name of one of {count} objects whose events were shortened and say none"

@@ -240,9 +240,10 @@ pub async fn events(reader: &Reader<'_>, gathered: &Gathered, period: Interval) 
     let mut found = Vec::new();
     for container in &gathered.containers {
         let history = reader.history(&container.recording().log()).await?;
-        let events = history.events.into_iter();
+        let events = history.into_iter().flat_map(|history| history.events);
         found.extend(events.filter(|event| period.contains(event.time_nano)));
     }
+    found.retain(|event| reader.budget().admits(&event.actor));
     found.sort_by_key(|event| (event.height, event.index));
     let terminal = Terminal::stdout();
     let view = EventView::new(Lines::Ledger, session.voters(), terminal);

@@ -1,0 +1,59 @@
+//! Keeps only the newest gaps of each actor. A collector can record millions, and readers name three.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use std::collections::BTreeMap;
+
+/// How many gaps of each actor a reader keeps. A reader that has so many must assume that there are more.
+pub const GAPS_OF_ACTOR: usize = 100;
+
+/// Height and index of an event.
+type Place = (u64, u32);
+
+/// See the module. One actor's gaps never push out another's.
+#[derive(Debug, BorshSerialize, BorshDeserialize)]
+pub struct NewestGaps<T>(BTreeMap<String, BTreeMap<Place, T>>);
+
+impl<T> Default for NewestGaps<T> {
+    fn default() -> Self {
+        Self(BTreeMap::new())
+    }
+}
+
+impl<T> NewestGaps<T> {
+    /// Adds a gap with its height and index. Gaps may come in any order.
+    pub fn add(&mut self, actor: &str, place: Place, gap: T) {
+        let gaps = self.0.entry(actor.to_owned()).or_default();
+        gaps.insert(place, gap);
+        if gaps.len() > GAPS_OF_ACTOR {
+            gaps.pop_first();
+        }
+    }
+
+    /// Adds all of `other`.
+    pub fn append(&mut self, other: Self) {
+        for (actor, gaps) in other.0 {
+            gaps.into_iter()
+                .for_each(|(place, gap)| self.add(&actor, place, gap));
+        }
+    }
+
+    /// The gaps, actor by actor.
+    pub fn into_vec(self) -> Vec<T> {
+        self.0.into_values().flat_map(BTreeMap::into_values).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_gaps_of_one_actor_push_out_only_its_own_older_ones() {
+        let mut gaps = NewestGaps::default();
+        gaps.add("honest", (0, 0), 0);
+        (1..=1000)
+            .rev()
+            .for_each(|height| gaps.add("liar", (height, 0), height));
+        assert_eq!(gaps.into_vec(), Vec::from_iter([0].into_iter().chain(901..=1000)));
+    }
+}
