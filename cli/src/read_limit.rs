@@ -41,11 +41,14 @@ fn size_in_words(bytes: u64) -> String {
     )
 }
 
-/// Checks that the read limit does not exclude the actor or collector that a command asks for.
+/// Checks the actors that the read limit names. `wanted` is the actor or collector that the command asks for.
 ///
 /// # Errors
-/// It does.
-pub fn check_not_excluded(session: &Session, wanted: Option<&str>) -> Result<(), CliError> {
+/// The network never had one of them, or the limit excludes the one that is wanted.
+pub fn check_actors(session: &Session, wanted: Option<&str>) -> Result<(), CliError> {
+    for actor in session.read_limit().actors() {
+        session.check_actor("--read-limit", actor)?;
+    }
     let actor = wanted.and_then(|wanted| wanted.split('/').next());
     match actor.filter(|actor| session.read_limit().of(actor) == 0) {
         None => Ok(()),
@@ -98,7 +101,7 @@ pub fn check_complete(budget: &Budget) -> Result<(), CliError> {
             Vec::from_iter(exceeded.iter().map(reason)).join("; ")
         ),
         format!(
-            "allow more with `--read-limit {actor}={more}GiB`, or do without it with `--read-limit {actor}=0`"
+            "allow more with `--read-limit {actor}={more}GiB`, or do without an actor that you distrust: `--read-limit ACTOR=0`"
         ),
     ))
 }

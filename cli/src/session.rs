@@ -191,6 +191,21 @@ impl Session {
         e2l_reader::actors_of(&self.anchor)
     }
 
+    /// Checks the actor that an option names. Ask for [`current_config`](Self::current_config) first.
+    ///
+    /// # Errors
+    /// The network never had that actor.
+    pub fn check_actor(&self, option: &str, actor: &str) -> CliResult<()> {
+        let actors = self.actors();
+        if actors.contains(actor) {
+            return Ok(());
+        }
+        Err(CliError::usage(
+            format!("{option}: `{actor}` was never an actor of this network"),
+            format!("name one of: {}", Vec::from_iter(actors).join(", ")),
+        ))
+    }
+
     /// A client of the peers that vote now, where they are now. [`client`](Self::client) knows those of the genesis: enough to
     /// learn the others, and too few to ask all of them.
     ///

@@ -14,9 +14,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// What each collector costs. That is more than its memory, because its history takes a request of its own.
 pub(crate) const COLLECTOR: u64 = 32 << 10;
-/// What an actor pays if its mention of an id makes the reader keep another actor's container. That is several times a usual container's
-/// memory, so an actor that does this on purpose reaches its limit before its victim.
-pub(crate) const FOREIGN_CONTAINER: u64 = 16 << 10;
 /// What an entry of a list or a map costs, without its texts.
 pub(crate) const ENTRY: u64 = 192;
 
@@ -35,7 +32,7 @@ pub struct ReadLimit {
 }
 
 impl Default for ReadLimit {
-    /// 512 MiB. That is enough for about 200,000 containers a day.
+    /// 512 MiB. That is enough for about 300,000 containers a day.
     fn default() -> Self {
         Self::NONE.usually(512 << 20)
     }

@@ -3,6 +3,7 @@
 use crate::console::{Console, listen, serve};
 use crate::error::CliResult;
 use crate::output::{Style, Terminal};
+use crate::read_limit;
 use crate::say;
 use crate::session::Session;
 
@@ -25,6 +26,7 @@ pub async fn run(session: &Session, args: &ConsoleArgs) -> CliResult<()> {
     // Better now than on the page: who cannot be reached, and what is not proven.
     session.current_config().await?;
     session.last_checkpoint()?;
+    read_limit::check_actors(session, None)?;
     let listener = listen(args.port).await?;
     let console = Console::new(session.clone(), &listener, !args.api_only)?;
     let address = Terminal::stderr().paint(Style::Accent, &console.address());

@@ -10,7 +10,7 @@ pub use manifest::{Manifest, ManifestKind};
 
 use crate::collector_name::collector_name;
 use crate::commands::events::moment;
-use crate::commands::usage::check_actors;
+use crate::commands::usage::check_recorded_by;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::output::stamp;
@@ -92,7 +92,7 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
         ));
     }
     session.current_config().await?;
-    check_actors(session, args.recorded_by.as_deref())?;
+    check_recorded_by(session, args.recorded_by.as_deref())?;
     let directory = args.out.join(args.what.as_str());
     std::fs::create_dir_all(&directory).map_err(|error| CliError::file("create", &directory, &error))?;
     let _lock = lock(&directory)?;

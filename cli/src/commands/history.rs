@@ -12,7 +12,7 @@ use crate::events_contract::events_contract;
 use crate::history_read::{History, Reader, WholeLog};
 use crate::output::{Format, Listing, sanitise, stamp};
 use crate::proof_file::ProofFile;
-use crate::read_limit::{self, check_not_excluded};
+use crate::read_limit;
 use crate::session::Session;
 use crate::swarm_check::swarm_check;
 use compare::compare;
@@ -58,7 +58,7 @@ pub struct HistoryArgs {
 /// Nothing of that name is on the ledger, or several are; the answer is incomplete; no peer answers.
 pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
     let chaincode = chaincode(session, args).await?;
-    check_not_excluded(session, args.collector.as_deref())?;
+    read_limit::check_actors(session, args.collector.as_deref())?;
     let mut reader = Reader::new(session, &chaincode, !args.no_verify);
     if args.out.is_some() {
         reader = reader.with_all_proofs();

@@ -9,14 +9,14 @@ use crate::error::{CliError, CliResult};
 use crate::history_read::Reader;
 use crate::output::{sanitise, stamp};
 use crate::progress;
-use crate::read_limit::{self, check_not_excluded};
+use crate::read_limit;
 use crate::session::Session;
 use crate::shelf::CacheShelf;
 use crate::unix_now_nano;
 use e2l_client::Verifier;
 use e2l_reader::{
     Budget, EVENTS_CONTRACT, End, Filter, Gathered, Gatherer, Interval, Key, Question, Recorder, Shelf,
-    line_object, run_object,
+    line_object, run_fields, run_object,
 };
 use period::{PeriodArgs, today};
 use serde_json::Value;
@@ -27,6 +27,8 @@ use std::time::Duration;
 pub use period::month;
 pub use show::reasons;
 
+/// Bytes of memory that a field of a JSON object takes, without its texts.
+const JSON_FIELD: usize = 128;
 /// Most notes of one kind about one actor's collectors.
 const NOTES_OF_ACTOR: usize = 20;
 
@@ -73,27 +75,14 @@ pub struct UsageArgs {
     no_verify: bool,
 }
 
-/// Checks the actors that `--recorded-by` and `--read-limit` name.
+/// Checks the actors that `--recorded-by` and the read limit name.
 ///
 /// # Errors
-/// The network never had such an actor, or one option excludes the actor that the other one asks for.
-pub fn check_actors(session: &Session, recorded_by: Option<&str>) -> CliResult<()> {
-    let (actors, limit) = (session.actors(), session.read_limit());
-    let recorded_by = recorded_by.map(|name| name.split('/').next().unwrap_or(name));
-    check_not_excluded(session, recorded_by)?;
-    let limited = limit.actors().map(|actor| ("--read-limit", actor));
-    let mut named = recorded_by
-        .map(|actor| ("--recorded-by", actor))
-        .into_iter()
-        .chain(limited);
-    let Some((option, actor)) = named.find(|(_, actor)| !actors.contains(*actor)) else {
-        return Ok(());
-    };
-    let known: Vec<&str> = actors.iter().map(String::as_str).collect();
-    Err(CliError::usage(
-        format!("{option}: `{actor}` was never an actor of this network"),
-        format!("name one of: {}", known.join(", ")),
-    ))
+/// As [`read_limit::check_actors`]; the network never had the actor of `--recorded-by`.
+pub fn check_recorded_by(session: &Session, recorded_by: Option<&str>) -> CliResult<()> {
+    read_limit::check_actors(session, recorded_by)?;
+    let actor = recorded_by.and_then(|name| name.split('/').next());
+    actor.map_or(Ok(()), |actor| session.check_actor("--recorded-by", actor))
 }
 
 /// Runs the command.
@@ -104,7 +93,7 @@ pub fn check_actors(session: &Session, recorded_by: Option<&str>) -> CliResult<(
 pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
     let period = args.period.read(unix_now_nano())?;
     session.current_config().await?;
-    check_actors(session, args.recorded_by.as_deref())?;
+    check_recorded_by(session, args.recorded_by.as_deref())?;
     let by = match (&args.by, &args.of) {
         (Some(by), _) => by,
         (None, Some(filter)) => &filter.key,
@@ -218,10 +207,16 @@ pub async fn objects(
     for container in &gathered.containers {
         let watch = gathered.watch(container);
         let runs = gathered.life(container).runs.into_iter();
-        found.extend(
-            runs.filter(|run| run.is_within(period))
-                .map(|run| run_object(container, watch, &run)),
-        );
+        for run in runs.filter(|run| run.is_within(period)) {
+            let object = run_object(container, watch, &run);
+            // Each object repeats all labels of its container, and the answer is made in memory.
+            let labels = object["labels"].as_object().map_or(0, |labels| labels.len());
+            let size = 2 * object.to_string().len() + JSON_FIELD * (run_fields().len() + labels);
+            if budget.charge(&container.recorder.actor, size as u64).is_err() {
+                read_limit::check_complete(&budget)?;
+            }
+            found.push(object);
+        }
     }
     Ok(found)
 }

@@ -6,7 +6,8 @@ use crate::output::style::Terminal;
 use crate::output::table::Table;
 use crate::output::text::sanitise_json;
 use serde::{Deserialize, Serialize};
-use std::io::Write;
+use std::borrow::Borrow;
+use std::io::{BufWriter, Write};
 
 /// How results are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum, Serialize, Deserialize)]
@@ -57,17 +58,7 @@ impl<T: Serialize> Listing<'_, T> {
     /// # Errors
     /// Standard output cannot be written.
     pub fn print(&self, format: Format) -> CliResult<()> {
-        let text = match format {
-            Format::Table => self.table.render(Terminal::stdout()),
-            Format::Json => json(&self.items, true)?,
-            Format::Jsonl => self
-                .items
-                .iter()
-                .map(|item| json(item, false))
-                .collect::<CliResult<_>>()?,
-            Format::Csv => self.csv()?,
-        };
-        Ok(std::io::stdout().write_all(text.as_bytes())?)
+        print_list(format, self.columns, self.items, || &self.table)
     }
 
     /// Writes the only object there is; as JSON it is not put in a list.
@@ -80,15 +71,52 @@ impl<T: Serialize> Listing<'_, T> {
             _ => self.print(format),
         }
     }
+}
 
-    fn csv(&self) -> CliResult<String> {
-        let mut text = csv_header(self.columns);
-        for item in self.items {
-            let object = serde_json::to_value(item).map_err(unwritable)?;
-            text.push_str(&csv_row(self.columns, &object));
+/// Writes a list to standard output, as [`Listing`] does. Objects are made and written one by one, and the table only if it is wanted.
+///
+/// # Errors
+/// Standard output cannot be written.
+pub fn print_list<T: Borrow<Table>>(
+    format: Format,
+    columns: &[&str],
+    items: impl IntoIterator<Item: Serialize>,
+    table: impl FnOnce() -> T,
+) -> CliResult<()> {
+    let mut out = BufWriter::new(std::io::stdout().lock());
+    match format {
+        Format::Table => {
+            for line in table().borrow().lines(Terminal::stdout()) {
+                out.write_all(line.as_bytes())?;
+            }
         }
-        Ok(text)
+        Format::Json => write_json_list(&mut out, items)?,
+        Format::Jsonl => {
+            for item in items {
+                out.write_all(json(&item, false)?.as_bytes())?;
+            }
+        }
+        Format::Csv => {
+            out.write_all(csv_header(columns).as_bytes())?;
+            for item in items {
+                let object = serde_json::to_value(item).map_err(unwritable)?;
+                out.write_all(csv_row(columns, &object).as_bytes())?;
+            }
+        }
     }
+    Ok(out.flush()?)
+}
+
+fn write_json_list(out: &mut impl Write, items: impl IntoIterator<Item: Serialize>) -> CliResult<()> {
+    let mut is_empty = true;
+    for item in items {
+        out.write_all(if is_empty { b"[" } else { b"," })?;
+        for line in json(&item, true)?.lines() {
+            write!(out, "\n  {line}")?;
+        }
+        is_empty = false;
+    }
+    Ok(out.write_all(if is_empty { b"[]\n" } else { b"\n]\n" })?)
 }
 
 fn json<T: Serialize + ?Sized>(item: &T, pretty: bool) -> CliResult<String> {
@@ -105,4 +133,19 @@ fn unwritable(error: serde_json::Error) -> CliError {
         format!("cannot write the result as JSON: {error}"),
         "use `-o table`, and report this as a defect",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_list_that_is_written_item_by_item_looks_like_one_written_whole() {
+        for items in [vec![], vec![json!({ "a": [1, "x\ny"] }), json!(2), json!({})]] {
+            let mut written = Vec::new();
+            write_json_list(&mut written, &items).unwrap();
+            assert_eq!(String::from_utf8(written).unwrap(), json(&items, true).unwrap());
+        }
+    }
 }

@@ -9,7 +9,7 @@ mod table;
 mod text;
 
 pub use csv::{csv_header, csv_row};
-pub use format::{Format, Listing};
+pub use format::{Format, Listing, print_list};
 pub use moment::{
     clock, from_local, parse_duration, parse_moment, parse_moment_in, short_stamp, span, stamp, to_local,
 };

@@ -112,12 +112,13 @@ impl Table {
 
     /// Title line and rows, each ended by a newline.
     pub fn render(&self, terminal: Terminal) -> String {
+        self.lines(terminal).collect()
+    }
+
+    /// The same, line by line.
+    pub fn lines(&self, terminal: Terminal) -> impl Iterator<Item = String> {
         let layout = Layout::new(&self.columns, &self.rows, terminal);
-        let mut text = layout.title();
-        for row in &self.rows {
-            text.push_str(&layout.line(row));
-        }
-        text
+        std::iter::once(layout.title()).chain(self.rows.iter().map(move |row| layout.line(row)))
     }
 }
 

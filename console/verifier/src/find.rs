@@ -7,7 +7,8 @@ use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::{Index, Recording, of_day, recorded};
 use e2l_ledger::event::{Subject, is_probe};
 use e2l_reader::{
-    EVENTS_CONTRACT, EventRecord, Histories, ReadLimit, SwarmCheck, SwarmLog, Unproven, actors_of, is_image,
+    EVENTS_CONTRACT, EventRecord, Histories, ReadLimit, SwarmCheck, SwarmLog, Unproven, actors_of,
+    decoded_size, is_image,
 };
 use futures::future::try_join_all;
 use serde_json::{Value, json};
@@ -54,14 +55,29 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
     let mut check = SwarmCheck::new(Read(desk), desk.budget.limit().clone());
     for log in logs {
         let read = desk.verifier.newest_of_log(EVENTS_CONTRACT, &log, NEWEST).await?;
+        let actor = Recording::of_log(&log).map_or("", Recording::actor);
+        // The events are decoded here, written as JSON, and decoded again by the page.
+        let size: u64 = read
+            .entries
+            .iter()
+            .map(|entry| 3 * decoded_size(&entry.value))
+            .sum();
+        if desk.budget.charge(actor, size).is_err() {
+            continue;
+        }
         let events = read.events(desk.verifier.anchor());
         let mut events = events.map_err(|why| Failure::NoAnswer(why.to_string()))?;
         check.mark_history(&mut events).await?;
-        recordings.push(json!({
-            "by": Recording::of_log(&log).map(Recording::recorder), "events": events,
-            "older": read.entries.first().map_or(0, |first| first.position),
-        }));
+        recordings.push((
+            actor.to_owned(),
+            json!({
+                "by": Recording::of_log(&log).map(Recording::recorder), "events": events,
+                "older": read.entries.first().map_or(0, |first| first.position),
+            }),
+        ));
     }
+    recordings.retain(|(actor, _)| desk.budget.admits(actor));
+    let recordings = Vec::from_iter(recordings.into_iter().map(|(_, recording)| recording));
     Ok(
         json!({ "id": id, "kind": subject.kind(), "is_partial": !desk.budget.left_out().is_empty(),
         "more": all - recordings.len(), "recordings": recordings }),

@@ -45,7 +45,12 @@ pub fn add(usage: &mut Usage, by: &Key, recordings: Vec<Told<'_>>) {
             // Either may be right.
             life.doubt_all(&other.recorder.to_string());
             others_life.doubt_all(&first.recorder.to_string());
-            usage.add(another, &other.recorder.actor, &others_life, others_watch);
+            usage.add(
+                &by.of(other, others_watch),
+                &other.recorder.actor,
+                &others_life,
+                others_watch,
+            );
         }
     }
     usage.add(&by.of(first, watch), &first.recorder.actor, &life, watch);

@@ -134,6 +134,11 @@ impl Container {
         self.deciding.get(at(time.from)..at(time.to)).unwrap_or_default()
     }
 
+    /// How many runs its events tell.
+    pub(super) fn run_count(&self) -> u64 {
+        self.told.run_count()
+    }
+
     /// See [`LifeEvents::doubtful_times`].
     pub(super) fn doubtful_times(&self) -> Vec<Interval> {
         self.told.doubtful_times()

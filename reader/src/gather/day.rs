@@ -2,7 +2,7 @@
 
 use super::recorder::Recorder;
 use super::told::Told;
-use crate::budget::{COLLECTOR, Costs, ENTRY, FOREIGN_CONTAINER};
+use crate::budget::{COLLECTOR, ENTRY};
 use crate::usage::{Interval, inventory};
 use crate::verify::{Summary, Unproven};
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -74,7 +74,7 @@ impl Summary for DayRecord {
 
 impl DayRecord {
     /// Keeps only some collectors, and what they have recorded.
-    fn retain(&mut self, counts: impl Fn(&Recorder) -> bool) {
+    pub fn retain(&mut self, counts: impl Fn(&Recorder) -> bool) {
         let mut unused = 0..;
         let numbers = self
             .recorders
@@ -90,42 +90,6 @@ impl DayRecord {
             .filter_map(|(old, id)| Some((new_number(old)?, id)))
             .collect();
         (self.places, self.numbers) = Default::default();
-    }
-
-    /// Keeps what some actors have recorded. Of other actors it keeps only recordings of containers that these have not seen removed.
-    /// Returns what each of these actors must pay for such recordings.
-    pub fn keep_for(&mut self, actors: &BTreeSet<String>) -> Costs {
-        let recorders = self.recorders.clone();
-        let own_actor = |number: u32| {
-            recorders
-                .get(number as usize)
-                .map(|one| &one.actor)
-                .filter(|actor| actors.contains(*actor))
-        };
-        self.present.retain(|(number, _)| own_actor(*number).is_some());
-        let unremoved = self
-            .told
-            .iter()
-            .filter(|told| !told.is_removed)
-            .map(|told| (told.recorder, &told.id));
-        let open = unremoved.chain(self.present.iter().map(|(number, id)| (*number, id)));
-        let open: HashMap<String, &String> = open
-            .filter_map(|(number, id)| own_actor(number).map(|actor| (id.clone(), actor)))
-            .collect();
-        let (mut others, mut shared) = (BTreeSet::new(), BTreeSet::new());
-        self.told.retain(|told| {
-            let is_own = own_actor(told.recorder).is_some();
-            let keeper = open.get_key_value(&told.id).filter(|_| !is_own);
-            shared.extend(keeper);
-            others.extend(keeper.and(recorders.get(told.recorder as usize)));
-            is_own || keeper.is_some()
-        });
-        self.retain(|recorder| actors.contains(&recorder.actor) || others.contains(recorder));
-        let mut costs = Costs::default();
-        for (_, actor) in shared {
-            costs.add(actor, FOREIGN_CONTAINER);
-        }
-        costs
     }
 
     fn number_of(&mut self, sender: &Member) -> u32 {

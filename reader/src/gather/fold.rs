@@ -8,9 +8,10 @@ use super::container::Container;
 use super::day::DayRecord;
 use super::key::{Filter, Key};
 use super::told::Told;
-use crate::budget::{Costs, ENTRY, FOREIGN_CONTAINER};
-use crate::usage::{Host, Interval, Life, Usage, Watch};
+use crate::budget::{Costs, ENTRY};
+use crate::usage::{Interval, Life, Usage, Watch};
 use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::{Digest, Domain};
 use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::sync::Arc;
@@ -36,67 +37,37 @@ impl fmt::Display for Sum<'_> {
     }
 }
 
-/// What a collector says of itself, as far as the totals of a day depend on it.
-#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-struct Basis {
-    /// What its host is called now: containers may be added up by it.
-    host: Option<String>,
-    /// What that was on the day.
-    hosts: Vec<Host>,
-    first: Option<i64>,
-    gaps: Vec<(Interval, String)>,
-}
-
-impl Basis {
-    fn of(watch: &Watch, day: Interval) -> Self {
-        let gaps = watch.gaps().iter();
-        Self {
-            host: watch.host().name.clone(),
-            hosts: std::iter::once(watch.host_at(day.from))
-                .chain(
-                    watch
-                        .hosts()
-                        .iter()
-                        .filter(|(since, _)| day.contains(*since))
-                        .map(|(_, host)| host),
-                )
-                .cloned()
-                .collect(),
-            first: watch.first_word(),
-            gaps: gaps
-                .filter(|(time, _)| time.common(day).is_some())
-                .cloned()
-                .collect(),
-        }
-    }
+/// The digest of what a collector says of itself, as far as the totals of a day depend on it. A gap can span any number of days, so a
+/// copy of all this would fill the shelf.
+fn basis(watch: &Watch, day: Interval) -> Digest {
+    let changes = watch.hosts().iter().filter(|(since, _)| day.contains(*since));
+    let hosts = Vec::from_iter(
+        [watch.host_at(day.from)]
+            .into_iter()
+            .chain(changes.map(|(_, host)| host)),
+    );
+    let gaps = Vec::from_iter(watch.gaps().iter().filter(|(time, _)| time.common(day).is_some()));
+    // Containers may be added up by what the host is called now.
+    let basis = (&watch.host().name, hosts, watch.first_word(), gaps);
+    // Writing to memory cannot fail.
+    Domain::Value.hash(&borsh::to_vec(&basis).unwrap_or_default())
 }
 
 /// See the module.
 #[derive(Debug, Clone, BorshSerialize, BorshDeserialize)]
 pub struct FoldedDay {
     /// What the totals depend on, for each collector in the order of `rest`.
-    basis: Vec<Basis>,
+    basis: Vec<Digest>,
     /// Totals of the containers that were added up.
     pub usage: Usage,
-    /// These containers, ascending.
-    pub folded: Vec<Folded>,
+    /// The first 64 bits of their ids, ascending.
+    pub folded: Vec<u64>,
     /// How many of those that count had several recordings.
     pub doubled: u64,
     /// What `folded` and the runs in `usage` take of each actor's budget.
     pub costs: Costs,
     /// All others.
     pub rest: DayRecord,
-}
-
-/// What is remembered of a container that was added up, to notice if another day mentions it too.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
-pub struct Folded {
-    /// The first 64 bits of its id.
-    pub number: u64,
-    /// Height at which its first recording begins.
-    pub height: u64,
-    /// The collector of that recording, by number.
-    pub recorder: u32,
 }
 
 /// The first 64 bits of a container's id. `None` for containerd, whose ids are names.
@@ -141,7 +112,7 @@ impl FoldedDay {
     ) -> Self {
         let told = std::mem::take(&mut record.told);
         let mut folded = Self {
-            basis: watches.iter().map(|watch| Basis::of(watch, day)).collect(),
+            basis: watches.iter().map(|watch| basis(watch, day)).collect(),
             usage: Usage::within(period),
             folded: Vec::new(),
             doubled: 0,
@@ -155,21 +126,12 @@ impl FoldedDay {
         let mut gone = BTreeSet::new();
         for (id, recordings) in recordings {
             let number = number_of(&id).filter(|number| !apart.contains(number));
-            // The recordings are in the order of the ledger.
-            match number.zip(recordings.first()) {
-                Some((number, first)) if folded.fold(&recordings, day, watches, sum) => {
+            match number {
+                Some(number) if folded.fold(&recordings, day, watches, sum) => {
                     gone.extend(recordings.iter().map(|told| (told.recorder, id.clone())));
-                    folded.folded.push(Folded {
-                        number,
-                        height: first.begun.0,
-                        recorder: first.recorder,
-                    });
+                    folded.folded.push(number);
                 }
-                Some(_) => {
-                    folded.charge_later_actors(&recordings, day, watches);
-                    folded.rest.told.extend(recordings);
-                }
-                None => folded.rest.told.extend(recordings),
+                _ => folded.rest.told.extend(recordings),
             }
         }
         folded.folded.sort_unstable();
@@ -201,23 +163,6 @@ impl FoldedDay {
         (is_within && is_known && life.runs_with_gaps.is_empty()).then_some((container, life, watch))
     }
 
-    /// Charges other actors whose recordings keep a container from being added up, if its first recording is whole.
-    fn charge_later_actors(&mut self, recordings: &[Told], day: Interval, watches: &[Arc<Watch>]) {
-        let [first, _, ..] = recordings else { return };
-        let Some((first, ..)) = self.whole(first, day, watches) else {
-            return;
-        };
-        let broken = recordings
-            .iter()
-            .filter(|told| self.whole(told, day, watches).is_none());
-        let actors: BTreeSet<&String> = broken
-            .filter_map(|told| Some(&self.rest.recorder(told.recorder)?.actor))
-            .collect();
-        for actor in actors.into_iter().filter(|actor| **actor != first.recorder.actor) {
-            self.costs.add(actor, FOREIGN_CONTAINER);
-        }
-    }
-
     /// Adds one container, if all its recordings are whole.
     fn fold(&mut self, recordings: &[Told], day: Interval, watches: &[Arc<Watch>], sum: Sum<'_>) -> bool {
         let whole = recordings.iter().map(|told| self.whole(told, day, watches));
@@ -227,7 +172,7 @@ impl FoldedDay {
         for (place, (container, life, _)) in whole.iter().enumerate() {
             // A further recording may be named as contradicting the first.
             let fixed = if place == 0 {
-                size_of::<Folded>() as u64
+                size_of::<u64>() as u64
             } else {
                 ENTRY / 2
             };
@@ -249,12 +194,12 @@ impl FoldedDay {
     pub fn has_any_of(&self, numbers: &BTreeSet<u64>) -> bool {
         numbers
             .iter()
-            .any(|number| self.folded.binary_search_by_key(number, |one| one.number).is_ok())
+            .any(|number| self.folded.binary_search(number).is_ok())
     }
 
     /// Whether it would be the same with what collectors say of themselves now.
     pub fn rests_on(&self, watches: &[Arc<Watch>], day: Interval) -> bool {
-        let now = watches.iter().map(|watch| Basis::of(watch, day));
-        self.basis.len() == watches.len() && self.basis.iter().cloned().eq(now)
+        let now = watches.iter().map(|watch| basis(watch, day));
+        self.basis.iter().copied().eq(now)
     }
 }

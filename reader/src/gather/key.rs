@@ -49,9 +49,14 @@ impl Key {
         })
     }
 
-    /// What a container belongs to; a dash for nothing.
+    /// What a container belongs to; a dash for nothing. A text of more than 512 bytes is shortened.
     pub fn of(&self, container: &Container, watch: &Watch) -> String {
-        self.value(container, watch).unwrap_or("-").to_owned()
+        let value = self.value(container, watch).unwrap_or("-");
+        match self {
+            // These are shortened already.
+            Self::Container | Self::Host => value.to_owned(),
+            _ => shortened(value).into_owned(),
+        }
     }
 
     /// What a container belongs to from its creation to its end, as its engine tells it; `None` where that can change, or is not told.

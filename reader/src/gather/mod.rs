@@ -47,6 +47,9 @@ use std::sync::{Arc, PoisonError};
 /// The usual name of the contract that keeps events.
 pub const EVENTS_CONTRACT: &str = "eventdb";
 
+/// Bytes of memory that a run takes as a row of a table.
+const ROW: u64 = 512;
+
 /// What is asked.
 #[derive(Debug, Clone, Copy)]
 pub struct Question<'a> {
@@ -262,9 +265,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
                 watch.is_some_and(|watch| filter.holds(container, watch))
             });
         }
-        if question.sum_by.is_some() {
-            self.charge_reasons(&containers, &watches)?;
-        }
+        self.charge_output(&containers, &watches, question)?;
         let (containers, others) = compared::split(containers);
         let as_of = self.as_of();
         Ok(Gathered {
@@ -279,20 +280,25 @@ impl<'a, S: Source> Gatherer<'a, S> {
         })
     }
 
-    /// Charges what the reasons of gaps will take: each container may get a line of its own that repeats them.
-    fn charge_reasons(
+    /// Charges what showing the containers will take. Each may get a line of usage that repeats the reasons of its collector's gaps.
+    /// Without a sum, each run may get a row.
+    fn charge_output(
         &self,
         containers: &[Container],
         watches: &BTreeMap<Recorder, Arc<Watch>>,
+        question: Question<'_>,
     ) -> Result<(), Unproven> {
-        let sizes = BTreeMap::from_iter(
+        let reasons = BTreeMap::from_iter(
             watches
                 .iter()
                 .map(|(recorder, watch)| (recorder, watch.reasons_size())),
         );
-        containers.iter().try_for_each(|Container { recorder, .. }| {
-            self.budget
-                .charge(&recorder.actor, sizes.get(recorder).copied().unwrap_or_default())
+        containers.iter().try_for_each(|container| {
+            let size = match question.sum_by {
+                Some(_) => reasons.get(&container.recorder).copied().unwrap_or_default(),
+                None => ROW * container.run_count(),
+            };
+            self.budget.charge(&container.recorder.actor, size)
         })
     }
 

@@ -30,16 +30,17 @@ impl<S: Source> Gatherer<'_, S> {
         let last = Day::of(period.to.saturating_sub(1));
         let mut days = self.days_with_events().await?;
         let next = Some(Day::of(time_of(last).to)).filter(|next| days.contains(next));
-        let reported_later = match next {
+        let mut reported_later = match next {
             Some(next) => self.started_before(next, period.to).await?,
             None => Vec::new(),
         };
+        reported_later.retain(|(recorder, _)| self.counts(recorder, question));
         days.retain(|day| *day <= last);
         // If that day has no events, start at the last earlier day that has some.
         let first = days.range(..=first).next_back().copied().unwrap_or(first);
         let mut wanted: BTreeMap<Day, ReadFor> = days.range(first..).map(|day| (*day, None)).collect();
-        // For a silent collector, also read the last days on which it reported. Of other actors only the containers that it had
-        // open are kept of those days, so that it cannot use up their budgets.
+        // For a silent collector, also read the last days on which it reported. Only its own actor's events of those days are kept, so
+        // that it cannot use up another actor's budget.
         let collectors = self.collectors(|one| self.counts(one, question)).await?;
         for (collector, watch) in collectors.iter().zip(self.own_words(&collectors).await?) {
             let spoke = watch.last_day(Day::of(period.from)).filter(|day| *day < first);
@@ -58,7 +59,7 @@ impl<S: Source> Gatherer<'_, S> {
             for (recorder, id) in &reported_later {
                 seen.lacks_events(recorder.clone(), id.clone());
             }
-            let again = seen.several_days(&self.budget)?;
+            let again = seen.several_days();
             if again.is_empty() {
                 return Ok(seen);
             }
@@ -221,11 +222,8 @@ impl<S: Source> Gatherer<'_, S> {
             .await?;
         self.saw(&block);
         if let Some(actors) = read_for {
-            self.budget.charge_all(&read.summary.keep_for(actors))?;
-            // An actor that is not needed on this day may have any amount there.
-            let needed =
-                BTreeSet::from_iter(read.summary.recorders.iter().map(|one| &one.actor).chain(actors));
-            read.costs.retain(|actor| needed.contains(actor));
+            read.summary.retain(|one| actors.contains(&one.actor));
+            read.costs.retain(|actor| actors.contains(actor));
         }
         read.fit_into(&self.budget);
         read.summary.head = head;

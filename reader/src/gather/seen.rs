@@ -1,10 +1,10 @@
 //! What several days tell, put together.
 
 use super::container::Container;
-use super::fold::{Folded, FoldedDay, number_of};
+use super::fold::{FoldedDay, number_of};
 use super::recorder::Recorder;
 use super::told::Told;
-use crate::budget::{Budget, COLLECTOR, Costs, ENTRY, FOREIGN_CONTAINER};
+use crate::budget::{Budget, COLLECTOR, Costs, ENTRY};
 use crate::usage::{Interval, Usage};
 use crate::verify::Unproven;
 use std::collections::btree_map::Entry;
@@ -21,10 +21,8 @@ pub struct Seen {
     pub recorders: BTreeSet<Recorder>,
     /// Totals of the containers that were added up day by day.
     pub sum: Usage,
-    /// These containers. Their collectors' numbers are places in `actors`.
-    folded: Vec<Folded>,
-    /// The actors that have recorded them.
-    actors: Vec<String>,
+    /// The first 64 bits of their ids.
+    folded: Vec<u64>,
     /// How many of them had several recordings.
     pub doubled: u64,
     /// What all this takes of each actor's budget.
@@ -39,7 +37,6 @@ impl Seen {
             recorders: BTreeSet::new(),
             sum: Usage::within(period),
             folded: Vec::new(),
-            actors: Vec::new(),
             doubled: 0,
             costs: Costs::default(),
         }
@@ -69,7 +66,7 @@ impl Seen {
             self.costs.add(actor, GROUP + group.len() as u64);
         }
         self.sum.append(day.usage);
-        self.note_folded(day.folded, &day.rest.recorders);
+        self.folded.extend(day.folded);
         self.doubled += day.doubled;
         for (actor, bytes) in day.costs.iter() {
             self.costs.add(actor, bytes);
@@ -97,23 +94,6 @@ impl Seen {
             .try_for_each(|(actor, bytes)| budget.check(actor, bytes))
     }
 
-    /// Remembers the containers that a day has added up. `recorders` are that day's collectors.
-    fn note_folded(&mut self, folded: Vec<Folded>, recorders: &[Recorder]) {
-        let mut place_of = |actor: &String| {
-            let known = self.actors.iter().position(|known| known == actor);
-            let place = known.unwrap_or_else(|| {
-                self.actors.push(actor.clone());
-                self.actors.len() - 1
-            });
-            u32::try_from(place).unwrap_or(u32::MAX)
-        };
-        let places: Vec<u32> = recorders.iter().map(|one| place_of(&one.actor)).collect();
-        self.folded.extend(folded.into_iter().map(|one| Folded {
-            recorder: places.get(one.recorder as usize).copied().unwrap_or(u32::MAX),
-            ..one
-        }));
-    }
-
     /// Adds a day's events to their container. Returns by how many bytes it has grown.
     fn note_events(&mut self, recorder: &Recorder, told: &Told) -> u64 {
         let key = (recorder.clone(), told.id.clone());
@@ -132,44 +112,14 @@ impl Seen {
         &self.costs
     }
 
-    /// Containers that were added up for one day although another day mentions them too, by the first 64 bits of their ids. They must be
-    /// kept whole. Each actor that mentions such a container after another actor has recorded it pays for that.
-    ///
-    /// # Errors
-    /// An actor has reached its limit.
-    pub fn several_days(&mut self, budget: &Budget) -> Result<BTreeSet<u64>, Unproven> {
+    /// Containers that were added up for one day although another day mentions them too, by the first 64 bits of their ids.
+    pub fn several_days(&mut self) -> BTreeSet<u64> {
         self.folded.sort_unstable();
-        let mention = |one: &Folded| Some((one.height, self.actors.get(one.recorder as usize)?.as_str()));
-        // Height and actor of each mention.
-        let mut shared: BTreeMap<u64, BTreeSet<(u64, &str)>> = BTreeMap::new();
-        for same in self.folded.chunk_by(|one, next| one.number == next.number) {
-            if let [first, _, ..] = same {
-                shared.insert(first.number, same.iter().filter_map(mention).collect());
-            }
-        }
-        for ((recorder, id), container) in &self.containers {
-            let place = number_of(id)
-                .and_then(|number| self.folded.binary_search_by_key(&number, |one| one.number).ok());
-            if let Some(folded) = place.and_then(|place| self.folded.get(place)) {
-                let height = container
-                    .as_ref()
-                    .map_or(u64::MAX, |container| container.begun().0);
-                let mentions = shared.entry(folded.number).or_default();
-                mentions.extend(
-                    mention(folded)
-                        .into_iter()
-                        .chain([(height, recorder.actor.as_str())]),
-                );
-            }
-        }
-        for mentions in shared.values() {
-            let mut actors = mentions.iter().map(|(_, actor)| *actor);
-            let first = actors.next();
-            for later in BTreeSet::from_iter(actors.filter(|actor| Some(*actor) != first)) {
-                budget.charge(later, FOREIGN_CONTAINER)?;
-            }
-        }
-        Ok(shared.into_keys().collect())
+        let pairs = self.folded.windows(2);
+        let twice = pairs.filter_map(|pair| pair.first().filter(|first| pair.last() == Some(first)));
+        let others = self.containers.keys().filter_map(|(_, id)| number_of(id));
+        let others = others.filter(|number| self.folded.binary_search(number).is_ok());
+        twice.copied().chain(others).collect()
     }
 
     /// Leaves what some collectors have recorded.

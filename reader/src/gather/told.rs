@@ -19,8 +19,6 @@ pub struct Told {
     pub id: String,
     /// Height and index of the first event.
     pub begun: (u64, u32),
-    /// Whether one of the events is the container's removal.
-    pub is_removed: bool,
     /// The encoded events, one after the other, in the order of the ledger. Decoded, they would take several times the memory.
     events: Vec<u8>,
     /// Whether one of them has the container's image and labels.
@@ -85,7 +83,6 @@ impl Told {
         }
         // See `Container::note`.
         self.is_described |= is_of_container && !is_probe && event.attributes.contains_key("image");
-        self.is_removed |= is_of_container && event.action == "destroy";
         // `die` says when the run ended: `kill` and `stop` add nothing to that.
         if before > 0 && !self.is_after_gap && NEEDLESS.contains(&event.action.as_str()) {
             return 0;

@@ -147,6 +147,11 @@ impl LifeEvents {
         self.after_gap = true;
     }
 
+    /// How many runs were told.
+    pub(crate) fn run_count(&self) -> u64 {
+        self.runs.iter().count() as u64
+    }
+
     /// Whether every run that was told has ended, so that later events can change nothing of them.
     pub fn is_closed(&self) -> bool {
         !self.after_gap && self.open == 0

@@ -118,10 +118,15 @@ fn a_day_of_padded_containers() {
 }
 
 #[test]
-fn long_names_of_groups_that_fit_each_day_but_not_all_days() {
-    let name = |day: usize| day.to_string().repeat(90_000);
-    let on_day = |day: usize| made_up(day, day as i64, ("com.docker.swarm.service.name", &name(day)));
-    only_the_liar_is_left_out(&with_events((0..4).flat_map(on_day)));
+fn groups_that_fit_each_day_but_not_all_days() {
+    let own_group = |number: usize| {
+        made_up(
+            number,
+            number as i64 % 4,
+            ("com.docker.swarm.service.name", &number.to_string()),
+        )
+    };
+    only_the_liar_is_left_out(&with_events((0..200).flat_map(own_group)));
 }
 
 #[test]
@@ -183,6 +188,9 @@ fn the_old_days_of_a_silent_collector_cost_only_its_own_actor() {
         ..own_word("liar", "heartbeat", &[])
     };
     ledger.record_as((LIAR, "liar"), &backdated);
+    for number in 0..3 {
+        ledger.record_as((LIAR, "liar"), &made_up(number, -20, ("note", ""))[0]);
+    }
     let honest = lines(&honest_ledger(), None, asked(0, None)).0;
     assert_eq!(
         usage(&ledger, &Memory::default(), limit(), asked(0, None)),
@@ -190,28 +198,57 @@ fn the_old_days_of_a_silent_collector_cost_only_its_own_actor() {
     );
 }
 
-/// The honest actor's 200 containers fit into the limit only as long as they are added up.
 #[test]
-fn a_liar_that_mentions_anothers_containers_pays_for_them() {
-    let honest_life = |number| made_up(number, 1, ("note", ""));
-    let ids = Vec::from_iter((0..200).map(|number| honest_life(number).remove(0).actor_id));
-    let in_an_inventory = vec![own_word("liar", "inventory", &[("containers", &ids.join(" "))])];
-    let unfinished = Vec::from_iter((0..200).map(|number| honest_life(number).remove(0)));
-    let on_another_day = Vec::from_iter((0..200).flat_map(|number| made_up(number, 2, ("note", ""))));
-    for lies in [in_an_inventory, unfinished, on_another_day] {
-        let mut ledger = honest_ledger();
-        (0..200)
-            .flat_map(honest_life)
-            .for_each(|event| ledger.record("c1", &event));
-        let question = asked(0, Some(&Key::Service));
-        let honest = lines(&ledger, None, question).0;
-        lies.iter()
-            .for_each(|event| ledger.record_as((LIAR, "liar"), event));
-        let limit = ReadLimit::NONE.usually(450 << 10);
-        assert_eq!(
-            usage(&ledger, &Memory::default(), limit, question),
-            (honest, vec![LIAR.to_owned()])
-        );
+fn lives_that_a_liar_makes_up_for_running_containers_cost_their_actor_nothing() {
+    let mut ledger = Ledger::default();
+    let running = Vec::from_iter((0..40).map(|number| made_up(number, -20, ("note", ""))));
+    for event in running.iter().flat_map(|life| &life[..2]) {
+        ledger.record("c1", event);
+    }
+    ledger.record("c1", &statement("c1", BEGINNING - DAY));
+    let ids = Vec::from_iter(running.iter().map(|life| life[0].actor_id.as_str()));
+    let inventory = Event {
+        actor_id: format!("{ACTOR}/collector/c1"),
+        ..own_word("c1", "inventory", &[("containers", &ids.join(" "))])
+    };
+    ledger.record("c1", &inventory);
+    for event in (0..40).flat_map(|number| made_up(number, 1, ("note", ""))) {
+        ledger.record_as((LIAR, "liar"), &event);
+    }
+    let (_, exceeded) = usage(
+        &ledger,
+        &Memory::default(),
+        limit(),
+        asked(0, Some(&Key::Service)),
+    );
+    assert!(exceeded.is_empty(), "{exceeded:?}");
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    #[test]
+    fn a_limit_changes_nothing_but_who_is_left_out(
+        lives in prop::collection::vec(life(), 1..16),
+        last_words in prop::array::uniform2(0..4_i64),
+        from in 0..4 * 86_400_i64,
+        bytes in (32_u64 << 10)..(96 << 10),
+    ) {
+        let mut ledger = Ledger::default();
+        for (actor, day) in [ACTOR, LIAR].into_iter().zip(last_words) {
+            let word = Event { actor_id: format!("{actor}/collector/c1"), ..statement("c1", BEGINNING + day * DAY) };
+            ledger.record_as((actor, "c1"), &word);
+        }
+        for life in &lives {
+            let actor = if life.collector == "c1" { ACTOR } else { LIAR };
+            events(life).iter().for_each(|event| ledger.record_as((actor, "c1"), event));
+        }
+        let shelf = Memory::default();
+        for sum_by in [None, Some(&Key::Service), Some(&Key::Service)] {
+            let (found, exceeded) = usage(&ledger, &shelf, ReadLimit::NONE.usually(bytes), asked(from, sum_by));
+            let without = exceeded.iter().fold(ReadLimit::NONE, |limit, actor| limit.with(actor, 0));
+            prop_assert_eq!(found, usage(&ledger, &Memory::default(), without, asked(from, sum_by)).0);
+        }
     }
 }
 
@@ -260,19 +297,43 @@ fn health_checks_take_no_memory_and_still_show_until_when_a_lost_run_went_on() {
 }
 
 #[test]
-fn another_actors_recording_of_a_silent_collectors_container_is_still_compared() {
+fn a_late_start_of_an_actor_that_is_not_read_is_ignored() {
     let mut ledger = honest_ledger();
-    let life = made_up(0, -20, ("note", ""));
+    let life = made_up(0, 1, ("note", ""));
     life.iter().for_each(|event| ledger.record("c1", event));
-    ledger.record("c1", &statement("c1", BEGINNING - DAY));
-    let backdated = Event {
-        time_nano: BEGINNING - 20 * DAY,
-        ..own_word("liar", "heartbeat", &[])
+    let question = asked(0, Some(&Key::Service));
+    let honest = lines(&ledger, None, question).0;
+    let late = Event {
+        time_nano: question.period.to,
+        ..life[1].clone()
     };
-    for event in [&backdated, &life[0], &life[1]] {
-        ledger.record_as((LIAR, "liar"), event);
+    ledger.record_as((LIAR, "liar"), &late);
+    for limit in [limit().with(LIAR, 0), limit().only(ACTOR)] {
+        assert_eq!(
+            usage(&ledger, &Memory::default(), limit, question),
+            (honest.clone(), vec![])
+        );
     }
-    assert_eq!(lines(&ledger, None, asked(0, None)).1, 1);
+}
+
+#[test]
+fn gaps_that_span_many_days_are_not_kept_with_each_day() {
+    let until = (BEGINNING + 4 * DAY).to_string();
+    let spanning = gaps(300).map(|mut gap| {
+        gap.attributes.insert("to".to_owned(), until.clone());
+        gap
+    });
+    let (ledger, shelf) = (with_events(spanning), Memory::default());
+    usage(&ledger, &shelf, ReadLimit::NONE, asked(0, Some(&Key::Service)));
+    assert!(shelf.0.lock().unwrap().values().map(Vec::len).sum::<usize>() < 30_000);
+}
+
+#[test]
+fn a_long_name_of_a_group_is_shortened() {
+    let name = "x".repeat(100_000);
+    let ledger = with_events(made_up(0, 1, ("com.docker.swarm.service.name", &name)));
+    let groups = lines(&ledger, None, asked(0, Some(&Key::Service))).0;
+    assert!(groups.len() == 3 && groups.iter().all(|line| line.group.len() < 600));
 }
 
 #[test]

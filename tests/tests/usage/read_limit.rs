@@ -47,8 +47,8 @@ fn expect(scene: &Scene, limit: &str, command: &str, (code, parts): (i32, &[&str
 
 /// Checks that the command takes less than 64 MiB more than one that reads next to nothing.
 #[track_caller]
-fn expect_little_memory(scene: &Scene, command: &str) {
-    let peak = |command: &str| peak_memory(scene, LIMIT, &command.split(' ').collect::<Vec<_>>());
+fn expect_little_memory(scene: &Scene, limit: &str, command: &str) {
+    let peak = |command: &str| peak_memory(scene, limit, &command.split(' ').collect::<Vec<_>>());
     let (least, taken) = (peak("collectors"), peak(command));
     assert!(taken < least + 64, "{command}: {taken} MiB, against {least} MiB");
 }
@@ -60,7 +60,7 @@ fn usage_exports_and_the_console_say_whom_they_leave_out() {
         (0..64).map(died).collect()
     });
     let usage = "usage --since 1h --by container";
-    expect_little_memory(&scene, usage);
+    expect_little_memory(&scene, LIMIT, usage);
     expect(
         &scene,
         LIMIT,
@@ -94,7 +94,7 @@ fn usage_exports_and_the_console_say_whom_they_leave_out() {
         &scene,
         LIMIT,
         &export("refused"),
-        (3, &["is not exported", "developer=0"]),
+        (3, &["is not exported", "ACTOR=0"]),
     );
     expect(
         &scene,
@@ -127,7 +127,7 @@ fn a_padded_second_recording_does_not_hide_the_first() {
     let scene = with_lies(|scene| vec![padded(scene.at("web", "update", 150, (200, None))); 64]);
     let id = made_up_id("web");
     let (history, events) = (format!("history {id}"), format!("events --container {id}"));
-    expect_little_memory(&scene, &history);
+    expect_little_memory(&scene, LIMIT, &history);
     expect(
         &scene,
         LIMIT,
@@ -147,7 +147,7 @@ fn a_padded_second_recording_does_not_hide_the_first() {
         (0, &["all 64 events"]),
     );
     // `events` leaves nobody out: it reads the blocks instead.
-    expect_little_memory(&scene, &events);
+    expect_little_memory(&scene, LIMIT, &events);
     expect(&scene, LIMIT, &events, (0, &["67 events"]));
 }
 
@@ -177,7 +177,7 @@ fn a_swarm_label_does_not_load_a_whole_history() {
         events.push(scene.life("claims", 20, 10, &labels).remove(0));
         events
     });
-    expect_little_memory(&scene, "events -n 1");
+    expect_little_memory(&scene, LIMIT, "events -n 1");
     expect(
         &scene,
         LIMIT,
@@ -185,4 +185,18 @@ fn a_swarm_label_does_not_load_a_whole_history() {
         (0, &["unconfirmed", "not compared"]),
     );
     expect(&scene, "64MiB", "events -n 1 -o json", (0, &["contradicted"]));
+}
+
+#[test]
+fn the_labels_of_many_runs_are_written_one_run_at_a_time() {
+    let mut scene = Scene::set();
+    let names = Vec::from_iter((0..400).map(|number| format!("{number:03}")));
+    let labels = Vec::from_iter(names.iter().map(|name| (name.as_str(), "")));
+    let mut events = scene.life("restless", 9000, 8999, &labels);
+    events.extend((1..2000).map(|run| scene.at("restless", "die", 4 * run, (4 * run + 1, Some(4 * run)))));
+    scene.record(&events);
+    let command = "usage --since 3h --runs -o jsonl";
+    expect_little_memory(&scene, "64MiB", command);
+    let (code, text) = run(&scene, "64MiB", command);
+    assert_eq!((code, text.matches("restless").count()), (0, 2000));
 }

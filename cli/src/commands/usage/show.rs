@@ -4,13 +4,12 @@ use crate::error::CliResult;
 use crate::event_sink::EventSink;
 use crate::event_view::{EventView, Lines};
 use crate::history_read::Reader;
-use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, sanitise, short_id, stamp};
+use crate::output::{Cell, Column, Style, Table, Terminal, print_list, sanitise, short_id, stamp};
 use crate::session::Session;
 use e2l_reader::{
-    COUNT_FIELDS, End, Gathered, Interval, Key, Line, QUANTITY_FIELDS, Range, Why, line_object, paused,
-    run_fields, run_object,
+    COUNT_FIELDS, Container, End, Gathered, Interval, Key, Line, QUANTITY_FIELDS, Range, Run, Why,
+    line_object, paused, run_fields, run_object,
 };
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::io::BufWriter;
 
@@ -78,19 +77,13 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
         }
         table.push(row);
     }
-    let items: Vec<Value> = lines.iter().map(line_object).collect();
     let (group, together, reasons) = (
         &["group"][..],
         &["containers", "recorded_by", "most_at_once"][..],
         &["reasons"][..],
     );
     let fields = [group, QUANTITY_FIELDS, together, COUNT_FIELDS, reasons].concat();
-    let listing = Listing {
-        columns: &fields,
-        items: &items,
-        table,
-    };
-    listing.print(session.format())?;
+    print_list(session.format(), &fields, lines.iter().map(line_object), || table)?;
     if lines.is_empty() {
         session.note("no container is known to have run");
     } else if lines.iter().all(|line| line.group == "-") {
@@ -185,6 +178,25 @@ pub fn reasons(line: &Line) -> Vec<String> {
 
 /// Writes one line for each run.
 pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interval)) -> CliResult<()> {
+    let mut found = Vec::new();
+    for container in &gathered.containers {
+        let runs = gathered.life(container).runs.into_iter();
+        found.extend(
+            runs.filter(|run| run.is_within(period))
+                .map(|run| (container, run)),
+        );
+    }
+    found.sort_by_key(|&(container, ref run)| (run.time, &container.id));
+    // Each object repeats all labels of its container, so they are made one by one.
+    let objects = found
+        .iter()
+        .map(|(container, run)| run_object(container, gathered.watch(container), run));
+    print_list(session.format(), &run_fields(), objects, || {
+        table_of_runs(gathered, by, &found)
+    })
+}
+
+fn table_of_runs(gathered: &Gathered, by: &Key, runs: &[(&Container, Run)]) -> Table {
     let mut table = Table::new([
         Column::new(title(by)).shrink(12),
         Column::new("ID"),
@@ -195,16 +207,9 @@ pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interva
         Column::new("END"),
         Column::new("COLLECTOR").shrink(10).optional(1),
     ]);
-    let mut found = Vec::new();
-    for container in &gathered.containers {
-        let watch = gathered.watch(container);
-        let runs = gathered.life(container).runs.into_iter();
-        let runs = runs.filter(|run| run.is_within(period));
-        let group: String = by.of(container, watch).chars().take(LONGEST_GROUP).collect();
-        found.extend(runs.map(|run| (container, group.clone(), run)));
-    }
-    found.sort_by(|a, b| (a.2.time, &a.0.id).cmp(&(b.2.time, &b.0.id)));
-    for (container, group, run) in &found {
+    for (container, run) in runs {
+        let group = by.of(container, gathered.watch(container));
+        let group: String = sanitise(&group).chars().take(LONGEST_GROUP).collect();
         let failed = matches!(run.end, End::Ended { exit_code: Some(code), .. } if code != 0);
         table.push(vec![
             Cell::new(group, Style::Bold),
@@ -220,18 +225,7 @@ pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interva
             Cell::new(container.recorder.to_string(), Style::Dim),
         ]);
     }
-    // Each object repeats all labels of its container, and a table shows none of them.
-    let items: Vec<Value> = found
-        .iter()
-        .filter(|_| session.format() != Format::Table)
-        .map(|(container, _, run)| run_object(container, gathered.watch(container), run))
-        .collect();
-    let listing = Listing {
-        columns: &run_fields(),
-        items: &items,
-        table,
-    };
-    listing.print(session.format())
+    table
 }
 
 /// Writes the events of the containers, in the order of the ledger.
