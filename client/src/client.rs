@@ -2,7 +2,7 @@
 
 use crate::error::ClientError;
 use crate::events::EventStream;
-use crate::failover::{Failover, Failure};
+use crate::failover::{Failover, Failure, Wait};
 use crate::introduction::Introduction;
 use crate::link::{LedgerStub, Link, PeerAddress};
 use crate::options::ClientOptions;
@@ -165,7 +165,7 @@ impl LedgerClient {
                 }
             }
         };
-        Ok(self.failover.call("submit", limit, attempt).await?.0)
+        Ok(self.failover.call("submit", Wait::Fixed(limit), attempt).await?.0)
     }
 
     /// Opens a stream of envelopes to the first peer that takes one. `depth` envelopes (at least one) wait on
@@ -181,7 +181,7 @@ impl LedgerClient {
             let replies = stub.submit(requests).await?.into_inner();
             Ok((sender, replies))
         };
-        let ((sender, replies), link) = self.failover.call("submit", limit, attempt).await?;
+        let ((sender, replies), link) = self.failover.call("submit", Wait::Fixed(limit), attempt).await?;
         Ok(SubmitStream::new(link, sender, replies))
     }
 
@@ -251,7 +251,8 @@ impl LedgerClient {
     /// [`ClientError::NotFound`] when the answering peer has no final block of that height.
     pub async fn block(&self, height: u64) -> Result<wire::GetBlockReply, ClientError> {
         let request = wire::GetBlockRequest { height };
-        self.read("block", request, |mut stub, request| async move {
+        let wait = Wait::WhileBytesArrive(self.failover.options.read_timeout);
+        self.read_within(wait, "block", request, |mut stub, request| async move {
             stub.get_block(request).await
         })
         .await
@@ -287,7 +288,8 @@ impl LedgerClient {
         &self,
         request: wire::GetLogPageRequest,
     ) -> Result<wire::GetLogPageReply, ClientError> {
-        self.read("log page", request, |mut stub, request| async move {
+        let wait = Wait::WhileBytesArrive(self.failover.options.read_timeout);
+        self.read_within(wait, "log page", request, |mut stub, request| async move {
             stub.get_log_page(request).await
         })
         .await
@@ -457,11 +459,25 @@ impl LedgerClient {
         Q: Clone,
         F: Future<Output = Result<tonic::Response<A>, tonic::Status>>,
     {
-        let limit = self.failover.options.read_timeout;
+        let wait = Wait::Fixed(self.failover.options.read_timeout);
+        self.read_within(wait, name, request, ask).await
+    }
+
+    async fn read_within<Q, A, F>(
+        &self,
+        wait: Wait,
+        name: &'static str,
+        request: Q,
+        ask: impl Fn(LedgerStub, Q) -> F,
+    ) -> Result<A, ClientError>
+    where
+        Q: Clone,
+        F: Future<Output = Result<tonic::Response<A>, tonic::Status>>,
+    {
         let attempt = |stub, _| {
             let asked = ask(stub, request.clone());
             async { Ok(asked.await?.into_inner()) }
         };
-        Ok(self.failover.call(name, limit, attempt).await?.0)
+        Ok(self.failover.call(name, wait, attempt).await?.0)
     }
 }

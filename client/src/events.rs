@@ -1,7 +1,7 @@
 //! The ledger as a stream that outlives its peer.
 
 use crate::error::ClientError;
-use crate::failover::Failover;
+use crate::failover::{Failover, Wait};
 use crate::link::{LedgerStub, Link};
 use crate::wire;
 use futures::Stream;
@@ -58,7 +58,7 @@ impl Reader {
             async move { Ok(stub.events(request).await?.into_inner()) }
         };
         let limit = self.failover.options.read_timeout;
-        self.open = Some(self.failover.call("events", limit, attempt).await?);
+        self.open = Some(self.failover.call("events", Wait::Fixed(limit), attempt).await?);
         Ok(())
     }
 

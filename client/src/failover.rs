@@ -7,8 +7,42 @@ use crate::link::{LedgerStub, Link};
 use crate::options::ClientOptions;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 use tonic::Status;
+
+/// So many bytes must arrive within each period of [`Wait::WhileBytesArrive`], or the peer counts as silent.
+const LEAST_PROGRESS: u64 = 64 << 10;
+/// Most periods of [`Wait::WhileBytesArrive`]. With the usual timeout that is enough for 128 MiB at 10 Mbit/s.
+const MOST_PERIODS: u32 = 12;
+
+/// How long one peer has for its answer.
+#[derive(Clone, Copy)]
+pub(crate) enum Wait {
+    /// This time.
+    Fixed(Duration),
+    /// This period, and again while the connection delivers bytes. A third actor chooses the size of blocks and of pages of logs, and
+    /// several of them share the line.
+    WhileBytesArrive(Duration),
+}
+
+impl Wait {
+    /// Ends when the time is over, and returns how long that was.
+    async fn over(self, link: &Link) -> Duration {
+        let (period, most) = match self {
+            Self::Fixed(limit) => (limit, 1),
+            Self::WhileBytesArrive(period) => (period, MOST_PERIODS),
+        };
+        let mut periods = 0;
+        loop {
+            let before = link.target().received();
+            sleep(period).await;
+            periods += 1;
+            if periods == most || link.target().received() < before + LEAST_PROGRESS {
+                return period.saturating_mul(periods);
+            }
+        }
+    }
+}
 
 /// What an attempt can end in besides an answer.
 pub(crate) enum Failure {
@@ -44,7 +78,7 @@ impl Failover {
     pub(crate) async fn call<T, F>(
         &self,
         name: &'static str,
-        limit: Duration,
+        wait: Wait,
         attempt: impl Fn(LedgerStub, String) -> F,
     ) -> Result<(T, Arc<Link>), ClientError>
     where
@@ -55,9 +89,9 @@ impl Failover {
         loop {
             let mut failures = Vec::new();
             for link in self.in_order() {
-                let mut answer = Self::attempt(&link, name, limit, &attempt).await;
+                let mut answer = Self::attempt(&link, name, wait, &attempt).await;
                 if answer.is_err() && self.is_introduced_by(&link).await {
-                    answer = Self::attempt(&link, name, limit, &attempt).await;
+                    answer = Self::attempt(&link, name, wait, &attempt).await;
                 }
                 match answer {
                     Ok(answer) => return Ok((answer, link)),
@@ -96,20 +130,22 @@ impl Failover {
     async fn attempt<T, F>(
         link: &Link,
         name: &'static str,
-        limit: Duration,
+        wait: Wait,
         attempt: impl Fn(LedgerStub, String) -> F,
     ) -> Result<T, ClientError>
     where
         F: Future<Output = Result<T, Failure>>,
     {
-        let outcome = match timeout(limit, attempt(link.stub(), link.address().to_owned())).await {
-            Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(Failure::Status(status))) => Err(link.error(&status)),
-            Ok(Err(Failure::Error(error))) => Err(error),
-            Err(_) => Err(ClientError::Timeout {
+        let outcome = tokio::select! {
+            biased;
+            answer = attempt(link.stub(), link.address().to_owned()) => answer.map_err(|failure| match failure {
+                Failure::Status(status) => link.error(&status),
+                Failure::Error(error) => error,
+            }),
+            after = wait.over(link) => Err(ClientError::Timeout {
                 address: link.address().to_owned(),
                 call: name,
-                after: limit,
+                after,
             }),
         };
         match &outcome {

@@ -5,7 +5,8 @@ use std::time::Duration;
 /// Patience of a [`crate::LedgerClient`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClientOptions {
-    /// Longest wait for the answer of one peer to a read, and for a stream to open.
+    /// Longest wait for the answer of one peer to a read, and for a stream to open. A block or a page of a log gets up to twelve times
+    /// that while bytes arrive.
     pub read_timeout: Duration,
     /// Longest wait for one peer to make an envelope final; its outcome is unknown afterwards.
     pub submit_timeout: Duration,

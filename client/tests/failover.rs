@@ -3,11 +3,14 @@
 
 use crate::support;
 
-use e2l_client::{ClientError, ClientOptions, IncomingLimits, LedgerClient, wire};
+use e2l_client::{ClientError, ClientOptions, IncomingLimits, LedgerClient, PeerAddress, wire};
 use futures::StreamExt;
+use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use support::{Behaviour, Network, TestPeer, bytes, client, options};
+use tokio::io::AsyncReadExt;
+use tokio::net::{TcpListener, TcpStream};
 use wire::refusal::Reason;
 
 fn two() -> (Network, TestPeer, TestPeer) {
@@ -87,6 +90,37 @@ async fn a_silent_peer_is_given_up() {
         "{error}"
     );
     assert!(error.to_string().contains("send the same again"), "{error}");
+}
+
+/// Passes one connection on to a peer. The answers travel at 1.6 MB a second at most.
+async fn slow_line(listener: TcpListener, peer: SocketAddr) -> std::io::Result<()> {
+    let (mut from_client, mut to_client) = listener.accept().await?.0.into_split();
+    let (mut from_peer, mut to_peer) = TcpStream::connect(peer).await?.into_split();
+    tokio::spawn(async move { tokio::io::copy(&mut from_client, &mut to_peer).await });
+    while tokio::io::copy(&mut (&mut from_peer).take(16_000), &mut to_client).await? > 0 {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_large_answer_on_a_slow_line_is_awaited_while_it_arrives() {
+    let (network, peer, _second) = two();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = PeerAddress {
+        address: listener.local_addr().unwrap().to_string(),
+        ..peer.address()
+    };
+    tokio::spawn(slow_line(listener, peer.socket));
+    let options = ClientOptions {
+        read_timeout: Duration::from_secs(2),
+        patience: Duration::ZERO,
+        ..options()
+    };
+    let tls = network.client("provider", "client", "cli");
+    let client = LedgerClient::new(vec![address], &tls, options).unwrap();
+    // The test's peer sends a block of as many bytes as its height says.
+    assert_eq!(client.block(4_000_000).await.unwrap().block.len(), 4_000_000);
 }
 
 #[tokio::test]

@@ -8,9 +8,10 @@ use crate::session::Session;
 use e2l_client::{log_events, says_gap, wire};
 use e2l_ledger::event::{Event, Subject};
 use e2l_ledger::{COLLECTOR, Member};
-use e2l_reader::{EVENTS_CONTRACT, Endorsers, Recorder};
+use e2l_reader::{Budget, EVENTS_CONTRACT, Endorsers, ReadLimit, Recorder};
 use futures::StreamExt;
 use futures::stream::BoxStream;
+use std::sync::Arc;
 
 /// The height up to which histories can answer the question; `None` if blocks must be read. Ask before names are resolved, so that the
 /// ids are complete up to this height.
@@ -69,13 +70,11 @@ async fn past(
     let verifier = session.verifier()?;
     verifier.may_be_newest(height)?;
     let (_, block) = verifier.block(height).await?;
-    // A name alone may be that of any actor's collector.
-    let budget = session.budget(Some(filter.collector.as_str()).filter(|name| name.contains('/')));
-    let reader = Reader::new(session, EVENTS_CONTRACT, true).within(budget);
-    let is_complete = || reader.budget().left_out().is_empty();
+    let reader = Reader::new(session, EVENTS_CONTRACT, true).within(budget(session, &filter.collector));
+    let is_complete = || reader.budget().exceeded().is_empty();
     let (wanted, mut ids) = (filter.collector.as_str(), filter.container_ids.clone());
     let counts = |one: &Recorder| wanted.is_empty() || one.name == wanted || one.is(wanted);
-    if ids.is_empty() && is_complete() {
+    if ids.is_empty() {
         ids = unlisted(&reader, filter, counts).await?;
     }
     if !is_complete() {
@@ -96,6 +95,19 @@ async fn past(
         as_of_time_nano: block.header.time_nano,
         caught_up: true,
     }))
+}
+
+/// The budget for reading histories. `e2l events` leaves nobody out, so an excluded actor gets the default limit here.
+fn budget(session: &Session, collector: &str) -> Arc<Budget> {
+    let mut limit = session.read_limit();
+    for actor in session.read_limit().excluded() {
+        limit = limit.with(actor, ReadLimit::default().of(actor));
+    }
+    // A name alone may be that of any actor's collector.
+    if collector.contains('/') {
+        limit = limit.only(collector);
+    }
+    Arc::new(Budget::new(limit))
 }
 
 /// The containers that had a name which no list has, or else the one whose id begins with the text.
