@@ -6,12 +6,20 @@ use e2l_reader::{Budget, ReadLimit};
 
 const UNITS: [(&str, u64); 3] = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
 
-/// Reads `SIZE` and `ACTOR=SIZE`, separated by commas.
+/// Checks the value of `--read-limit`.
+///
+/// # Errors
+/// As [`changed`].
+pub fn checked(text: &str) -> Result<String, String> {
+    changed(ReadLimit::default(), text).map(|_| text.to_owned())
+}
+
+/// Changes a limit as a text says: `SIZE` and `ACTOR=SIZE`, separated by commas. What the text does not name stays as it is.
 ///
 /// # Errors
 /// Says what is expected.
-pub fn parse(text: &str) -> Result<ReadLimit, String> {
-    text.split(',').try_fold(ReadLimit::default(), |limit, part| {
+pub fn changed(limit: ReadLimit, text: &str) -> Result<ReadLimit, String> {
+    text.split(',').try_fold(limit, |limit, part| {
         Ok(match part.split_once('=') {
             Some((actor, size)) => limit.with(actor.trim(), parse_size(size)?),
             None => match parse_size(part)? {
@@ -75,7 +83,7 @@ pub fn by_whom(wanted: Option<&str>, limit: &ReadLimit) -> String {
 pub fn report(session: &Session, budget: &Budget) -> Result<(), CliError> {
     for actor in budget.limit().excluded() {
         session.note(&format!(
-            "LEFT OUT: what {actor} has recorded, as the read limit asks"
+            "what {actor} has recorded is LEFT OUT, because you have set its read limit to 0"
         ));
     }
     check_complete(budget)
@@ -123,12 +131,15 @@ mod tests {
 
     #[test]
     fn a_limit_holds_for_all_actors_or_for_one() {
+        let parse = |text| changed(ReadLimit::default(), text);
         let limit = parse("2GiB, provider=8GiB,liar=0").unwrap();
         assert_eq!(
             ["user", "provider", "liar"].map(|actor| limit.of(actor)),
             [2 << 30, 8 << 30, 0]
         );
         assert_eq!(parse("liar=0").unwrap().of("user"), 512 << 20);
+        let later = changed(limit, "provider=1GiB").unwrap();
+        assert_eq!((later.of("provider"), later.of("liar")), (1 << 30, 0));
         for wrong in ["", "0", "12", "1.5GiB", "liar=", "99999999999999GiB"] {
             assert!(parse(wrong).is_err(), "{wrong}");
         }

@@ -39,8 +39,8 @@ pub struct Global {
     pub timeout: Option<Duration>,
     /// Memory for what each other actor has recorded: SIZE, ACTOR=SIZE, or several with commas. An actor that needs more is left out
     /// [env: E2L_READ_LIMIT; default: 512MiB]
-    #[arg(long, global = true, value_name = "LIMIT", value_parser = read_limit::parse)]
-    pub read_limit: Option<ReadLimit>,
+    #[arg(long, global = true, value_name = "LIMIT", value_parser = read_limit::checked)]
+    pub read_limit: Option<String>,
     /// Say on standard error what happens inside: -v, -vv
     #[arg(short, long, global = true, action = clap::ArgAction::Count)]
     pub verbose: u8,
@@ -118,17 +118,22 @@ impl Global {
         named.or_else(|| profile.and_then(|profile| profile.checkpoint.clone()))
     }
 
-    /// The limit of the flag, or else of the environment.
+    /// The limit of the environment, changed by the flag. Raising one actor's limit must not bring back an actor that the environment excludes.
     ///
     /// # Errors
     /// `E2L_READ_LIMIT` is not a limit.
     pub fn read_limit(&self, around: &Surroundings<'_>) -> CliResult<ReadLimit> {
-        match (&self.read_limit, set(around, "E2L_READ_LIMIT")) {
-            (Some(limit), _) => Ok(limit.clone()),
-            (None, Some(text)) => read_limit::parse(&text)
-                .map_err(|why| CliError::usage(format!("E2L_READ_LIMIT: {why}"), "correct it")),
-            (None, None) => Ok(ReadLimit::default()),
+        let mut limit = ReadLimit::default();
+        for (place, text) in [
+            ("E2L_READ_LIMIT", set(around, "E2L_READ_LIMIT")),
+            ("--read-limit", self.read_limit.clone()),
+        ] {
+            if let Some(text) = text {
+                limit = read_limit::changed(limit, &text)
+                    .map_err(|why| CliError::usage(format!("{place}: {why}"), "correct it"))?;
+            }
         }
+        Ok(limit)
     }
 
     fn place(&self, around: &Surroundings<'_>) -> CliResult<Place> {

@@ -13,7 +13,7 @@ use crate::commands::events::moment;
 use crate::commands::usage::check_recorded_by;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
-use crate::output::stamp;
+use crate::output::{quoted, stamp};
 use crate::progress::Progress;
 use crate::proof_file::ProofFile;
 use crate::read_limit;
@@ -111,6 +111,7 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
             ));
         }
         Some(known) if known.is_like(&manifest) => manifest = known,
+        Some(known) if known.without != manifest.without => return Err(other_actors(&directory, &known)),
         Some(_) => {
             return Err(CliError::usage(
                 format!(
@@ -146,9 +147,31 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
         scope.unwrap_or_default()
     ));
     match args.what {
-        What::Events => Ok(()),
+        What::Events => {
+            for actor in budget.limit().excluded() {
+                session.note(&format!(
+                    "the events of {actor} are included: the read limit holds for runs and usage only"
+                ));
+            }
+            Ok(())
+        }
         What::Runs | What::Usage => read_limit::report(session, &budget),
     }
+}
+
+/// The error for an export that leaves out other actors than the one in its directory.
+fn other_actors(directory: &Path, known: &Manifest) -> CliError {
+    let without = match Vec::from_iter(known.without.iter().map(quoted)).as_slice() {
+        [] => "no actor".to_owned(),
+        actors => actors.join(" and "),
+    };
+    CliError::usage(
+        format!(
+            "{} holds an export that leaves out {without}",
+            directory.display()
+        ),
+        "leave out the same actors with `--read-limit ACTOR=0`, or name another directory with --out",
+    )
 }
 
 /// Keeps a second export out of the directory until the result is dropped.

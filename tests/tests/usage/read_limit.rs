@@ -106,7 +106,7 @@ fn usage_exports_and_the_console_say_whom_they_leave_out() {
         &scene,
         LIMIT,
         &export("out"),
-        (2, &["an export of something else"]),
+        (2, &["an export that leaves out developer"]),
     );
     let manifest = path("out/runs/manifest.json");
     let verify = format!("verify {manifest} --genesis {}", path("genesis.json"));

@@ -131,10 +131,16 @@ pub fn absent(text: &str, wanted: Option<&str>, search: &Search) -> CliError {
             "{what}; it may be the name of one of {count} objects whose events were shortened and say none"
         ),
     };
-    CliError::refused(
+    let error = CliError::refused(
         what,
         "`e2l events` shows ids and names; an event may need a moment until it is final",
-    )
+    );
+    match search.limit.excluded().next().filter(|_| wanted.is_none()) {
+        Some(actor) => error.and_next(&format!(
+            "Drop `{actor}=0` from the read limit to search that actor too"
+        )),
+        None => error,
+    }
 }
 
 #[cfg(test)]
