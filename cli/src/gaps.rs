@@ -16,7 +16,7 @@ type Place = (u64, u32);
 /// Gaps that were seen.
 #[derive(Debug, Default)]
 pub struct Gaps {
-    /// How many each actor has.
+    /// The number of gaps of each actor.
     counts: BTreeMap<String, usize>,
     /// The newest gaps of each actor, in words.
     newest: BTreeMap<String, BTreeMap<Place, String>>,

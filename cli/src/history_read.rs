@@ -103,7 +103,7 @@ impl<'a> Reader<'a> {
         self.within(Arc::new(Budget::new(limit)))
     }
 
-    /// Says who was left out of what it has read.
+    /// This reader's budget. It names the actors that were left out.
     pub fn budget(&self) -> &Budget {
         &self.budget
     }
@@ -117,8 +117,16 @@ impl<'a> Reader<'a> {
         read: impl AsyncFnOnce(Gatherer<'_, LedgerClient>) -> Result<T, VerifyError>,
     ) -> CliResult<T> {
         let (verifier, progress) = (self.verifier()?, progress::reading());
-        let gatherer = Gatherer::new(&verifier, &self.chaincode, self.shelf(), &progress);
-        Ok(read(gatherer.within(Arc::clone(&self.budget))).await?)
+        Ok(read(self.gatherer(&verifier, &progress)).await?)
+    }
+
+    /// A gatherer that uses this reader's cache and budget.
+    pub fn gatherer<'g>(
+        &'g self,
+        verifier: &'g Verifier,
+        progress: &'g (dyn Fn(&'static str, u64, u64) + Sync),
+    ) -> Gatherer<'g, LedgerClient> {
+        Gatherer::new(verifier, &self.chaincode, self.shelf(), progress).within(Arc::clone(&self.budget))
     }
 
     fn shelf(&self) -> Option<&dyn Shelf> {
@@ -183,14 +191,18 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn verifier(&self) -> CliResult<Verifier> {
+    /// Checks answers against the genesis, unless this reader takes the peer's word.
+    ///
+    /// # Errors
+    /// The checkpoint cannot be read.
+    pub fn verifier(&self) -> CliResult<Verifier> {
         match self.verify {
             true => self.session.verifier(),
             false => Ok(self.session.believer()),
         }
     }
 
-    /// What a Swarm check needs of those of these logs that are short, with few requests. The result has `None` for the others.
+    /// Reads the short ones among these logs for a Swarm check, with few requests. The result has `None` for each long log.
     ///
     /// # Errors
     /// As for [`Reader::log`].

@@ -1,5 +1,6 @@
 //! `--read-limit`, and what a command says when it has left an actor out.
 
+use crate::collector_name::actor_of;
 use crate::error::CliError;
 use crate::session::Session;
 use e2l_reader::{Budget, ReadLimit};
@@ -52,12 +53,12 @@ fn size_in_words(bytes: u64) -> String {
 /// Checks the actors that the read limit names. `wanted` is the actor or collector that the command asks for.
 ///
 /// # Errors
-/// The network never had one of them, or the limit excludes the one that is wanted.
+/// The limit names an actor that was never in the network, or it excludes the actor that the command asks for.
 pub fn check_actors(session: &Session, wanted: Option<&str>) -> Result<(), CliError> {
     for actor in session.read_limit().actors() {
         session.check_actor("--read-limit", actor)?;
     }
-    let actor = wanted.and_then(|wanted| wanted.split('/').next());
+    let actor = wanted.map(actor_of);
     match actor.filter(|actor| session.read_limit().of(actor) == 0) {
         None => Ok(()),
         Some(actor) => Err(CliError::usage(

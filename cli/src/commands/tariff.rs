@@ -1,5 +1,6 @@
 //! `e2l tariff`: what containers cost, agreed on by who issues the bills and who pays them.
 
+use crate::collector_name::actor_of;
 use crate::commands::billing::{Wanted, Whose, biller, caller, say, sole, tariff_names};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
@@ -79,7 +80,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
     let terms = Terms::of(tariff).map_err(wrong)?;
     let config = session.current_config().await?;
     for actor in [&terms.tariff.customer, &terms.tariff.recorded_by] {
-        let actor = actor.split('/').next().unwrap_or(actor);
+        let actor = actor_of(actor);
         if config.actor(actor).is_none() {
             return Err(wrong(format!("`{actor}` is not an actor of this network")));
         }

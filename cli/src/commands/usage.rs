@@ -3,7 +3,7 @@
 mod period;
 mod show;
 
-use crate::collector_name::collector_name;
+use crate::collector_name::{actor_of, collector_name};
 use crate::commands::history::find::{Found, find};
 use crate::error::{CliError, CliResult};
 use crate::history_read::Reader;
@@ -11,17 +11,14 @@ use crate::output::{sanitise, stamp};
 use crate::progress;
 use crate::read_limit;
 use crate::session::Session;
-use crate::shelf::CacheShelf;
 use crate::unix_now_nano;
-use e2l_client::Verifier;
 use e2l_reader::{
-    Budget, EVENTS_CONTRACT, End, Filter, Gathered, Gatherer, Interval, Key, Question, Recorder, Shelf,
-    line_object, run_fields, run_object,
+    EVENTS_CONTRACT, End, Filter, Gathered, Interval, Key, Question, Recorder, line_object, run_fields,
+    run_object,
 };
 use period::{PeriodArgs, today};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 pub use period::month;
@@ -33,17 +30,16 @@ const JSON_FIELD: usize = 128;
 const NOTES_OF_ACTOR: usize = 20;
 
 /// Reads what is asked for, and shows how far it is.
-async fn gather(
-    session: &Session,
-    verifier: &Verifier,
-    chaincode: &str,
-    (question, budget): (Question<'_>, &Arc<Budget>),
-) -> CliResult<Gathered> {
-    let shelf = CacheShelf::new(&session.network(), chaincode);
-    let progress = progress::reading();
-    let shelf: Option<&dyn Shelf> = (!verifier.believes()).then_some(&shelf);
-    let gatherer = Gatherer::new(verifier, chaincode, shelf, &progress);
-    Ok(gatherer.within(Arc::clone(budget)).gather(question).await?)
+async fn gather(reader: &Reader<'_>, question: Question<'_>) -> CliResult<Gathered> {
+    let (verifier, progress) = (reader.verifier()?, progress::reading());
+    Ok(reader.gatherer(&verifier, &progress).gather(question).await?)
+}
+
+/// As [`gather`], for an answer that has no way to say that an actor is missing. An actor that reaches its read limit is an error.
+async fn gather_complete(reader: &Reader<'_>, question: Question<'_>) -> CliResult<Gathered> {
+    let gathered = gather(reader, question).await?;
+    read_limit::check_complete(reader.budget())?;
+    Ok(gathered)
 }
 
 /// What is asked.
@@ -78,10 +74,10 @@ pub struct UsageArgs {
 /// Checks the actors that `--recorded-by` and the read limit name.
 ///
 /// # Errors
-/// As [`read_limit::check_actors`]; the network never had the actor of `--recorded-by`.
+/// The actor of `--recorded-by` was never in the network, or [`read_limit::check_actors`] fails.
 pub fn check_recorded_by(session: &Session, recorded_by: Option<&str>) -> CliResult<()> {
     read_limit::check_actors(session, recorded_by)?;
-    let actor = recorded_by.and_then(|name| name.split('/').next());
+    let actor = recorded_by.map(actor_of);
     actor.map_or(Ok(()), |actor| session.check_actor("--recorded-by", actor))
 }
 
@@ -99,10 +95,6 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         (None, Some(filter)) => &filter.key,
         (None, None) => &Key::Service,
     };
-    let verifier = match args.no_verify {
-        true => session.believer(),
-        false => session.verifier()?,
-    };
     let is_single = args.runs || args.events;
     let question = Question {
         period,
@@ -110,9 +102,10 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         recorded_by: args.recorded_by.as_deref(),
         sum_by: (!is_single).then_some(by),
     };
-    let budget = session.budget(question.recorded_by);
-    let mut gathered = gather(session, &verifier, &args.chaincode, (question, &budget)).await?;
-    let reader = Reader::new(session, &args.chaincode, !args.no_verify).within(Arc::clone(&budget));
+    let reader =
+        Reader::new(session, &args.chaincode, !args.no_verify).within(session.budget(question.recorded_by));
+    let budget = reader.budget();
+    let mut gathered = gather(&reader, question).await?;
     if gathered.is_empty()
         && let Some(whole) = with_whole_id(&reader, args).await?
     {
@@ -120,10 +113,10 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
             of: Some(&whole),
             ..question
         };
-        gathered = gather(session, &verifier, &args.chaincode, (question, &budget)).await?;
+        gathered = gather(&reader, question).await?;
     }
     if gathered.is_empty() {
-        read_limit::check_complete(&budget)?;
+        read_limit::check_complete(budget)?;
     }
     if let Some(name) = args
         .recorded_by
@@ -151,7 +144,7 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         show::lines(session, gathered.usage(by).lines(), by, period)?;
     }
     notes.iter().for_each(|note| session.note(note));
-    read_limit::report(session, &budget)
+    read_limit::report(session, budget)
 }
 
 /// The filter with a whole id, if it names a container by fewer digits than the ledger has lists for.
@@ -191,19 +184,12 @@ pub async fn objects(
         recorded_by: None,
         sum_by: (!runs).then_some(by),
     };
-    let budget = session.budget(None);
-    let gathered = gather(
-        session,
-        &session.verifier()?,
-        EVENTS_CONTRACT,
-        (question, &budget),
-    )
-    .await?;
-    read_limit::check_complete(&budget)?;
+    let reader = Reader::new(session, EVENTS_CONTRACT, true);
+    let gathered = gather_complete(&reader, question).await?;
     if !runs {
         return Ok(gathered.usage(by).lines().iter().map(line_object).collect());
     }
-    let mut found = Vec::new();
+    let (mut found, fields, budget) = (Vec::new(), run_fields().len(), reader.budget());
     for container in &gathered.containers {
         let watch = gathered.watch(container);
         let runs = gathered.life(container).runs.into_iter();
@@ -211,9 +197,9 @@ pub async fn objects(
             let object = run_object(container, watch, &run);
             // Each object repeats all labels of its container, and the answer is made in memory.
             let labels = object["labels"].as_object().map_or(0, |labels| labels.len());
-            let size = 2 * object.to_string().len() + JSON_FIELD * (run_fields().len() + labels);
+            let size = 2 * object.to_string().len() + JSON_FIELD * (fields + labels);
             if budget.charge(&container.recorder.actor, size as u64).is_err() {
-                read_limit::check_complete(&budget)?;
+                read_limit::check_complete(budget)?;
             }
             found.push(object);
         }
@@ -251,15 +237,8 @@ pub(crate) async fn running(session: &Session) -> CliResult<Vec<(String, Duratio
         recorded_by: None,
         sum_by: None,
     };
-    let budget = session.budget(None);
-    let gathered = gather(
-        session,
-        &session.verifier()?,
-        EVENTS_CONTRACT,
-        (question, &budget),
-    )
-    .await?;
-    read_limit::check_complete(&budget)?;
+    let reader = Reader::new(session, EVENTS_CONTRACT, true);
+    let gathered = gather_complete(&reader, question).await?;
     let mut running = Vec::new();
     for container in &gathered.containers {
         let life = container.life(gathered.watch(container));

@@ -115,7 +115,7 @@ impl Table {
         self.lines(terminal).collect()
     }
 
-    /// The same, line by line.
+    /// Returns the title line and then each row, so that a large table is never one string. Each line ends with a newline.
     pub fn lines(&self, terminal: Terminal) -> impl Iterator<Item = String> {
         let layout = Layout::new(&self.columns, &self.rows, terminal);
         std::iter::once(layout.title()).chain(self.rows.iter().map(move |row| layout.line(row)))

@@ -1,5 +1,6 @@
 //! What the ledger's lists say that a text stands for. They are proven, and short: no event has to be searched.
 
+use crate::collector_name::actor_of;
 use crate::error::{CliError, CliResult};
 use crate::history_read::Reader;
 use crate::output::{sanitise, stamp};
@@ -92,10 +93,6 @@ pub async fn leads(
 /// speak for it.
 pub fn is_by(wanted: &str, recorder: &str) -> bool {
     wanted == recorder || actor_of(wanted) == recorder || wanted == actor_of(recorder)
-}
-
-fn actor_of(member: &str) -> &str {
-    member.split('/').next().unwrap_or_default()
 }
 
 impl Listed {

@@ -2,6 +2,7 @@
 //! and names that are too long for a list, or that no event gave anew.
 
 use super::listed::{is_by, list, scope};
+use crate::collector_name::actor_of;
 use crate::error::{CliError, CliResult};
 use crate::gaps::Gaps;
 use crate::history_read::Reader;
@@ -45,7 +46,7 @@ impl Search {
 /// No peer answers, or an answer is not proven.
 pub async fn search(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliResult<Search> {
     // All collectors of an actor record a service together.
-    let actor = wanted.and_then(|wanted| wanted.split('/').next());
+    let actor = wanted.map(actor_of);
     let read = reader.gather(async |gatherer| Ok((gatherer.search(text, actor).await?, gatherer.as_of())));
     let (objects, (height, time_nano)) = read.await?;
     let mut gaps = Gaps::default();
