@@ -10,7 +10,8 @@ use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement};
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued, logs};
 use e2l_reader::{
-    Container, Gathered, Gatherer, Interval, Question, Source, Unproven, Verifier, actors_of, rfc3339,
+    Container, Gathered, Gatherer, Interval, Question, Source, Unproven, Verifier, actor_of, actors_of,
+    rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -218,7 +219,7 @@ impl<'a, S: Source> Biller<'a, S> {
     /// # Errors
     /// Says why not. Nobody should agree to such a version.
     pub fn can_bill(&self, terms: &Terms) -> Result<(), BillingError<S::Error>> {
-        let recorded_by = terms.tariff.recorded_by.split('/').next().unwrap_or_default();
+        let recorded_by = actor_of(&terms.tariff.recorded_by);
         if !actors_of(self.verifier.anchor()).contains(recorded_by) {
             return Err(BillingError::Tariff(format!(
                 "tariff {}: `{recorded_by}`, whose recordings are to count, is no actor of the network",
@@ -339,7 +340,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let mut asked: BTreeSet<(&str, String)> = BTreeSet::new();
         for terms in versions {
             self.can_bill(terms)?;
-            let recorded_by = terms.tariff.recorded_by.split('/').next().unwrap_or_default();
+            let recorded_by = actor_of(&terms.tariff.recorded_by);
             for filter in &terms.containers {
                 if !asked.insert((recorded_by, filter.to_string())) {
                     continue;

@@ -10,11 +10,6 @@ pub fn collector_name(text: &str) -> Result<String, std::convert::Infallible> {
     })
 }
 
-/// The actor in `ACTOR` or `ACTOR/NAME`.
-pub fn actor_of(member: &str) -> &str {
-    member.split('/').next().unwrap_or_default()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

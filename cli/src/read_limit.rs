@@ -1,9 +1,8 @@
 //! `--read-limit`, and what a command says when it has left an actor out.
 
-use crate::collector_name::actor_of;
 use crate::error::CliError;
 use crate::session::Session;
-use e2l_reader::{Budget, ReadLimit};
+use e2l_reader::{Budget, ReadLimit, actor_of};
 
 const UNITS: [(&str, u64); 3] = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
 
@@ -110,7 +109,8 @@ pub fn check_complete(budget: &Budget) -> Result<(), CliError> {
             Vec::from_iter(exceeded.iter().map(reason)).join("; ")
         ),
         format!(
-            "allow more with `--read-limit {actor}={more}GiB`, or do without an actor that you distrust: `--read-limit ACTOR=0`"
+            "allow more with `--read-limit {actor}={more}GiB`, or do without an actor that you distrust: `--read-limit ACTOR=0`. \
+             That may be another one: {actor}'s containers take more memory if somebody else has recorded them too"
         ),
     ))
 }

@@ -4,7 +4,7 @@
 //! - [`connect`], [`connect_lazy`]: one channel to one peer, whose certificate must be the expected one.
 //! - [`LedgerClient`]: the `Ledger` service over several peers, with failover.
 //! - [`TlsIncoming`], [`serve`]: the accepting side, which survives what the network throws at it.
-//! - [`serve_metrics`]: metrics and health of a program, on loopback.
+//! - [`serve_http`], [`serve_metrics`]: plain HTTP on loopback, and a program's metrics and health over it.
 //! - [`start_log`], [`say_ready`], [`asked_to_stop`]: what daemons have in common.
 //! - [`Verifier`]: reads that are proven.
 
@@ -37,6 +37,7 @@ mod incoming;
 mod introduction;
 pub mod latency_bucket;
 mod link;
+mod local_http;
 mod log_lines;
 mod monitoring;
 mod open_files;
@@ -79,6 +80,7 @@ pub use events::EventStream;
 pub use incoming::{IncomingLimits, OpenConnections, TlsIncoming};
 pub use introduction::Introduction;
 pub use link::PeerAddress;
+pub use local_http::serve_http;
 pub use log_lines::Log;
 pub use monitoring::{MetricsError, MetricsOptions, Monitored, serve_metrics};
 pub use open_files::raise_open_file_limit;

@@ -1,5 +1,6 @@
 //! Metrics and health over HTTP, for monitoring on the same machine: no secrets, no authentication, so loopback only.
 
+use crate::local_http::serve_http;
 use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
@@ -23,7 +24,7 @@ pub struct MetricsOptions {
 /// Why metrics cannot be served.
 #[derive(Debug, thiserror::Error)]
 pub enum MetricsError {
-    /// The address is none, or others reach it.
+    /// The text is not an address, or the address is not on loopback.
     #[error(
         "[metrics] listen = \"{0}\" is not a loopback address with a port, such as 127.0.0.1:9464: metrics need no \
              certificate, so nobody else may reach them"
@@ -81,11 +82,7 @@ pub async fn serve_metrics(
         .route("/metrics", get(metrics))
         .route("/healthz", get(health))
         .with_state(monitored);
-    tokio::spawn(async move {
-        if let Err(error) = axum::serve(listener, router).await {
-            tracing::error!(%error, "metrics are served no more");
-        }
-    });
+    tokio::spawn(serve_http(listener, router));
     Ok(())
 }
 

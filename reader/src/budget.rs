@@ -5,6 +5,7 @@
 //!
 //! All sizes are estimates of memory, in bytes. They are computed from the ledger's content, and not measured.
 
+use crate::member_name::actor_of;
 use crate::verify::Unproven;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::Glance;
@@ -58,14 +59,14 @@ impl ReadLimit {
 
     /// Lifts the limit of an actor, unless it has one of its own. `member` is `ACTOR` or `ACTOR/NAME`.
     pub fn trusting(mut self, member: &str) -> Self {
-        let actor = member.split('/').next().unwrap_or(member);
+        let actor = actor_of(member);
         self.of_actors.entry(actor.to_owned()).or_insert(u64::MAX);
         self
     }
 
     /// For a question about one actor's recordings: [`trusting`](Self::trusting) that actor, and reading nothing of the others.
     pub fn only(self, member: &str) -> Self {
-        let actor = member.split('/').next().unwrap_or(member);
+        let actor = actor_of(member);
         Self::NONE.usually(0).with(actor, self.trusting(actor).of(actor))
     }
 

@@ -16,6 +16,7 @@
 mod budget;
 mod gather;
 mod image_name;
+mod member_name;
 mod newest_gaps;
 mod record;
 mod rows;
@@ -30,6 +31,7 @@ pub use gather::{
     Recorder, Running, RunningNow, compared_life, time_of,
 };
 pub use image_name::is_image;
+pub use member_name::actor_of;
 pub use newest_gaps::{GAPS_OF_ACTOR, NewestGaps};
 pub use record::{EVENT_FIELDS, Endorsers, EventRecord, Place, lateness, nano_of, rfc3339};
 pub use rows::{

@@ -282,8 +282,14 @@ impl Network {
 
     /// Asks an actor's peer to stop, and waits until it has.
     pub fn stop_peer(&mut self, actor: &str) {
+        self.stop_peer_and(actor, || {});
+    }
+
+    /// Like [`stop_peer`](Self::stop_peer), and calls `meanwhile` right after the signal.
+    pub fn stop_peer_and(&mut self, actor: &str, meanwhile: impl FnOnce()) {
         let mut child = self.peers.remove(actor).expect("the peer runs");
         kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGTERM).expect("it can be told");
+        meanwhile();
         let status = child.wait().expect("it ends");
         assert!(status.success(), "the peer of {actor} stopped with {status}");
     }

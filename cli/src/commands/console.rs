@@ -44,5 +44,6 @@ pub async fn run(session: &Session, args: &ConsoleArgs) -> CliResult<()> {
         // Without the signal the process ends by it.
         let _ = tokio::signal::ctrl_c().await;
     };
-    serve(listener, console, stop).await
+    serve(listener, console, stop).await;
+    Ok(())
 }

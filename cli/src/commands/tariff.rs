@@ -1,6 +1,5 @@
 //! `e2l tariff`: what containers cost, agreed on by who issues the bills and who pays them.
 
-use crate::collector_name::actor_of;
 use crate::commands::billing::{Wanted, Whose, biller, caller, say, sole, tariff_names};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
@@ -8,6 +7,7 @@ use crate::session::Session;
 use e2l_billing::contract::{Deed, Tariff};
 use e2l_billing::{Record, TariffName, Terms, unit_name};
 use e2l_ledger::Role;
+use e2l_reader::actor_of;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;

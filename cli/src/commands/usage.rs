@@ -3,7 +3,7 @@
 mod period;
 mod show;
 
-use crate::collector_name::{actor_of, collector_name};
+use crate::collector_name::collector_name;
 use crate::commands::history::find::{Found, find};
 use crate::error::{CliError, CliResult};
 use crate::history_read::Reader;
@@ -13,8 +13,8 @@ use crate::read_limit;
 use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_reader::{
-    EVENTS_CONTRACT, End, Filter, Gathered, Interval, Key, Question, Recorder, line_object, run_fields,
-    run_object,
+    EVENTS_CONTRACT, End, Filter, Gathered, Interval, Key, Question, Recorder, actor_of, line_object,
+    run_fields, run_object,
 };
 use period::{PeriodArgs, today};
 use serde_json::Value;

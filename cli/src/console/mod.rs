@@ -13,7 +13,7 @@ use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
-use axum::serve::ListenerExt;
+use e2l_client::serve_http;
 use rand::Rng;
 use std::sync::Arc;
 use tokio::net::TcpListener;
@@ -96,14 +96,7 @@ pub async fn listen(port: Option<u16>) -> CliResult<TcpListener> {
 }
 
 /// Serves until `stop` is done.
-///
-/// # Errors
-/// The listener fails.
-pub async fn serve(
-    listener: TcpListener,
-    console: Console,
-    stop: impl Future<Output = ()> + Send + 'static,
-) -> CliResult<()> {
+pub async fn serve(listener: TcpListener, console: Console, stop: impl Future<Output = ()>) {
     // Dropping the set ends its tasks.
     let mut background = tokio::task::JoinSet::new();
     let mut routes = Router::new().nest("/api/v1", api::routes().nest("/proofs", proofs::routes()));
@@ -114,12 +107,9 @@ pub async fn serve(
     let routes = routes
         .layer(from_fn_with_state(console.clone(), guard::admit))
         .with_state(console);
-    // Without this, the end of an answer waits for the browser's delayed acknowledgement. If it fails, the answer is only slower.
-    let listener = listener.tap_io(|stream| drop(stream.set_nodelay(true)));
     // No graceful shutdown: the live stream of an open page never ends.
-    let served = tokio::select! {
-        served = axum::serve(listener, routes) => served,
-        () = stop => Ok(()),
-    };
-    served.map_err(|error| CliError::usage(format!("the console has ended: {error}"), "start it again"))
+    tokio::select! {
+        _ = serve_http(listener, routes) => {}
+        () = stop => {}
+    }
 }

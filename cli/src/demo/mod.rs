@@ -101,11 +101,7 @@ async fn open_console(session: &Session, stop: &StopSignal) -> Option<String> {
     let listener = listen(None).await.ok()?;
     let console = Console::new(session.clone(), &listener, true).ok()?;
     let (entrance, stop) = (console.entrance(), stop.clone());
-    tokio::spawn(async move {
-        if let Err(error) = serve(listener, console, async move { stop.wait().await }).await {
-            tracing::warn!(%error, "the console has ended");
-        }
-    });
+    tokio::spawn(serve(listener, console, async move { stop.wait().await }));
     Some(entrance)
 }
 

@@ -27,8 +27,6 @@ use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
-/// Longest wait for the others' answers.
-const ANSWERS: Duration = Duration::from_secs(1);
 /// An election takes a few times as long as the question before it: asking the others, and two writes to disks.
 const ELECTION: u32 = 3;
 /// How long a node does not stand after it has rewound its log: time for a few elections.
@@ -78,7 +76,7 @@ impl Elections {
 
     /// This node has voted: whoever asked for it needs time to win.
     pub fn voted(&self) {
-        self.wait(Duration::ZERO);
+        self.patience.lock().voted(Instant::now(), chance());
     }
 
     fn wait(&self, least: Duration) {
@@ -99,6 +97,14 @@ impl Elections {
     /// Whether a leader was heard so lately that no other is needed.
     pub fn hears_leader(&self) -> bool {
         self.patience.lock().hears_leader(Instant::now())
+    }
+
+    /// Whether a poll that began at this moment is outdated, because another node leads or is about to.
+    ///
+    /// A leader sends its next heartbeat when the last one was answered. On a long line it therefore arrives after the lease has ended,
+    /// but before the answers to a poll.
+    fn is_outdated(&self, poll: Instant) -> bool {
+        self.hears_leader() || self.patience.lock().has_followed_since(poll)
     }
 
     /// Whether this node has not heard its leader for longer than elections take.
@@ -185,7 +191,7 @@ impl Candidate {
                 continue;
             }
             let asked = Instant::now();
-            let would_win = self.ask().await && !self.elections.hears_leader();
+            let would_win = self.ask().await && !self.elections.is_outdated(asked);
             let least = if would_win {
                 asked.elapsed() * ELECTION + self.others_first
             } else {
@@ -276,13 +282,14 @@ impl Candidate {
             return false;
         };
         let poll = Bytes::from(poll);
+        let timeout = self.elections.patience.lock().next_poll();
         let mut answers: FuturesUnordered<_> = self
             .voters
             .iter()
             .copied()
             .filter(|id| *id != self.node_id)
             .map(|id| {
-                let answer = self.transport.call(id, MessageKind::Poll, poll.clone(), ANSWERS);
+                let answer = self.transport.call(id, MessageKind::Poll, poll.clone(), timeout);
                 async move {
                     let answer = answer.await.ok()?;
                     decode::<bool>(&answer).ok()?.then_some(id)

@@ -122,6 +122,29 @@ async fn a_leader_is_elected_and_keeps_the_lead_on_slow_lines_however_long_a_pro
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_is_elected_where_a_round_trip_takes_more_than_a_second() {
+    let mut group = Group::found().await;
+    propose_all(&group, 0..1).await;
+    group.agreed(1).await;
+    let first = group.leader().await;
+    group.wires.slow_down(Duration::from_millis(750), 1_250_000);
+    group.stop(first).await;
+    let leaders = || {
+        let leads = |id: &u64| group.node(*id).leadership().borrow().is_leader();
+        Vec::from_iter(group.ids().into_iter().filter(leads))
+    };
+    support::eventually("one node leads", || async { leaders().len() == 1 }).await;
+    let leader = leaders()[0];
+    // Each proposal takes at least one round trip, and fails if the lead ends meanwhile.
+    for _ in 0..4 {
+        let proposed = group.node(leader).propose(Bytes::from_static(b"far away"));
+        proposed.await.unwrap();
+    }
+    group.agreed(5).await;
+    assert_eq!(leaders(), [leader]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_alone_does_not_hear_the_leader_ends_no_lead() {
     let group = Group::found().await;
     let leader = group.leader().await;

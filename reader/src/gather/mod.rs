@@ -31,6 +31,7 @@ pub use running::{Running, RunningNow};
 pub use search::{Object, Objects};
 
 use crate::budget::{Budget, ReadLimit};
+use crate::member_name::actor_of;
 use crate::usage::{Interval, Life, Usage, Watch};
 use crate::verify::{Shelf, Source, Unproven, Verifier, actors_of};
 use day::is_container;
@@ -357,7 +358,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
         let mut actors = actors_of(self.verifier.anchor());
         actors.retain(|actor| self.budget.admits(actor));
         if let Some(wanted) = question.recorded_by {
-            actors.retain(|actor| wanted.split('/').next() == Some(actor));
+            actors.retain(|actor| actor_of(wanted) == actor);
         }
         let logs = lists
             .iter()

@@ -93,7 +93,7 @@ impl<S: Source> Gatherer<'_, S> {
         if let Some(days) = &*known {
             return Ok(days.clone());
         }
-        // Every actor needs all of this list, whoever has added a day to it. It has one entry a day.
+        // This list is read without a limit. A day is listed once, by its first collector, and other actors have events on that day too.
         let entries = self
             .log_within(DAYS, &Budget::new(ReadLimit::NONE))
             .await?

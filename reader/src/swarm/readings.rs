@@ -80,7 +80,7 @@ impl<K: Ord, V> Readings<K, V> {
         }
     }
 
-    /// The size of a log's last reading; 0 if there is none.
+    /// The `size` that was given to [`keep`](Self::keep) when this log was last read; 0 if it was never read.
     pub fn size(&self, key: &K) -> u64 {
         self.known.get(key).map_or(0, |known| known.size)
     }

@@ -6,6 +6,7 @@ use super::life_events::TOLD_WITHIN;
 use super::limits::Held;
 use super::measure::Share;
 use super::watch::Watch;
+use crate::member_name::actor_of;
 
 /// How many gaps of one collector can excuse parts of one contradiction. More gaps excuse nothing: the range is then as wide as if that
 /// collector had recorded no gap. Otherwise every container would be cut into as many pieces as there are gaps.
@@ -190,7 +191,7 @@ impl Life {
 
 /// Whether a doubt is a contradiction by another actor than that of `recorder`. Collectors are named as `ACTOR/NAME`.
 fn is_from_another_actor(why: &Why, recorder: &str) -> bool {
-    matches!(why, Why::Contradicted(by) if by.split('/').next() != recorder.split('/').next())
+    matches!(why, Why::Contradicted(by) if actor_of(by) != actor_of(recorder))
 }
 
 /// The parts of a time in which both collectors read their engines, ascending.

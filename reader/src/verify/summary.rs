@@ -143,7 +143,7 @@ impl<S: Source> Verifier<S> {
         of: Selection<'_>,
         shelf: Option<&dyn Shelf>,
     ) -> Result<Summarised<T>, S::Error> {
-        // A whole summary serves every limit. One that was cut serves only the limit that has cut it.
+        // A complete summary is cached under one name for all limits. If an actor was left out, the name includes the limit.
         let name = |is_cut: bool| {
             let subject = format!(
                 "{}\n{:?}\n{:?}",

@@ -1,5 +1,9 @@
 //! A peer that orders with our own Raft, and lies: to each follower another proposal, and to each its own votes back.
 
+mod lines;
+mod no_ledger;
+mod service;
+
 use bytes::Bytes;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::wire::peering_server::Peering;
@@ -24,6 +28,9 @@ use e2l_tests::{Members, PATIENCE, announce, eventually};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream, StreamExt};
+use lines::Lines;
+use no_ledger::NoLedger;
+use service::Service;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -119,7 +126,8 @@ pub struct MaliciousPeer {
     voters: BTreeMap<u64, String>,
     network: Digest,
     members: Members,
-    addresses: BTreeMap<String, String>,
+    /// Where the honest peers listen, by actor.
+    pub addresses: BTreeMap<String, String>,
     lies: Arc<Lies>,
     lines: Arc<Lines>,
     stop: Option<oneshot::Sender<()>>,
@@ -155,7 +163,7 @@ impl MaliciousPeer {
             lies: lies.clone(),
         });
         let directory = tempfile::tempdir().unwrap();
-        let application = Arc::new(Nothing {
+        let application = Arc::new(NoLedger {
             voters: voters.keys().copied().collect(),
             marker: Mutex::default(),
         });
@@ -381,6 +389,11 @@ impl MaliciousPeer {
         *self.lies.unanswered.lock().unwrap() = Some(0);
     }
 
+    /// Answers the cross-checks that it has held, and all later ones.
+    pub fn answer_cross_checks(&self) {
+        *self.lies.unanswered.lock().unwrap() = None;
+    }
+
     pub fn cross_checks_held(&self) -> usize {
         self.lies.unanswered.lock().unwrap().unwrap()
     }
@@ -499,287 +512,5 @@ impl MaliciousPeer {
 
     pub fn stub(&self, actor: &str) -> PeeringClient<Channel> {
         PeeringClient::new(self.lines.channels[&self.raft_id_of(actor)].clone())
-    }
-}
-
-/// Connections to the others.
-struct Lines {
-    raft_id: u64,
-    /// Who has voted for it, as it shows the others.
-    election: Mutex<BTreeMap<u64, Bytes>>,
-    channels: BTreeMap<u64, Channel>,
-    lies: Arc<Lies>,
-}
-
-impl Lines {
-    async fn raft(
-        &self,
-        target: u64,
-        sender: u64,
-        kind: MessageKind,
-        body: Bytes,
-    ) -> Result<RaftReply, Status> {
-        let request = RaftRequest {
-            sender,
-            target,
-            kind: kind.into(),
-            body,
-            format: MESSAGE_FORMAT,
-            election: self.election.lock().unwrap().values().cloned().collect(),
-            ..RaftRequest::default()
-        };
-        let mut stub = PeeringClient::new(self.channels[&target].clone());
-        let reply = stub.raft(request).await?.into_inner();
-        if kind == MessageKind::Vote {
-            let vote = SignedStanding::decode(&reply.standing).unwrap();
-            let vote = Signed {
-                statement: vote.standing,
-                signature: vote.signature,
-                certificate: reply.certificate.to_vec(),
-            };
-            self.election.lock().unwrap().insert(target, vote.encode().into());
-        }
-        Ok(reply)
-    }
-
-    /// What this follower is told instead.
-    fn lie(&self, target: u64, kind: MessageKind, body: Bytes) -> Bytes {
-        let mut said = body.clone();
-        if kind == MessageKind::AppendEntries {
-            let other = self.lies.other.lock().unwrap();
-            let changed =
-                forge::replace_proposals(&body, |payload| other.get(&(payload.clone(), target)).cloned());
-            said = changed.unwrap();
-        }
-        let mut sent = self.lies.sent.lock().unwrap();
-        if sent.len() < 5000 {
-            sent.push((target, kind, said.clone()));
-        }
-        said
-    }
-}
-
-impl Transport for Lines {
-    fn call(
-        &self,
-        target: u64,
-        kind: MessageKind,
-        body: Bytes,
-        timeout: Duration,
-    ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
-        async move {
-            if self.lies.silent.lock().unwrap().contains(&target) {
-                return Err(TransportError::Unreachable("it keeps silent".to_owned()));
-            }
-            let said = self.lie(target, kind, body);
-            match tokio::time::timeout(timeout, self.raft(target, self.raft_id, kind, said)).await {
-                Ok(Ok(reply)) => Ok(reply.body),
-                Ok(Err(status)) if status.code() == tonic::Code::FailedPrecondition => {
-                    Err(TransportError::Refused(status.message().to_owned()))
-                }
-                Ok(Err(status)) => Err(TransportError::Unreachable(status.message().to_owned())),
-                Err(_) => Err(TransportError::Unreachable("no answer in time".to_owned())),
-            }
-        }
-        .boxed()
-    }
-}
-
-/// It has no ledger: what the others compute is what it signs.
-struct Nothing {
-    voters: BTreeSet<u64>,
-    marker: Mutex<Option<Vec<u8>>>,
-}
-
-impl Application for Nothing {
-    fn applied(&self) -> Result<Option<Vec<u8>>, ApplicationError> {
-        Ok(self.marker.lock().unwrap().clone())
-    }
-
-    fn apply(
-        &self,
-        entries: Vec<Committed>,
-        _upcoming: Vec<Committed>,
-    ) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
-        *self.marker.lock().unwrap() = entries.last().map(|last| last.marker.clone());
-        futures::future::ready(Ok(Applied::All)).boxed()
-    }
-
-    fn snapshot_point(&self) -> Option<SnapshotPoint> {
-        None
-    }
-
-    fn newest_block(&self) -> SnapshotPoint {
-        SnapshotPoint {
-            height: 0,
-            header: [0; 32],
-            ordered: OrderedAt::default(),
-        }
-    }
-
-    fn is_proposal_of(&self, _height: u64, _payload: &[u8]) -> bool {
-        false
-    }
-
-    fn go_on_at(&self, _marker: Vec<u8>) -> BoxFuture<'_, Result<(), ApplicationError>> {
-        futures::future::ready(Ok(())).boxed()
-    }
-
-    fn validate(&self, _leader: u64, _entries: &[Incoming<'_>]) -> Result<(), Refusal> {
-        Ok(())
-    }
-
-    fn contradiction(&self, _held: &[u8], _sent: &[u8]) {}
-
-    fn catch_up(&self, _height: u64, _header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
-        futures::future::ready(Err("it follows nobody".to_owned())).boxed()
-    }
-
-    fn supporters(&self, _leader: u64, _term: u64) -> BTreeSet<u64> {
-        self.voters()
-    }
-
-    fn voters(&self) -> BTreeSet<u64> {
-        self.voters.clone()
-    }
-
-    fn electorates(&self) -> Arc<[Electorate]> {
-        let voters = self.voters.clone();
-        Arc::new([Electorate { from: 0, voters }])
-    }
-}
-
-struct Service {
-    network: Digest,
-    raft: Arc<RaftNode>,
-    identity: Arc<Identity>,
-    lies: Arc<Lies>,
-}
-
-#[tonic::async_trait]
-impl Peering for Service {
-    type AnnounceStream = BoxStream<'static, Result<AnnounceReply, Status>>;
-    type FetchBlocksStream = BoxStream<'static, Result<GetBlockReply, Status>>;
-
-    async fn raft(&self, request: Request<RaftRequest>) -> Result<Response<RaftReply>, Status> {
-        let request = request.into_inner();
-        let kind = MessageKind::try_from(request.kind).unwrap();
-        if kind == MessageKind::AppendEntries {
-            let mut count = self.lies.without_election.lock().unwrap();
-            *count = if request.election.is_empty() {
-                *count + 1
-            } else {
-                0
-            };
-        }
-        let answer = self
-            .raft
-            .handle(request.sender, request.sender, kind, request.body);
-        let body = answer.await;
-        let body = body.map_err(|error| Status::failed_precondition(error.to_string()))?;
-        Ok(Response::new(RaftReply {
-            body,
-            ..RaftReply::default()
-        }))
-    }
-
-    async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardReply>, Status> {
-        let envelopes = request.into_inner().envelopes;
-        let outcomes = vec![WireRefusal::default(); envelopes.len()];
-        self.lies.forwarded.lock().unwrap().extend(envelopes);
-        Ok(Response::new(ForwardReply { outcomes }))
-    }
-
-    async fn announce(
-        &self,
-        request: Request<Streaming<AnnounceRequest>>,
-    ) -> Result<Response<Self::AnnounceStream>, Status> {
-        let actor = e2l_client::caller(&request)?.member().actor.clone();
-        let (identity, lies) = (self.identity.clone(), self.lies.clone());
-        let answers = request.into_inner().map(move |announced| {
-            if lies.away.lock().unwrap().is_some() {
-                return Err(Status::unavailable("it is away"));
-            }
-            Ok(lies.answer(&actor, announced?, &identity))
-        });
-        Ok(Response::new(answers.boxed()))
-    }
-
-    async fn fetch_blocks(
-        &self,
-        request: Request<FetchBlocksRequest>,
-    ) -> Result<Response<Self::FetchBlocksStream>, Status> {
-        if self.lies.stalls.load(Ordering::SeqCst) {
-            return Ok(Response::new(stream::pending().boxed()));
-        }
-        let (mut blocks, asked) = (self.lies.blocks.lock().unwrap().clone(), request.into_inner());
-        if asked.unproven {
-            blocks.retain(|reply| Block::decode(&reply.block).unwrap().header.height >= asked.from_height);
-        }
-        Ok(Response::new(stream::iter(blocks.into_iter().map(Ok)).boxed()))
-    }
-
-    async fn fetch_log(&self, _request: Request<FetchLogRequest>) -> Result<Response<FetchLogReply>, Status> {
-        Err(Status::not_found("it keeps no ledger"))
-    }
-
-    async fn standing(&self, _request: Request<StandingRequest>) -> Result<Response<StandingReply>, Status> {
-        if let Some((reply, told)) = &mut *self.lies.standing.lock().unwrap() {
-            *told += 1;
-            return Ok(Response::new(reply.clone()));
-        }
-        // All that would keep the caller from voting, if it believed it.
-        let claim = RaftStanding {
-            network: self.network,
-            raft_id: 1,
-            term: u64::MAX,
-            leader: u64::MAX,
-            entry: u64::MAX,
-        };
-        Ok(Response::new(StandingReply {
-            final_height: u64::MAX,
-            term: u64::MAX,
-            leads: true,
-            last: u64::MAX,
-            rejoining: true,
-            raft_standing: SignedStanding::sign(claim, &*self.identity).encode().into(),
-            raft_certificate: self.identity.certificate().der().to_vec().into(),
-            ..StandingReply::default()
-        }))
-    }
-
-    async fn cross_check(
-        &self,
-        request: Request<CrossCheckRequest>,
-    ) -> Result<Response<CrossCheckReply>, Status> {
-        if !request.get_ref().proposals.is_empty() {
-            let counted = self
-                .lies
-                .unanswered
-                .lock()
-                .unwrap()
-                .as_mut()
-                .map(|count| *count += 1);
-            if counted.is_some() {
-                std::future::pending::<()>().await;
-            }
-        }
-        Ok(Response::new(self.lies.rival.lock().unwrap().clone()))
-    }
-
-    async fn fetch_proposal(
-        &self,
-        _request: Request<FetchProposalRequest>,
-    ) -> Result<Response<FetchProposalReply>, Status> {
-        if let Some(questions) = &mut *self.lies.away.lock().unwrap() {
-            *questions += 1;
-            return Err(Status::unavailable("it is away"));
-        }
-        let votes = self.lies.votes.lock().unwrap().clone();
-        let votes = votes.ok_or_else(|| Status::not_found("it does not say"))?;
-        Ok(Response::new(FetchProposalReply {
-            votes,
-            ..FetchProposalReply::default()
-        }))
     }
 }

@@ -306,11 +306,9 @@ async fn a_peer_rewinds_when_a_leader_that_it_has_refused_stays_in_office() {
     stage.the_honest_go_on(0).await;
 }
 
-/// The other peer would find its port closed, and execute a rival.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_peer_executes_no_block_while_it_starts() {
-    let mut stage = stage().await;
-    let block = first_block(&mut stage, 0, 0);
+/// The leader commits a block at the second peer, and leaves that peer's cross-check unanswered.
+async fn leave_a_block_waiting(stage: &mut Stage) {
+    let block = first_block(stage, 0, 0);
     // A peer whose link is up is waited for longer.
     stage.both_log(&format!("the other peer answers peer=\"{ACTOR}\""));
     stage.liar.hold_cross_checks();
@@ -318,7 +316,33 @@ async fn a_peer_executes_no_block_while_it_starts() {
     wait_until("it asks", PATIENCE, || {
         (stage.liar.cross_checks_held() > 0).then_some(())
     });
+}
+
+/// The other peer would find its port closed, and execute a rival.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_executes_no_block_while_it_starts() {
+    let mut stage = stage().await;
+    leave_a_block_waiting(&mut stage).await;
     stage.network.stop_peer(HONEST[1]);
+    stage.network.start_peer(HONEST[1]);
+    assert_eq!(stage.status(1).await.applied_height, 0);
+    stage.the_honest_order_a_request().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_executes_no_block_after_it_has_closed_its_port() {
+    let mut stage = stage().await;
+    // An open stream keeps the peer running for its whole grace period.
+    let mut stub = stage.liar.stub(HONEST[1]);
+    let _open = stub.announce(futures::stream::pending()).await.unwrap();
+    leave_a_block_waiting(&mut stage).await;
+    let address = stage.liar.addresses[HONEST[1]].clone();
+    stage.network.stop_peer_and(HONEST[1], || {
+        wait_until("its port is closed", PATIENCE, || {
+            std::net::TcpStream::connect(&address).err()
+        });
+        stage.liar.answer_cross_checks();
+    });
     stage.network.start_peer(HONEST[1]);
     assert_eq!(stage.status(1).await.applied_height, 0);
     stage.the_honest_order_a_request().await;

@@ -2,8 +2,9 @@
 
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::StatusReply;
-use e2l_ledger::Call;
-use e2l_tests::{PATIENCE, TestCollector, event};
+use e2l_ledger::{Call, Envelope};
+use e2l_tests::{CollectorProcess, PATIENCE, TestCollector, event, wait_until};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -56,6 +57,50 @@ async fn batches_that_a_leader_keeps_back_wait_until_another_leads() {
     let answer = tokio::time::timeout(Duration::from_secs(60), waiting).await;
     assert_eq!(answer.unwrap().unwrap().unwrap().height, 4);
     stage.the_honest_go_on(0).await;
+    stage.nobody_is_convicted();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restarted_collector_goes_on_when_a_leader_orders_more_batches_than_it_has_sent_again() {
+    const KEPT: usize = 6;
+    let mut stage = Stage::set("majority").await;
+    let (network, settings) = (&stage.network, "\n[batch]\nmax_events = 1\nwindow = 8\n");
+    network.configure_collector(1, |text| text + settings);
+    network.configure_synthetic(1, 0.0, 20);
+    let collector = CollectorProcess::synthetic(network, 1);
+    let mut kept = BTreeMap::new();
+    wait_until("the leader keeps batches", PATIENCE, || {
+        for forwarded in stage.liar.take_forwarded() {
+            if let Envelope::Batch(batch) = &forwarded.0 {
+                kept.insert(batch.header.sequence, forwarded);
+            }
+        }
+        (kept.len() >= KEPT).then_some(())
+    });
+    collector.kill();
+    let streams = || network.collector_log(1).matches("submitting").count();
+    let before = streams();
+
+    network.configure_collector(1, |text| text.replace("window = 8", "window = 1"));
+    network.configure_synthetic(1, 0.0, 5);
+    let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
+    wait_until("it sends its first batch again", PATIENCE, || {
+        (streams() > before).then_some(())
+    });
+    let mut story = stage.liar.beginning.clone();
+    let proposals = kept
+        .into_values()
+        .map(|batch| Some(stage.liar.continue_story(&mut story, batch)));
+    let proposals: Vec<_> = proposals.collect();
+    stage.liar.raft.shutdown().await;
+    for actor in HONEST {
+        stage.liar.append(actor, proposals.clone(), true).await;
+    }
+    stage.liar.stop().await;
+    let ended = wait_until("the collector ends", 2 * PATIENCE, || {
+        collector.try_wait().unwrap()
+    });
+    assert!(ended.success(), "{}", stage.network.collector_log(1));
     stage.nobody_is_convicted();
 }
 

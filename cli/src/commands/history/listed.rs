@@ -1,12 +1,12 @@
 //! What the ledger's lists say that a text stands for. They are proven, and short: no event has to be searched.
 
-use crate::collector_name::actor_of;
 use crate::error::{CliError, CliResult};
 use crate::history_read::Reader;
 use crate::output::{sanitise, stamp};
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::{Index, MAX_INDEXED, Recording};
 use e2l_ledger::{LogEntry, Provenance};
+use e2l_reader::actor_of;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Objects that are listed when a text stands for several.

@@ -2,7 +2,6 @@
 //! and names that are too long for a list, or that no event gave anew.
 
 use super::listed::{is_by, list, scope};
-use crate::collector_name::actor_of;
 use crate::error::{CliError, CliResult};
 use crate::gaps::Gaps;
 use crate::history_read::Reader;
@@ -11,7 +10,7 @@ use crate::read_limit;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::{Event, Subject};
 use e2l_ledger::proof::PageEntry;
-use e2l_reader::{Endorsers, EventRecord, Object, Place, ReadLimit, Unproven};
+use e2l_reader::{Endorsers, EventRecord, Object, Place, ReadLimit, Unproven, actor_of};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Containers and services that a text may stand for: by id, time of the last event and name.

@@ -1,0 +1,134 @@
+//! What the malicious peer answers when the others call it.
+
+use super::*;
+
+pub struct Service {
+    pub network: Digest,
+    pub raft: Arc<RaftNode>,
+    pub identity: Arc<Identity>,
+    pub(super) lies: Arc<Lies>,
+}
+
+#[tonic::async_trait]
+impl Peering for Service {
+    type AnnounceStream = BoxStream<'static, Result<AnnounceReply, Status>>;
+    type FetchBlocksStream = BoxStream<'static, Result<GetBlockReply, Status>>;
+
+    async fn raft(&self, request: Request<RaftRequest>) -> Result<Response<RaftReply>, Status> {
+        let request = request.into_inner();
+        let kind = MessageKind::try_from(request.kind).unwrap();
+        if kind == MessageKind::AppendEntries {
+            let mut count = self.lies.without_election.lock().unwrap();
+            *count = if request.election.is_empty() {
+                *count + 1
+            } else {
+                0
+            };
+        }
+        let answer = self
+            .raft
+            .handle(request.sender, request.sender, kind, request.body);
+        let body = answer.await;
+        let body = body.map_err(|error| Status::failed_precondition(error.to_string()))?;
+        Ok(Response::new(RaftReply {
+            body,
+            ..RaftReply::default()
+        }))
+    }
+
+    async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardReply>, Status> {
+        let envelopes = request.into_inner().envelopes;
+        let outcomes = vec![WireRefusal::default(); envelopes.len()];
+        self.lies.forwarded.lock().unwrap().extend(envelopes);
+        Ok(Response::new(ForwardReply { outcomes }))
+    }
+
+    async fn announce(
+        &self,
+        request: Request<Streaming<AnnounceRequest>>,
+    ) -> Result<Response<Self::AnnounceStream>, Status> {
+        let actor = e2l_client::caller(&request)?.member().actor.clone();
+        let (identity, lies) = (self.identity.clone(), self.lies.clone());
+        let answers = request.into_inner().map(move |announced| {
+            if lies.away.lock().unwrap().is_some() {
+                return Err(Status::unavailable("it is away"));
+            }
+            Ok(lies.answer(&actor, announced?, &identity))
+        });
+        Ok(Response::new(answers.boxed()))
+    }
+
+    async fn fetch_blocks(
+        &self,
+        request: Request<FetchBlocksRequest>,
+    ) -> Result<Response<Self::FetchBlocksStream>, Status> {
+        if self.lies.stalls.load(Ordering::SeqCst) {
+            return Ok(Response::new(stream::pending().boxed()));
+        }
+        let (mut blocks, asked) = (self.lies.blocks.lock().unwrap().clone(), request.into_inner());
+        if asked.unproven {
+            blocks.retain(|reply| Block::decode(&reply.block).unwrap().header.height >= asked.from_height);
+        }
+        Ok(Response::new(stream::iter(blocks.into_iter().map(Ok)).boxed()))
+    }
+
+    async fn fetch_log(&self, _request: Request<FetchLogRequest>) -> Result<Response<FetchLogReply>, Status> {
+        Err(Status::not_found("it keeps no ledger"))
+    }
+
+    async fn standing(&self, _request: Request<StandingRequest>) -> Result<Response<StandingReply>, Status> {
+        if let Some((reply, told)) = &mut *self.lies.standing.lock().unwrap() {
+            *told += 1;
+            return Ok(Response::new(reply.clone()));
+        }
+        // All that would keep the caller from voting, if it believed it.
+        let claim = RaftStanding {
+            network: self.network,
+            raft_id: 1,
+            term: u64::MAX,
+            leader: u64::MAX,
+            entry: u64::MAX,
+        };
+        Ok(Response::new(StandingReply {
+            final_height: u64::MAX,
+            term: u64::MAX,
+            leads: true,
+            last: u64::MAX,
+            rejoining: true,
+            raft_standing: SignedStanding::sign(claim, &*self.identity).encode().into(),
+            raft_certificate: self.identity.certificate().der().to_vec().into(),
+            ..StandingReply::default()
+        }))
+    }
+
+    async fn cross_check(
+        &self,
+        request: Request<CrossCheckRequest>,
+    ) -> Result<Response<CrossCheckReply>, Status> {
+        if !request.get_ref().proposals.is_empty() {
+            if let Some(count) = &mut *self.lies.unanswered.lock().unwrap() {
+                *count += 1;
+            }
+            while self.lies.unanswered.lock().unwrap().is_some() {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+        }
+        Ok(Response::new(self.lies.rival.lock().unwrap().clone()))
+    }
+
+    async fn fetch_proposal(
+        &self,
+        _request: Request<FetchProposalRequest>,
+    ) -> Result<Response<FetchProposalReply>, Status> {
+        if let Some(questions) = &mut *self.lies.away.lock().unwrap() {
+            *questions += 1;
+            return Err(Status::unavailable("it is away"));
+        }
+        let votes = self.lies.votes.lock().unwrap().clone();
+        let votes = votes.ok_or_else(|| Status::not_found("it does not say"))?;
+        Ok(Response::new(FetchProposalReply {
+            votes,
+            ..FetchProposalReply::default()
+        }))
+    }
+}
