@@ -28,7 +28,7 @@ pub struct Profile {
     /// Longest wait for an answer, such as `10s`, where neither `--timeout` nor `E2L_TIMEOUT` says one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<String>,
-    /// The own actor's peer, if it has joined after the genesis: that does not say where it is.
+    /// A peer that the genesis does not name at this address: the own actor's, if it has joined or moved since.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub joined: Option<JoinedPeer>,
 }

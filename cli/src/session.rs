@@ -48,8 +48,8 @@ impl Session {
         check_role(&identity, role)?;
         remind_of_expiry(identity.certificate());
         let config = &material.genesis.genesis.config;
-        let mut peers = PeerAddress::voters(config, None);
-        peers.extend(material.joined.clone());
+        let mut peers = Vec::from_iter(material.joined.clone());
+        peers.extend(PeerAddress::voters(config, None));
         let rank = |peer: &PeerAddress| material.prefer.iter().position(|actor| *actor == peer.actor);
         peers.sort_by_key(|peer| rank(peer).unwrap_or(usize::MAX));
         let anchor = Arc::new(anchor_of(&material.genesis)?);
@@ -57,7 +57,8 @@ impl Session {
             .map_err(|error| CliError::usage(error, "check the identity's files and the genesis"))?;
         let introduction = introduction_config(&identity, &config.network)
             .map_err(|error| CliError::usage(error, "check the identity's files and the genesis"))?;
-        let introduction = Introduction::new(introduction, anchor.clone());
+        let introduction =
+            Introduction::new(introduction, anchor.clone()).preferring(material.prefer.clone());
         let options = ClientOptions {
             read_timeout: settings.timeout,
             submit_timeout: settings.timeout.max(Duration::from_secs(30)),
@@ -206,16 +207,16 @@ impl Session {
         ))
     }
 
-    /// A client of the peers that vote now, where they are now. [`client`](Self::client) knows those of the genesis: enough to
-    /// learn the others, and too few to ask all of them.
+    /// A client of exactly the peers that vote now. [`client`](Self::client) may not have learned of changes yet, and may include a peer
+    /// that does not vote.
     ///
     /// # Errors
     /// As for [`current_config`](Self::current_config).
     pub async fn current_client(&self) -> CliResult<LedgerClient> {
         let config = self.current_config().await?;
-        let preferred = self.client.peers().next().map(|peer| peer.actor.clone());
+        let preferred = self.client.peers().next().map(|peer| peer.actor);
         let peers = PeerAddress::voters(&config, preferred.as_deref());
-        if peers.iter().eq(self.client.peers()) {
+        if self.client.peers().eq(peers.iter().cloned()) {
             return Ok(self.client.clone());
         }
         Ok(self.client.with_peers(peers)?)

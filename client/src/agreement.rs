@@ -119,7 +119,7 @@ impl LedgerClient {
     }
 
     async fn ask_enough(&self, required: usize, request: &wire::QueryRequest) -> Round {
-        let mut left: Vec<String> = self.peers().map(|peer| peer.actor.clone()).collect();
+        let mut left: Vec<String> = self.peers().map(|peer| peer.actor).collect();
         let (mut said, mut refused, mut silent) = (Vec::new(), None, Vec::new());
         while said.len() < required && !left.is_empty() {
             let missing = required - said.len();

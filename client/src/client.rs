@@ -6,6 +6,7 @@ use crate::failover::{Failover, Failure, Wait};
 use crate::introduction::Introduction;
 use crate::link::{LedgerStub, Link, PeerAddress};
 use crate::options::ClientOptions;
+use crate::roster::{Roster, usable};
 use crate::submit::{Outcome, SubmitStream};
 use crate::wire;
 use bytes::Bytes;
@@ -37,8 +38,8 @@ impl LedgerClient {
         Self::with(peers, tls, options, None)
     }
 
-    /// The same, following the configuration: a peer whose certificate is not trusted is asked whether the configuration
-    /// has changed, with proof, and connections are closed soon after a peer's certificate has lost its trust.
+    /// A client that starts with `peers`, and follows the proven changes of the configuration. It asks the peers where they are now.
+    /// When a peer cannot be reached or is not trusted, it asks for changes. It closes a connection soon after the peer's certificate has lost its trust.
     ///
     /// # Errors
     /// As [`LedgerClient::new`].
@@ -48,7 +49,11 @@ impl LedgerClient {
         options: ClientOptions,
         introduction: Introduction,
     ) -> Result<Self, ClientError> {
-        Self::with(peers, tls, options, Some(introduction))
+        let (anchor, prefer) = (introduction.anchor().clone(), introduction.prefer().to_vec());
+        let mut client = Self::with(peers, tls, options, Some(introduction))?;
+        let given = client.failover.roster.links();
+        client.failover.roster = Arc::new(Roster::following(given, anchor, Arc::clone(tls), prefer));
+        Ok(client)
     }
 
     fn with(
@@ -63,25 +68,8 @@ impl LedgerClient {
         let links = peers
             .into_iter()
             .map(|peer| Link::new(peer, Arc::clone(tls), trust.clone()).map(Arc::new));
-        // An address that others have got wrong must not keep anybody from the peers that are there.
-        let (mut usable, mut unusable) = (Vec::new(), None);
-        for link in links {
-            match link {
-                Ok(link) => usable.push(link),
-                Err(error) => {
-                    tracing::warn!(%error, "a peer cannot be asked");
-                    unusable = Some(error);
-                }
-            }
-        }
-        if usable.is_empty() {
-            return Err(unusable.unwrap_or_else(|| ClientError::NoPeer {
-                tried: 0,
-                attempts: "no peer is configured: name at least one".to_owned(),
-            }));
-        }
         let failover = Failover {
-            links: usable.into(),
+            roster: Arc::new(Roster::fixed(usable(links)?)),
             options,
             introduction,
         };
@@ -91,7 +79,7 @@ impl LedgerClient {
         })
     }
 
-    /// The same client of other peers, over connections of its own.
+    /// A client of exactly these peers, with the same options and connections of its own.
     ///
     /// # Errors
     /// As [`LedgerClient::new`].
@@ -100,27 +88,41 @@ impl LedgerClient {
         Self::with(peers, &self.tls, options, introduction)
     }
 
-    /// The peers, in order of preference.
-    pub fn peers(&self) -> impl Iterator<Item = &PeerAddress> {
-        self.failover.links.iter().map(|link| &link.peer)
+    /// The peers as they are known now, in order of preference.
+    pub fn peers(&self) -> impl Iterator<Item = PeerAddress> + use<> {
+        let links = self.failover.roster.links();
+        Vec::from_iter(links.iter().map(|link| link.peer.clone())).into_iter()
+    }
+
+    /// Asks at all known addresses how the configuration has changed, for one `read_timeout` at most. Only a client that is
+    /// [`following`](Self::following) learns anything.
+    pub async fn find_peers(&self) {
+        if let Some(introduction) = &self.failover.introduction {
+            let links = self.failover.roster.links_and_former();
+            introduction
+                .search(&links, self.failover.options.read_timeout)
+                .await;
+        }
     }
 
     /// The preferred peer, if it has failed a moment ago, so that others are asked in its place.
-    pub fn passed_over(&self) -> Option<&PeerAddress> {
-        let (first, others) = self.failover.links.split_first()?;
-        (!others.is_empty() && first.is_resting()).then_some(&first.peer)
+    pub fn passed_over(&self) -> Option<PeerAddress> {
+        let links = self.failover.roster.links();
+        let (first, others) = links.split_first()?;
+        (!others.is_empty() && first.is_resting()).then(|| first.peer.clone())
     }
 
-    /// A client of `actor`'s peer alone, over the same connection, that does not go round again; `None` if
-    /// this client has no such peer.
+    /// A client of `actor`'s peer alone, over the same connection. It tries each call once, and does not follow that peer if it moves.
+    /// `None` if this client has no such peer.
     pub fn only(&self, actor: &str) -> Option<Self> {
-        let link = self.failover.links.iter().find(|link| link.peer.actor == actor)?;
+        let links = self.failover.roster.links();
+        let link = links.iter().find(|link| link.peer.actor == actor)?;
         let options = ClientOptions {
             patience: std::time::Duration::ZERO,
             ..self.failover.options.clone()
         };
         let failover = Failover {
-            links: [Arc::clone(link)].into(),
+            roster: Arc::new(Roster::fixed([Arc::clone(link)].into())),
             options,
             introduction: self.failover.introduction.clone(),
         };
@@ -130,10 +132,10 @@ impl LedgerClient {
         })
     }
 
-    /// Makes new connections for what is called from now on, as after a change of the caller's certificate: clones are
-    /// meant too. Calls under way end on the old ones.
+    /// Makes new connections for all later calls of this client and its clones, as is needed when the caller has a new certificate.
+    /// Calls under way end on the old connections.
     pub fn renew(&self) {
-        for link in self.failover.links.iter() {
+        for link in self.failover.roster.links_and_former() {
             link.renew();
         }
     }

@@ -5,6 +5,7 @@ use crate::error::ClientError;
 use crate::introduction::Introduction;
 use crate::link::{LedgerStub, Link};
 use crate::options::ClientOptions;
+use crate::roster::Roster;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -14,6 +15,8 @@ use tonic::Status;
 const LEAST_PROGRESS: u64 = 64 << 10;
 /// Most periods of [`Wait::WhileBytesArrive`]. With the usual timeout that is enough for 128 MiB at 10 Mbit/s.
 const MOST_PERIODS: u32 = 12;
+/// Longest time that a call spends on finding out whether a peer has moved.
+const SEARCH: Duration = Duration::from_secs(3);
 
 /// How long one peer has for its answer.
 #[derive(Clone, Copy)]
@@ -67,7 +70,7 @@ impl From<ClientError> for Failure {
 /// Peers in order of preference.
 #[derive(Clone)]
 pub(crate) struct Failover {
-    pub(crate) links: Arc<[Arc<Link>]>,
+    pub(crate) roster: Arc<Roster>,
     pub(crate) options: ClientOptions,
     pub(crate) introduction: Option<Introduction>,
 }
@@ -84,9 +87,9 @@ impl Failover {
     where
         F: Future<Output = Result<T, Failure>>,
     {
-        let deadline = Instant::now() + self.options.patience;
+        let (mut deadline, mut has_searched) = (Instant::now() + self.options.patience, false);
         let mut pauses = Backoff::new(self.options.pause, self.options.max_pause);
-        loop {
+        'rounds: loop {
             let mut failures = Vec::new();
             for link in self.in_order() {
                 let mut answer = Self::attempt(&link, name, wait, &attempt).await;
@@ -97,7 +100,17 @@ impl Failover {
                     Ok(answer) => return Ok((answer, link)),
                     Err(error) if error.is_transient() => {
                         tracing::debug!(peer = %link.peer.actor, call = name, %error, "peer failed");
+                        let may_have_moved = matches!(error, ClientError::Unreachable { .. });
                         failures.push(error);
+                        // Only once: a peer that moves again and again must not keep the call from the others.
+                        if may_have_moved && !std::mem::replace(&mut has_searched, true) {
+                            let began = Instant::now();
+                            let has_found = self.has_found_other_peers().await;
+                            deadline += began.elapsed();
+                            if has_found {
+                                continue 'rounds;
+                            }
+                        }
                     }
                     Err(error) => return Err(error),
                 }
@@ -112,6 +125,18 @@ impl Failover {
         }
     }
 
+    /// Searches for changes, unless that was done a moment ago, and says whether the peers are others now.
+    async fn has_found_other_peers(&self) -> bool {
+        let introduction = self.introduction.as_ref().filter(|_| self.roster.is_following());
+        let Some(introduction) = introduction.filter(|introduction| introduction.may_search()) else {
+            return false;
+        };
+        let before = self.roster.links_and_former();
+        introduction.search(&before, SEARCH).await;
+        let is_known = |link: &Arc<Link>| before.iter().any(|known| known.peer == link.peer);
+        !self.roster.links().iter().all(is_known)
+    }
+
     /// Whether a peer's certificate may be trusted now that was refused.
     async fn is_introduced_by(&self, link: &Link) -> bool {
         match &self.introduction {
@@ -122,9 +147,9 @@ impl Failover {
 
     /// Peers that failed a moment ago come last.
     fn in_order(&self) -> Vec<Arc<Link>> {
-        let mut links: Vec<_> = self.links.iter().map(|link| (link.is_resting(), link)).collect();
-        links.sort_by_key(|(resting, _)| *resting);
-        links.into_iter().map(|(_, link)| Arc::clone(link)).collect()
+        let mut links = self.roster.links_and_former();
+        links.sort_by_cached_key(|link| link.is_resting());
+        links
     }
 
     async fn attempt<T, F>(

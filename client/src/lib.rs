@@ -45,6 +45,7 @@ mod options;
 pub mod pipe;
 mod record;
 mod remedy;
+mod roster;
 mod serve;
 mod share;
 mod source;

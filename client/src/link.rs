@@ -9,7 +9,7 @@ use crate::target::Target;
 use crate::transport::Trouble;
 use crate::wire::ledger_client::LedgerClient;
 use e2l_identity::Trust;
-use e2l_ledger::{Member, NetworkConfig};
+use e2l_ledger::{ActorConfig, Member, NetworkConfig, PeerConfig};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -33,16 +33,17 @@ pub struct PeerAddress {
 impl PeerAddress {
     /// The voting actors' peers, `preferred`'s first.
     pub fn voters(config: &NetworkConfig, preferred: Option<&str>) -> Vec<Self> {
-        let mut peers: Vec<Self> = config
-            .voters()
-            .map(|(actor, peer)| Self {
-                actor: actor.name.clone(),
-                name: peer.name.clone(),
-                address: peer.address.clone(),
-            })
-            .collect();
+        let mut peers = Vec::from_iter(config.voters().map(|(actor, peer)| Self::of(actor, peer)));
         peers.sort_by_key(|peer| Some(peer.actor.as_str()) != preferred);
         peers
+    }
+
+    pub(crate) fn of(actor: &ActorConfig, peer: &PeerConfig) -> Self {
+        Self {
+            actor: actor.name.clone(),
+            name: peer.name.clone(),
+            address: peer.address.clone(),
+        }
     }
 
     /// The member that must answer there.

@@ -11,6 +11,7 @@ use crate::options::CollectorOptions;
 use crate::pipeline::{Clocks, Drained, Pace, Pipeline, PipelineOptions, Signing, Standstill};
 use crate::recording::{CodeFollower, CodeStore, CurrentCode, Recorder, code_name, executable_digest};
 use crate::renewal::{Reason, Renewal};
+use crate::saved_changes::SavedChanges;
 use crate::source::{
     Alive, ContainerdSource, DockerSource, EngineOptions, Given, ReplaySource, Resume, Source, SourceError,
     SourceSpec, SyntheticSource,
@@ -51,6 +52,7 @@ pub struct Collector {
     identity: Arc<CurrentIdentity>,
     new_identities: IdentitySource,
     client: LedgerClient,
+    saved_changes: SavedChanges,
     spool: Spool,
     /// Whether the spool was there before.
     resumed: bool,
@@ -93,9 +95,13 @@ impl Collector {
             });
         }
         let tls = client_config(&identity, anchor.clone(), ExpectedPeer::Any)?;
-        let peers = peers_in_order(&config, &options.peers, &member.actor);
+        let saved_changes = SavedChanges::load(&options.spool_dir, &anchor);
+        let prefer = [options.peers.as_slice(), std::slice::from_ref(&member.actor)].concat();
+        let peers = peers_in_order(&config, &prefer);
         let introduction = introduction_config(&identity, &config.network)?;
-        let introduction = Introduction::new(introduction, anchor.clone());
+        let introduction = Introduction::new(introduction, anchor.clone())
+            .preferring(prefer)
+            .with_contacts(options.contacts.clone());
         let client = LedgerClient::following(peers, &tls, ClientOptions::default(), introduction)?;
         let stats = SharedStats::default();
         stats.certificate_ends(Expiry::of(identity.get().certificate()));
@@ -170,6 +176,7 @@ impl Collector {
             identity,
             new_identities,
             client,
+            saved_changes,
             spool,
             resumed,
             is_placed,
@@ -214,7 +221,11 @@ impl Collector {
         let (progress_sender, progress) = mpsc::unbounded_channel();
         let window = self.options.batch.window;
         let mut followers = JoinSet::new();
-        followers.spawn(follow_configuration(self.client.clone(), self.anchor.clone()));
+        followers.spawn(follow_configuration(
+            self.client.clone(),
+            self.anchor.clone(),
+            self.saved_changes,
+        ));
         followers.spawn(rotate(
             self.identity.clone(),
             self.anchor.clone(),
@@ -426,8 +437,8 @@ async fn open_spool(
 }
 
 /// The named actors' peers, in that order, then the others.
-fn peers_in_order(config: &NetworkConfig, named: &[String], own: &str) -> Vec<PeerAddress> {
-    let mut peers = PeerAddress::voters(config, Some(own));
+fn peers_in_order(config: &NetworkConfig, named: &[String]) -> Vec<PeerAddress> {
+    let mut peers = PeerAddress::voters(config, None);
     peers.sort_by_key(|peer| {
         named
             .iter()

@@ -27,6 +27,7 @@ pub mod reconcile;
 pub mod recording;
 mod renewal;
 mod reserved;
+mod saved_changes;
 mod shortening;
 pub mod source;
 pub mod spool;

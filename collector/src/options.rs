@@ -59,6 +59,9 @@ pub struct CollectorOptions {
     /// Actors whose peers are asked first, in this order; its own if none is named. The others follow.
     #[serde(default)]
     pub peers: Vec<String>,
+    /// Addresses of peers, as `host:port`, besides those in the genesis. A new collector needs one if the peers have moved since.
+    #[serde(default)]
+    pub contacts: Vec<String>,
     /// File for measurements, written every second and at the end.
     #[serde(default)]
     pub stats_file: Option<PathBuf>,
@@ -262,6 +265,14 @@ impl CollectorOptions {
         }
         if self.batch.gather_ms.is_some_and(|gather| gather > MAX_GATHER_MS) {
             return Err("`batch.gather_ms` is at most 10000");
+        }
+        let has_port = |address: &String| {
+            address
+                .rsplit_once(':')
+                .is_some_and(|(_, port)| port.parse::<u16>().is_ok())
+        };
+        if !self.contacts.iter().all(has_port) {
+            return Err("each of `contacts` must be HOST:PORT");
         }
         if self.spool_max_bytes < MIN_SPOOL_BYTES {
             return Err("`spool_max_bytes` must be at least 33554432 (32 MiB)");

@@ -23,6 +23,8 @@ const ACTOR: &str = "actor-a";
 struct Ledger {
     logs: BTreeMap<Vec<u8>, Vec<PageEntry>>,
     height: u64,
+    /// How long ago the blocks of new entries were made, nanoseconds.
+    age: i64,
 }
 
 impl Ledger {
@@ -34,7 +36,7 @@ impl Ledger {
                 sender: Arc::clone(sender),
                 height: self.height,
                 index: 0,
-                block_time_nano: BEGINNING + 30 * DAY,
+                block_time_nano: BEGINNING + 30 * DAY - self.age,
             },
             value,
         });
@@ -289,18 +291,29 @@ fn minute(number: u8, begun: i64) -> Vec<Event> {
 
 #[test]
 fn a_start_that_is_reported_after_midnight_counts_for_the_day_before() {
-    let mut ledger = Ledger::default();
-    let mut restart = minute(0, 4 * 86_400 - 1).split_off(1);
-    restart[0].time_nano += SECOND;
-    minute(0, 0)
-        .iter()
-        .chain(&restart)
-        .for_each(|event| ledger.record("c1", event));
-    let (lines, _) = lines(&ledger, None, asked(0, Some(&Key::Service)));
-    assert_eq!(
-        (lines[0].measured.starts, lines[0].measured.run.least),
-        (2, 61 * SECOND as u128)
-    );
+    // Another actor can fill the next day's log in advance.
+    for filler in [0, 20] {
+        let mut ledger = Ledger {
+            age: 26 * DAY,
+            ..Ledger::default()
+        };
+        let mut restart = minute(0, 4 * 86_400 - 1).split_off(1);
+        restart[0].time_nano += SECOND;
+        let ahead = Event {
+            actor_id: "actor-b/collector/liar".to_owned(),
+            ..statement("liar", BEGINNING + 4 * DAY)
+        };
+        (0..filler).for_each(|_| ledger.record_as(("actor-b", "liar"), &ahead));
+        minute(0, 0)
+            .iter()
+            .chain(&restart)
+            .for_each(|event| ledger.record("c1", event));
+        let (lines, _) = lines(&ledger, None, asked(0, Some(&Key::Service)));
+        assert_eq!(
+            (lines[0].measured.starts, lines[0].measured.run.least),
+            (2, 61 * SECOND as u128)
+        );
+    }
 }
 
 #[test]

@@ -282,6 +282,62 @@ fn a_lost_peer_is_replaced_by_its_actor_alone() {
     assert!(audited.status.success(), "{}", said(&audited));
 }
 
+/// Moves an actor's peer to another address, as the guide says.
+fn move_peer(network: &mut Network, actor: &str, address: &str) {
+    proposed(network, actor, &["peer", "move", address]);
+    network.stop_peer(actor);
+    network.listen_at(actor, address);
+    network.start_peer(actor);
+}
+
+/// Runs a collector until ten more events are final.
+fn collect(network: &Network, number: usize) {
+    network.configure_synthetic(number, 0.0, 10);
+    let mut collector = network.collector(number, &["--source", "synthetic"]);
+    let ended = wait_until("the collector ends", PATIENCE, || collector.try_wait().unwrap());
+    assert!(ended.success(), "{}", network.collector_log(number));
+}
+
+#[test]
+fn collectors_and_commands_find_peers_that_have_moved() {
+    let mut network = Network::start(2);
+    let addresses = free_addresses();
+    collect(&network, 1);
+    // A majority needs the peer that has moved.
+    move_peer(&mut network, "user", &addresses[0]);
+    assert_eq!(status(&network, "user")["actor"], "user");
+    network.stop_peer("developer");
+    collect(&network, 1);
+
+    // Now no running peer is where the genesis says.
+    network.start_peer("developer");
+    move_peer(&mut network, "provider", &addresses[1]);
+    network.stop_peer("developer");
+    collect(&network, 1);
+    network.configure_collector(2, |text| format!("contacts = [\"{}\"]\n{text}", addresses[0]));
+    collect(&network, 2);
+}
+
+#[test]
+fn a_peer_that_has_missed_a_move_is_told_the_new_address() {
+    let mut network = Network::start(1);
+    let [address, ..] = free_addresses();
+    network.stop_peer("provider");
+    network.wait_for_leader();
+    move_peer(&mut network, "user", &address);
+    // The only other peer that is still at its first address goes.
+    network.stop_peer("developer");
+    let moved = format!("moved = [{{ actor = \"user\", name = \"peer\", address = \"{address}\" }}]");
+    network.configure_peer("provider", |text| format!("{moved}\n{text}"));
+    network.start_peer("provider");
+    collect(&network, 1);
+
+    network.stop_peer("provider");
+    network.set_ledger_aside("provider");
+    network.try_start_peer("provider", &[]).unwrap();
+    collect(&network, 1);
+}
+
 /// All actors agree on a genesis that says something else of an actor's peer.
 fn with_address(network: &Network, actor: &str, address: &str) {
     let members = Members::of(network).unwrap();

@@ -368,6 +368,7 @@ impl Export<'_> {
             blake3: file_digest(&place)?,
             events,
             settled: true,
+            next_hour: true,
         })
     }
 

@@ -207,7 +207,7 @@ async fn run_all(
 }
 
 async fn wait_for_leader(session: &Session) -> CliResult<StatusReply> {
-    let actors: Vec<String> = session.client().peers().map(|peer| peer.actor.clone()).collect();
+    let actors: Vec<String> = session.client().peers().map(|peer| peer.actor).collect();
     let mut sights = watch(session.client().clone());
     let found = timeout(LEADER, sights.wait_for(|sight| sight.agrees(&actors))).await;
     if matches!(found, Ok(Ok(_))) {

@@ -51,7 +51,7 @@ impl Sight {
 
 /// Asks every peer once, at the same time.
 pub async fn look(client: &LedgerClient) -> Sight {
-    let actors: Vec<String> = client.peers().map(|peer| peer.actor.clone()).collect();
+    let actors: Vec<String> = client.peers().map(|peer| peer.actor).collect();
     let asked = actors.into_iter().map(|actor| async move {
         let only = client.only(&actor)?;
         let status = timeout(PATIENCE, only.status()).await.ok()?.ok()?;

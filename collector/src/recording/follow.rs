@@ -113,7 +113,7 @@ impl CodeFollower {
                 learn_changes(&self.client.only(&peer.actor)?, &self.anchor)
                     .await
                     .ok()?;
-                Some(peer.actor.as_str())
+                Some(peer.actor)
             });
         }
         let mut heard = Vec::new();
@@ -168,7 +168,7 @@ impl CodeFollower {
 
     /// What is in force, checked; from the peers in turn.
     async fn obtain(&self, wanted: Option<Digest>) -> Result<NewCode, Unusable> {
-        let actors: Vec<String> = self.client.peers().map(|peer| peer.actor.clone()).collect();
+        let actors: Vec<String> = self.client.peers().map(|peer| peer.actor).collect();
         let mut failed = None;
         for peer in actors.iter().filter_map(|actor| self.client.only(actor)) {
             let verifier = Verifier::new(peer, Arc::clone(&self.anchor));

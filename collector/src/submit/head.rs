@@ -8,7 +8,7 @@ use crate::spool::Prepared;
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Member, SenderHead};
-use e2l_reader::{SenderPlace, learn_changes};
+use e2l_reader::SenderPlace;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use std::sync::Arc;
@@ -79,7 +79,7 @@ pub async fn newest_place(
     let mut pauses = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
     loop {
         let peers = voters(client, anchor);
-        let mut standings = Standings::new(peers.iter().map(|(actor, _)| (*actor).to_owned()));
+        let mut standings = Standings::new(peers.iter().map(|(actor, _)| actor.clone()));
         let (mut places, mut failures) = (Vec::new(), Vec::new());
         let mut answers = FuturesUnordered::new();
         for (index, (_, peer)) in peers.iter().enumerate() {
@@ -109,6 +109,13 @@ pub async fn newest_place(
                 }
             }
         }
+        // The answers' proofs may have shown that other actors vote now.
+        if !voting_actors(client, anchor)
+            .iter()
+            .eq(peers.iter().map(|(actor, _)| actor))
+        {
+            continue;
+        }
         if places.len() * 2 > peers.len() {
             return Ok(newest(places));
         }
@@ -122,19 +129,16 @@ pub async fn newest_place(
             "waiting for most peers to say where this collector stands: nothing is signed before"
         );
         sleep(pause).await;
-        // A peer may have been replaced since the configuration that is known here.
-        let actors: Vec<String> = client.peers().map(|peer| peer.actor.clone()).collect();
-        for peer in actors.iter().filter_map(|actor| client.only(actor)) {
-            let _ = learn_changes(&peer, anchor).await;
-        }
+        // Peers may have moved, or have been replaced.
+        client.find_peers().await;
     }
 }
 
 /// The actors whose peers vote now, of those that the client knows. If it knows none of them, all that it knows.
-pub fn voting_actors<'a>(client: &'a LedgerClient, anchor: &Anchor) -> Vec<&'a str> {
+pub fn voting_actors(client: &LedgerClient, anchor: &Anchor) -> Vec<String> {
     let config = anchor.newest();
     let votes = |actor: &str| config.voters().any(|(voter, _)| voter.name == actor);
-    let all: Vec<&str> = client.peers().map(|peer| peer.actor.as_str()).collect();
+    let all: Vec<String> = client.peers().map(|peer| peer.actor).collect();
     let knows_voters = all.iter().any(|actor| votes(actor));
     all.into_iter()
         .filter(|actor| !knows_voters || votes(actor))
@@ -142,9 +146,9 @@ pub fn voting_actors<'a>(client: &'a LedgerClient, anchor: &Anchor) -> Vec<&'a s
 }
 
 /// A verifier for each voting peer, by its actor.
-fn voters<'a>(client: &'a LedgerClient, anchor: &Arc<Anchor>) -> Vec<(&'a str, Verifier)> {
+fn voters(client: &LedgerClient, anchor: &Arc<Anchor>) -> Vec<(String, Verifier)> {
     let peers = voting_actors(client, anchor).into_iter().filter_map(|actor| {
-        let peer = client.only(actor)?;
+        let peer = client.only(&actor)?;
         Some((actor, Verifier::new(peer, Arc::clone(anchor))))
     });
     peers.collect()

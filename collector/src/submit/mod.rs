@@ -178,6 +178,10 @@ impl Submitter {
             if self.is_idle() && !self.next_batch().await {
                 return Ok(());
             }
+            if self.peers.follow(&self.client) {
+                self.hidden.clear();
+                self.word_of = None;
+            }
             let Some((peer, free)) = self.peers.choose() else {
                 return Ok(());
             };

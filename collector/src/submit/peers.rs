@@ -3,7 +3,7 @@
 use super::SILENCE;
 use super::standing::{Refusal, Standings};
 use crate::backoff::Backoff;
-use e2l_client::{ClientError, LedgerClient};
+use e2l_client::{ClientError, LedgerClient, PeerAddress};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -13,7 +13,7 @@ const REST: (Duration, Duration) = (Duration::from_millis(100), Duration::from_s
 const REFUSAL_REST: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(60));
 
 struct Peer {
-    actor: String,
+    address: PeerAddress,
     client: LedgerClient,
     rest: Backoff,
     refusal_rest: Backoff,
@@ -35,8 +35,8 @@ impl Peers {
     pub fn new(client: &LedgerClient) -> Self {
         let peers = client.peers().filter_map(|peer| {
             Some(Peer {
-                actor: peer.actor.clone(),
                 client: client.only(&peer.actor)?,
+                address: peer,
                 rest: Backoff::new(REST.0, REST.1),
                 refusal_rest: Backoff::new(REFUSAL_REST.0, REFUSAL_REST.1),
                 until: Instant::now(),
@@ -45,8 +45,35 @@ impl Peers {
             })
         });
         let all: Vec<Peer> = peers.collect();
-        let standings = Standings::new(all.iter().map(|peer| peer.actor.clone()));
+        let standings = Standings::new(all.iter().map(|peer| peer.address.actor.clone()));
         Self { all, standings }
+    }
+
+    /// Takes over the client's peers if one has moved, joined or left. Returns whether that was so: the indexes are then other ones.
+    ///
+    /// An actor keeps its rests and the time that it has wasted. Otherwise it could clear them by moving its peer.
+    pub fn follow(&mut self, client: &LedgerClient) -> bool {
+        if client
+            .peers()
+            .eq(self.all.iter().map(|peer| peer.address.clone()))
+        {
+            return false;
+        }
+        let former = std::mem::replace(self, Self::new(client));
+        for old in former.all {
+            if let Some(new) = self
+                .all
+                .iter_mut()
+                .find(|new| new.address.actor == old.address.actor)
+            {
+                *new = Peer {
+                    address: new.address.clone(),
+                    client: new.client.clone(),
+                    ..old
+                };
+            }
+        }
+        true
     }
 
     /// The peer to use next, and until when it rests. Peers that do not rest come first, and among them those that are not avoided.
@@ -80,7 +107,7 @@ impl Peers {
 
     /// Its actor.
     pub fn actor(&self, index: usize) -> &str {
-        &self.all[index].actor
+        &self.all[index].address.actor
     }
 
     /// It does not serve, and rests for a while, at least `least`.

@@ -67,7 +67,7 @@ impl Mender {
         let inside = runtime.enter();
         let trust: Arc<dyn Trust> = node.clone();
         let tls = client_config(&identity, trust, ExpectedPeer::Any)?;
-        let links = Links::new(&node, &tls);
+        let links = Links::new(&node, &tls, &[]);
         let components = Arc::new(ComponentDirectory::new(options.chaincode_dir.clone()));
         let runner = QueryRunner::new(Arc::new(Runtime::new()?), components);
         let reports = node.damage.take().context("the ledger has a repairer")?;

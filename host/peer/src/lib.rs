@@ -115,7 +115,7 @@ pub use e2l_store::wait_until_closed;
 pub use engine::Engine;
 pub use finality::{Disputed, Divergence, Finality, Own, SUSPECT_AFTER};
 pub use incident::Incident;
-pub use options::{OptionsError, PeerOptions, RaftSettings};
+pub use options::{MovedPeer, OptionsError, PeerOptions, RaftSettings};
 pub use peer::{Decisions, Peer};
 pub use pool::PoolOptions;
 pub use program::program;

@@ -4,6 +4,7 @@ pub use crate::link::Link;
 
 use crate::election::hear_vote;
 use crate::node::Node;
+use crate::options::MovedPeer;
 use bytes::Bytes;
 use e2l_client::Target;
 use e2l_client::wire::RaftRequest;
@@ -26,6 +27,7 @@ pub struct Links {
     fetches: Arc<()>,
     node: Arc<Node>,
     tls: Arc<ClientConfig>,
+    moved: Vec<MovedPeer>,
     peers: RwLock<Peers>,
 }
 
@@ -39,10 +41,11 @@ struct Peers {
 
 impl Links {
     /// Prepares a link to every other voting peer of the configuration; each connects when it is first used.
-    pub fn new(node: &Arc<Node>, tls: &Arc<ClientConfig>) -> Arc<Self> {
+    pub fn new(node: &Arc<Node>, tls: &Arc<ClientConfig>, moved: &[MovedPeer]) -> Arc<Self> {
         let links = Self {
             node: node.clone(),
             tls: tls.clone(),
+            moved: moved.to_vec(),
             peers: RwLock::default(),
             fetches: Arc::default(),
         };
@@ -87,19 +90,33 @@ impl Links {
     /// The error is a sentence for the alarm.
     fn link(&self, actor: &ActorConfig, peer: &PeerConfig) -> Result<Arc<Link>, String> {
         let cannot = |why: String| format!("the peer of {} cannot be called, because {why}", actor.name);
-        let target = Target::new(&peer.address, self.tls.clone()).map_err(|error| {
+        let (name, address) = match self.unexecuted_move(&actor.name) {
+            Some(moved) => (&moved.name, &moved.address),
+            None => (&peer.name, &peer.address),
+        };
+        let target = Target::new(address, self.tls.clone()).map_err(|error| {
             cannot(format!(
                 "the configuration has no usable address of it: {error}; its actor corrects that with `e2l peer move`"
             ))
         })?;
         let target = target
-            .expecting(Member::peer(&actor.name, &peer.name))
+            .expecting(Member::peer(&actor.name, name))
             .following(self.node.clone());
         Link::to(actor, peer, target).map(Arc::new).map_err(|error| {
             cannot(format!(
                 "the system gives no thread for it: {error}; raise this process's limits of threads and open files"
             ))
         })
+    }
+
+    /// Where the operator says that an actor's peer is now, unless the ledger already knows that place. Later moves then count as usual.
+    fn unexecuted_move(&self, actor: &str) -> Option<&MovedPeer> {
+        let moved = self.moved.iter().find(|moved| moved.actor == actor)?;
+        let (epochs, next) = (self.node.anchor.epochs(), self.node.newest().header.height + 1);
+        let executed = epochs.iter().filter(|epoch| epoch.from <= next);
+        let mut places = executed.filter_map(|epoch| epoch.config.actor(actor)?.peer.as_ref());
+        let is_known = places.any(|peer| peer.name == moved.name && peer.address == moved.address);
+        (!is_known).then_some(moved)
     }
 
     /// The link to a Raft id.

@@ -33,6 +33,9 @@ pub struct PeerOptions {
     /// it has, and this one does not.
     #[serde(default)]
     pub releases: Vec<PathBuf>,
+    /// Where other actors' peers are now, for a peer whose ledger does not have their moves yet.
+    #[serde(default)]
+    pub moved: Vec<MovedPeer>,
     /// `host:port` to listen on.
     pub listen: String,
     /// Log filter, as `RUST_LOG` has it.
@@ -179,6 +182,18 @@ pub enum OptionsError {
         /// Where and why.
         message: String,
     },
+}
+
+/// Another actor's peer that has moved or was replaced. The setting counts until this peer has executed that change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MovedPeer {
+    /// Its actor.
+    pub actor: String,
+    /// The name in its certificate.
+    pub name: String,
+    /// `host:port`.
+    pub address: String,
 }
 
 impl PeerOptions {

@@ -133,7 +133,7 @@ impl Peer {
 
         let trust: Arc<dyn e2l_identity::Trust> = node.clone();
         let tls = client_config(&identity, trust.clone(), ExpectedPeer::Any)?;
-        let links = Links::new(&node, &tls);
+        let links = Links::new(&node, &tls, &options.moved);
         let introduction = introduction_config(&identity, identity.network())?;
         node.run(get_introduced(node.clone(), links.clone(), introduction));
         // What is restored is endorsed again.

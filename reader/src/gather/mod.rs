@@ -10,6 +10,7 @@ mod day;
 mod fold;
 mod histories;
 mod key;
+mod late_starts;
 #[cfg(test)]
 mod long_names;
 #[cfg(test)]
@@ -155,6 +156,7 @@ pub struct Gatherer<'a, S> {
     /// What was recorded above this height is left out, and no older answer counts.
     up_to: Option<u64>,
     skips_routine: bool,
+    reads_one_page_after: bool,
     budget: Arc<Budget>,
     /// Is told the unit, how many are read, and how many there are.
     progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
@@ -181,6 +183,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             shelf,
             up_to: None,
             skips_routine: true,
+            reads_one_page_after: false,
             budget: Arc::new(Budget::new(ReadLimit::NONE)),
             progress,
             as_of: std::sync::Mutex::default(),
@@ -208,6 +211,14 @@ impl<'a, S: Source> Gatherer<'a, S> {
     pub fn reading_everything(self) -> Self {
         Self {
             skips_routine: false,
+            ..self
+        }
+    }
+
+    /// Reads only the first page of the day after a period. Exports before version 5 carry the proofs of such a reading.
+    pub fn reading_one_page_after(self) -> Self {
+        Self {
+            reads_one_page_after: true,
             ..self
         }
     }

@@ -1,13 +1,13 @@
 //! Reads all containers of a period from the logs of its days, and keeps each day on the shelf.
 
-use super::day::{DAY, DayRecord, is_container, time_of};
+use super::day::{DAY, DayRecord, time_of};
 use super::fold::{FoldedDay, Sum};
 use super::seen::Seen;
 use super::{Gatherer, Question, Recorder};
 use crate::budget::{Budget, COLLECTOR, Costs, ReadLimit};
 use crate::verify::{Selection, Source, actors_of};
+use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::{DAYS, collectors, of_day};
-use e2l_ledger::event::{Day, Event};
 use e2l_ledger::{Domain, LogHead};
 use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt};
@@ -30,11 +30,10 @@ impl<S: Source> Gatherer<'_, S> {
         let last = Day::of(period.to.saturating_sub(1));
         let mut days = self.days_with_events().await?;
         let next = Some(Day::of(time_of(last).to)).filter(|next| days.contains(next));
-        let mut reported_later = match next {
-            Some(next) => self.started_before(next, period.to).await?,
+        let reported_later = match next {
+            Some(next) => self.started_before(next, question).await?,
             None => Vec::new(),
         };
-        reported_later.retain(|(recorder, _)| self.counts(recorder, question));
         days.retain(|day| *day <= last);
         // If that day has no events, start at the last earlier day that has some.
         let first = days.range(..=first).next_back().copied().unwrap_or(first);
@@ -66,22 +65,6 @@ impl<S: Source> Gatherer<'_, S> {
             // These containers appear on several days. Read again and combine their events.
             apart.extend(again);
         }
-    }
-
-    /// Containers that started before `moment`, by the first page of a later day. An engine reports a start a little after it happened,
-    /// which may be after midnight.
-    async fn started_before(&self, day: Day, moment: i64) -> Result<Vec<(Recorder, String)>, S::Error> {
-        let page = self
-            .verifier
-            .first_of_log(self.chaincode, &of_day(day), u64::MAX)
-            .await?;
-        let started = page.proof.entries.iter().filter_map(|entry| {
-            let event = Event::decode(&entry.value).ok()?;
-            let is_before = event.action == "start" && event.facts?.started_nano? < moment;
-            (is_before && is_container(&event.actor_id))
-                .then(|| (Recorder::from(&*entry.provenance.sender), event.actor_id))
-        });
-        Ok(started.collect())
     }
 
     /// The days that have a log.

@@ -19,8 +19,8 @@ use std::path::{Component, Path, PathBuf};
 
 /// Name of the file.
 pub const MANIFEST: &str = "manifest.json";
-/// Version 2 added `proofs`, version 3 `recorded_by`, and version 4 `without`.
-const VERSION: u32 = 4;
+/// Version 2 added `proofs`, version 3 `recorded_by`, version 4 `without`, and version 5 each file's `next_hour`.
+const VERSION: u32 = 5;
 
 /// The one word that tells a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,6 +80,10 @@ pub struct DayFile {
     /// Whether the next export may keep the file. An event of any later day can change a day's runs and usage, so these are only kept
     /// when an interrupted export goes on.
     pub settled: bool,
+    /// Whether the rows include starts that were recorded in the first hour of the next day. Older files include only those on the first
+    /// page of that day's log, and have proofs of no more.
+    #[serde(default)]
+    pub next_hour: bool,
 }
 
 impl Manifest {

@@ -191,7 +191,10 @@ pub async fn verify_day(
         learn_changes(head.source(), &anchor).await?;
         let events = events_on(&head, &manifest.chaincode, day).await?;
         let gatherer = Gatherer::new(&rows, &manifest.chaincode, None, &|_, _, _| {});
-        let gatherer = gatherer.within(Arc::new(Budget::new(manifest.read_limit())));
+        let mut gatherer = gatherer.within(Arc::new(Budget::new(manifest.read_limit())));
+        if !file.next_hour {
+            gatherer = gatherer.reading_one_page_after();
+        }
         let count = write_day(&gatherer, manifest, day, again.reopen()?).await?;
         // Old pages of events stay good while the day has no new events. Runs and usage also depend on other days.
         let is_events = manifest.rows_of == What::Events;

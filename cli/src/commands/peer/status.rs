@@ -21,7 +21,7 @@ use std::time::Duration;
 pub(super) async fn one(session: &Session) -> CliResult<()> {
     let status = session.status().await?;
     let known = session.client().peers().find(|peer| peer.actor == status.actor);
-    let address = known.map(|peer| peer.address.clone()).unwrap_or_default();
+    let address = known.map(|peer| peer.address).unwrap_or_default();
     let view = StatusView::new(status, &address);
     if session.format() == Format::Table {
         return print_people(&view);
@@ -185,7 +185,7 @@ async fn ask_all(session: &Session) -> Vec<Answer> {
     // Where nobody answers those of the genesis are named.
     let client = session.current_client().await;
     let client = client.unwrap_or_else(|_| session.client().clone());
-    let peers: Vec<PeerAddress> = client.peers().cloned().collect();
+    let peers: Vec<PeerAddress> = client.peers().collect();
     join_all(peers.iter().map(|peer| ask(&client, peer))).await
 }
 
