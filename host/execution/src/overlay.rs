@@ -324,7 +324,7 @@ impl Overlay {
 
     /// Keeps what the current call has written and begins the next.
     pub fn keep_call(&mut self, provenance: &Provenance) {
-        self.written.append(&mut self.call.written);
+        self.written.extend(std::mem::take(&mut self.call.written));
         // A value that goes to several logs is the same entry in each.
         let mut known: Option<(Digest, Digest)> = None;
         for PendingAppend { log, value, digest } in self.call.appends.drain(..) {
