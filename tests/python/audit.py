@@ -29,6 +29,8 @@ EXPIRED, REVOKED, ROLE, GAP, OTHER_NETWORK, OTHER_COMPONENT, OTHER_EXECUTABLE, O
 ENGINE_FAILURES = range(102, 109)
 # A proposal may have these bytes besides its components.
 PROPOSAL_BYTES = 65_536
+# Every call may return FREE_OUTPUT bytes. The actors share SHARED_OUTPUT more in each block.
+FREE_OUTPUT, SHARED_OUTPUT = 128, 8 << 20
 # Nanoseconds of a day.
 DAY = 86_400_000_000_000
 PEER, COLLECTOR, ADMIN = (formats.ROLES.index(role) for role in ("peer", "collector", "admin"))
@@ -41,6 +43,11 @@ class Finding(Exception):
 def hold(holds, why):
     if not holds:
         raise Failure(why)
+
+
+def cut(text, size):
+    """At most `size` bytes of a text in UTF-8, cut between characters."""
+    return text[:size].decode(errors="ignore").encode()
 
 
 class StateMap:
@@ -522,6 +529,7 @@ class Audit:
     def execute(self, envelopes, results):
         """Returns the bytes that count of refused envelopes."""
         index = refused_bytes = 0
+        self.output_used = {}
         for kind, content, signed, envelope in envelopes:
             hold(index < len(results), f"transaction {index}: it has no result")
             code, refused = self.judge(kind, content, signed), results[index][0] == envelope
@@ -558,6 +566,7 @@ class Audit:
         definition = governance.named(self.config["chaincodes"], name)
         hold((code == NOT_ACTIVE) == (definition is None),
              f"transaction {index}: whether chaincode {name} is active is another matter")
+        room = self.take_output(sender[0][0], len(output) if definition else 0)
         contract = definition and self.contract(definition)
         if not contract:
             return
@@ -574,11 +583,21 @@ class Audit:
         except contracts.FAILURES as error:
             raise Failure(f"transaction {index}: the contract fails: {error}") from error
         hold(code == expected, f"transaction {index}: the contract gives it code {expected}, not {code}")
-        hold(said is None or output == said[:self.limits["output_max_bytes"]],
-             f"transaction {index}: the contract's output is another one")
+        if said is not None and code != VALID:
+            said = cut(said, self.limits["output_max_bytes"])
+            said = said if len(said) <= room else cut(said, FREE_OUTPUT)
+        hold(said is None or output == said, f"transaction {index}: the contract's output is another one")
         if code == VALID:
             self.writes += len(space.written) + len(space.appended)
             space.keep()
+
+    def take_output(self, actor, size):
+        """Counts a call's output against its actor's share of the block. Returns how many bytes the call was allowed to return."""
+        used = self.output_used.get(actor, 0)
+        room = FREE_OUTPUT + SHARED_OUTPUT // len(self.config["actors"]) - used
+        hold(size <= room, f"the calls of {actor} return more than its share of the block")
+        self.output_used[actor] = used + max(size - FREE_OUTPUT, 0)
+        return room
 
     def govern(self, function, argument, signer, result, index):
         (sender, certificate, expires), (identity, code, fuel, output) = signer, result

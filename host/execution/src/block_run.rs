@@ -6,6 +6,7 @@ use crate::error::ExecutionError;
 use crate::governance::{Called, Governance};
 use crate::head_cache::HeadCache;
 use crate::host::CallHost;
+use crate::output_shares::OutputShares;
 use crate::overlay::{MapChange, Overlay, SharedArgument, Writes};
 use crate::signatures::SignatureCache;
 use e2l_ledger::governance::{CALLS_PER_BLOCK, GOVERNANCE};
@@ -34,6 +35,7 @@ pub(crate) struct BlockRun<'a> {
     /// Lent to the session that runs a call; always here in between. Boxed, because each call moves it several times.
     pub(crate) overlay: Option<Box<Overlay>>,
     results: Vec<TransactionResult>,
+    outputs: OutputShares,
     /// Entries that the calls of the current envelope have written.
     writes: u64,
     /// The peer that has proposed the block.
@@ -68,6 +70,7 @@ impl<'a> BlockRun<'a> {
             sessions: HashMap::new(),
             overlay: Some(Box::new(overlay)),
             results: Vec::new(),
+            outputs: OutputShares::new(config.actors.len()),
             writes: 0,
             leader: proposal.leader.clone(),
             refused_bytes: 0,
@@ -345,6 +348,7 @@ impl<'a> BlockRun<'a> {
         if call.chaincode == GOVERNANCE {
             return self.govern(&calls.provenance, &calls.envelope, call, argument.0);
         }
+        let actor = &calls.provenance.sender.actor;
         let (code, fuel, output) = match self.run(calls, argument, call)? {
             Some(Outcome::Accepted { output, fuel }) => {
                 self.writes += self.overlay().writes_of_call();
@@ -356,9 +360,11 @@ impl<'a> BlockRun<'a> {
                     RejectionKind::Refused => ValidationCode::ContractRejected,
                     RejectionKind::Witness => ValidationCode::Witness,
                 };
-                (code, fuel, message.into_bytes())
+                (code, fuel, self.outputs.reason(actor, message))
             }
-            Some(Outcome::Failed { kind, fuel, detail }) => (code_of(kind), fuel, detail.into_bytes()),
+            Some(Outcome::Failed { kind, fuel, detail }) => {
+                (code_of(kind), fuel, self.outputs.reason(actor, detail))
+            }
             None => {
                 let reason = format!("no chaincode `{}` is active", call.chaincode);
                 (ValidationCode::ExpiredChaincode, 0, reason.into_bytes())
@@ -471,6 +477,14 @@ impl<'a> BlockRun<'a> {
         let host = CallHost::new(overlay, name, calls.provenance.clone(), argument);
         let (outcome, host) = session.invoke(host, &calls.context, &call.function, &call.argument)?;
         self.overlay = Some(host.into_overlay());
+        if let Outcome::Accepted { output, fuel } = &outcome
+            && let Err(detail) = self.outputs.take(&calls.provenance.sender.actor, output.len())
+        {
+            // The call's writes are dropped, so the contract must not remember them either.
+            session.begin_anew();
+            let (kind, fuel) = (Failure::OutputTooLarge, *fuel);
+            return Ok(Some(Outcome::Failed { kind, fuel, detail }));
+        }
         Ok(Some(outcome))
     }
 

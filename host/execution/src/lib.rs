@@ -12,6 +12,7 @@ mod governance;
 mod head_cache;
 mod host;
 mod key_space;
+mod output_shares;
 mod overlay;
 mod preparation;
 mod proposal_check;

@@ -6,6 +6,7 @@ mod determinism;
 mod events_contract;
 mod execution;
 mod governance;
+mod large_outputs;
 mod preparations;
 mod query_reads;
 mod state_in_a_block;

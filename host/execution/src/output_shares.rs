@@ -1,0 +1,54 @@
+//! Limits what the contracts' calls of one block return together.
+//!
+//! Results are part of the block, and a block must fit into a message. `output_max_bytes` alone does not ensure that: a thousand short
+//! calls could return 64 KiB each. Every actor has an equal share, so that no actor can make another actor's calls fail.
+
+use std::collections::HashMap;
+
+/// Bytes that every call may return, whatever is left of its actor's share.
+const FREE: usize = 128;
+/// Bytes that the calls of all actors may return beyond [`FREE`], in one block.
+const SHARED: usize = 8 << 20;
+
+/// What each actor's calls have returned in this block.
+pub(crate) struct OutputShares {
+    share: usize,
+    used: HashMap<String, usize>,
+}
+
+impl OutputShares {
+    /// For a new block of a network with this many actors.
+    pub(crate) fn new(actors: usize) -> Self {
+        Self {
+            share: SHARED / actors.max(1),
+            used: HashMap::new(),
+        }
+    }
+
+    /// Counts the output of a call of this actor, if it fits.
+    ///
+    /// # Errors
+    /// It does not fit, and nothing is counted. The text is for the call's result, and has at most [`FREE`] bytes.
+    pub(crate) fn take(&mut self, actor: &str, bytes: usize) -> Result<(), String> {
+        if bytes <= FREE {
+            return Ok(());
+        }
+        let used = self.used.entry(actor.to_owned()).or_default();
+        if *used + (bytes - FREE) > self.share {
+            let left = FREE + self.share - *used;
+            return Err(format!(
+                "{bytes} bytes returned, and this actor has {left} left in this block: call again later"
+            ));
+        }
+        *used += bytes - FREE;
+        Ok(())
+    }
+
+    /// The reason why a call was rejected or has failed. If it does not fit, it is cut to [`FREE`] bytes.
+    pub(crate) fn reason(&mut self, actor: &str, mut text: String) -> Vec<u8> {
+        if self.take(actor, text.len()).is_err() {
+            text.truncate(text.floor_char_boundary(FREE));
+        }
+        text.into_bytes()
+    }
+}

@@ -1,0 +1,55 @@
+//! A block fits into a message, whatever its calls return.
+
+use crate::common::members::Members;
+use crate::common::peer::{Orderer, Peer, apply_alike};
+use crate::common::{count, deep, hostile};
+use e2l_ledger::{Canonical, Limits, LogHead, StateKey, ValidationCode};
+
+/// The calls of one of three actors can return 64 KiB this often in a block.
+const FITTING: usize = 42;
+
+#[test]
+fn an_actor_gets_only_its_share_of_a_blocks_output() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut peers = [Peer::new(&members), Peer::new(&members)];
+        let mut orderer = Orderer::new(&members);
+        let large = hostile("oversized", "65536");
+        let mut second = vec![hostile("reject-at-length", "32768"); 497];
+        second.extend([hostile("oversized", "128"), count()]);
+        let envelopes = vec![
+            orderer.batch(vec![large.clone(); 500]),
+            orderer.batch(second),
+            orderer.request_by(&members.others[0], 1, 100, large.clone()),
+        ];
+        let proposal = orderer.propose(&peers[0], envelopes);
+        let block = apply_alike(&mut peers, &proposal);
+        assert!(block.encode().len() < 4 << 20, "{} bytes", block.encode().len());
+
+        let codes = Vec::from_iter(block.results.iter().map(|result| result.code));
+        use ValidationCode::{ContractRejected, OutputTooLarge, Valid};
+        assert_eq!(codes[..FITTING], [Valid; FITTING]);
+        assert_eq!(codes[FITTING..500], [OutputTooLarge; 500 - FITTING]);
+        assert_eq!(codes[500..997], [ContractRejected; 497]);
+        assert_eq!(block.results[500].output, "ä".repeat(64).as_bytes());
+        assert_eq!(codes[997..], [Valid; 3], "short outputs, and another actor's");
+
+        let again = orderer.batch(vec![large]);
+        let proposal = orderer.propose(&peers[0], vec![again]);
+        assert_eq!(apply_alike(&mut peers, &proposal).results[0].code, Valid);
+    });
+}
+
+#[test]
+fn a_call_whose_output_does_not_fit_writes_nothing() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut peer = Peer::new(&members);
+        let mut orderer = Orderer::new(&members);
+        let batch = orderer.batch(vec![hostile("oversized", "65536"); FITTING + 5]);
+        peer.apply(&orderer.propose(&peer, vec![batch]));
+        // Each call of the hostile contract appends one entry to this log.
+        let head = peer.state(&StateKey::log("hostile", b"calls")).unwrap();
+        assert_eq!(LogHead::decode(&head).unwrap().length, FITTING as u64);
+    });
+}
