@@ -11,6 +11,7 @@ use e2l_client::PeerAddress;
 use e2l_identity::{
     ActorPlan, ChaincodePlan, IdentityError, JoinPlan, NetworkPlan, create_network, prepare_actor,
 };
+use e2l_ledger::governance::NewActor;
 use e2l_ledger::{ChaincodeDefinition, Domain, GenesisFile, Limits, Policy, Role};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -118,7 +119,7 @@ pub struct JoinOptions {
 }
 
 /// Makes the directory of an actor that is to join the network of a genesis, with the file that the network's actors need
-/// to agree to it.
+/// to agree to it. Also returns the content of that file.
 ///
 /// # Errors
 /// The name makes no sense, a component of the genesis is missing, or files cannot be written.
@@ -126,7 +127,7 @@ pub fn prepare_to_join(
     directory: &Path,
     genesis: GenesisFile,
     options: &JoinOptions,
-) -> CliResult<NetworkDir> {
+) -> CliResult<(NetworkDir, NewActor)> {
     let mut components = Vec::new();
     for definition in &genesis.genesis.config.chaincodes {
         components.push(find_component(definition, &options.chaincodes)?);
@@ -159,7 +160,7 @@ pub fn prepare_to_join(
     })?;
     std::fs::write(&path, json).map_err(|error| CliError::file("write", &path, &error))?;
     write_configurations(&network, &options.actor, &options.address, false)?;
-    Ok(network)
+    Ok((network, new_actor))
 }
 
 /// The component that a definition names by its digest, among files.

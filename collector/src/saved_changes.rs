@@ -8,7 +8,7 @@ use e2l_ledger::proof::{Anchor, ConfigChange};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-/// The file's name has its version. It holds a Borsh list of encoded [`ConfigChange`]s, oldest first.
+/// The file's name has its version. It holds a Borsh list of encoded [`ConfigChange`]s. Each one holds after those before it.
 const FILE: &str = "configuration-1";
 
 /// The file of one collector.
@@ -60,11 +60,16 @@ fn read(path: &Path, anchor: &Anchor) -> io::Result<()> {
 }
 
 fn write(path: &Path, anchor: &Anchor) -> io::Result<()> {
-    let proofs = anchor.epochs().into_iter().filter_map(|epoch| epoch.proof);
+    // A proof holds only against what was known when it arrived. So the proofs are made again, for a reader that knows only the genesis.
+    let proven = anchor.epochs().into_iter().filter_map(|epoch| {
+        let finality = epoch.proof.as_ref()?.finality.clone();
+        Some((epoch, finality))
+    });
+    let proofs = anchor.afresh().reach_all(proven.collect());
     let new = path.with_extension("new");
     let mut file = std::fs::File::create(&new)?;
     file.write_all(&borsh::to_vec(&Vec::from_iter(
-        proofs.map(|change| change.encode()),
+        proofs.iter().map(Canonical::encode),
     ))?)?;
     file.sync_all()?;
     std::fs::rename(new, path)

@@ -139,10 +139,7 @@ pub async fn run(session: &Session, command: &ChaincodeCommand) -> CliResult<()>
         ChaincodeCommand::Query(args) => query(session, args).await,
         ChaincodeCommand::Propose(args) => propose::propose(session, args).await,
         ChaincodeCommand::Approve(args) => propose::approve(session, args).await,
-        ChaincodeCommand::Reject(args) => {
-            let id = proposal::resolve(session, &args.proposal).await?;
-            proposal::decide(session, &id, false).await
-        }
+        ChaincodeCommand::Reject(args) => proposal::reject(session, &args.proposal).await,
         ChaincodeCommand::Show(args) => {
             let id = proposal::resolve(session, &args.proposal).await?;
             proposal::show(session, &id).await

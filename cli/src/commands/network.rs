@@ -1,6 +1,6 @@
 //! `e2l network init`: from names to a network that is ready to start; `e2l network join`: an actor that is to join one.
 
-use crate::commands::proposal::parse_policy;
+use crate::commands::proposal::{authority_digest, parse_policy};
 use crate::contract_file::ContractFile;
 use crate::deploy::{JoinOptions, NetworkOptions, create, prepare_to_join};
 use crate::error::{CliError, CliResult};
@@ -157,11 +157,15 @@ fn join(args: &JoinArgs) -> CliResult<()> {
         votes: !args.observer,
         chaincodes,
     };
-    let network = prepare_to_join(&args.dir, genesis, &options)?;
+    let (network, actor) = prepare_to_join(&args.dir, genesis, &options)?;
     let home = network.actor_dir(&args.name);
     writeln!(std::io::stdout(), "{}", home.join(NEW_ACTOR_FILE).display())?;
     say!("\ngenesis {hash}: compare it with what the network's actors say");
     say!("Give that file to an actor of the network, who proposes it: e2l peer join {NEW_ACTOR_FILE}");
+    say!("Tell every actor yourself which authority `e2l proposal show` must name:");
+    for der in &actor.authorities {
+        say!("  {}", authority_digest(der));
+    }
     say!("Start the peer; it waits until it is admitted:");
     say!("  e2l-peer --config {}", shell_quote(home.join("peer/peer.toml")));
     Ok(())

@@ -5,7 +5,7 @@ mod view;
 
 pub use status::objects;
 
-use crate::commands::proposal::{Lifetime, propose};
+use crate::commands::proposal::{Lifetime, authority_digest, propose};
 use crate::error::{CliError, CliResult};
 use crate::peer_address::peer_address;
 use crate::session::Session;
@@ -26,6 +26,8 @@ pub enum PeerCommand {
         all: bool,
     },
     /// Propose that an actor joins, with its peer: the file is what `e2l network join` made there
+    ///
+    /// Proposing counts as your approval, so take the file from the new actor itself, and not through another actor.
     Join {
         /// The new actor's actor.json
         #[arg(value_name = "FILE")]
@@ -88,11 +90,15 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
         PeerCommand::Status { all: true } => status::every(session).await,
         PeerCommand::Join { file, life } => {
             let actor = new_actor(file)?;
-            propose(session, vec![Change::AddActor(actor)], Vec::new(), life).await
+            session.note(&actor.to_string());
+            for der in &actor.authorities {
+                session.note(&format!("authority {}", authority_digest(der)));
+            }
+            propose(session, Change::AddActor(actor), Vec::new(), life).await
         }
         PeerCommand::Remove { leaving, life } => {
             let change = Change::RemoveActor(leaving.clone());
-            propose(session, vec![change], Vec::new(), life).await
+            propose(session, change, Vec::new(), life).await
         }
         PeerCommand::Replace { name, address, life } => {
             let peer = PeerPlace {
@@ -100,23 +106,11 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
                 address: address.clone(),
             };
             let actor = own_actor(session);
-            propose(
-                session,
-                vec![Change::ReplacePeer { actor, peer }],
-                Vec::new(),
-                life,
-            )
-            .await
+            propose(session, Change::ReplacePeer { actor, peer }, Vec::new(), life).await
         }
         PeerCommand::Move { address, life } => {
             let (actor, address) = (own_actor(session), address.clone());
-            propose(
-                session,
-                vec![Change::MovePeer { actor, address }],
-                Vec::new(),
-                life,
-            )
-            .await
+            propose(session, Change::MovePeer { actor, address }, Vec::new(), life).await
         }
     }
 }

@@ -89,7 +89,7 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
     let twice = network.e2l("provider", &["proposal", "approve", &id]);
     assert!(twice.status.success(), "{}", said(&twice));
     assert!(said(&twice).contains("approved before"), "{}", said(&twice));
-    let second = alone(&network, "developer", &["chaincode", "approve", &id[..10]]);
+    let second = alone(&network, "developer", &["chaincode", "approve", &id]);
     assert_eq!(printed(&second), id);
     assert!(
         said(&second).contains("the proposal is open and waits for user"),

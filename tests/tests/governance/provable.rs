@@ -14,9 +14,10 @@ fn height(network: &Network, actor: &str, name: &str) -> u64 {
 }
 
 /// All agree on a change, but the odd peer is stopped before the last approval. Returns the approving process, and the height of its block.
-fn change_without_odd_peer(network: &mut Network, proposal: &[&str]) -> (Child, u64) {
-    let id = network.run(ODD, proposal);
-    network.run("user", &["proposal", "approve", &id]);
+fn change_without_odd_peer(network: &mut Network, proposer: &str, proposal: &[&str]) -> (Child, u64) {
+    let id = network.run(proposer, proposal);
+    let second = if proposer == ODD { "user" } else { ODD };
+    network.run(second, &["proposal", "approve", &id]);
     network.stop_peer(ODD);
     let before = height(network, "user", "applied_height");
     let mut approve = network.e2l_command("provider", &["proposal", "approve", &id]);
@@ -72,7 +73,7 @@ fn renew_before_change_is_final(network: &mut Network, actor: &str) -> (Child, u
         text(&old),
         text(&certificate),
     ];
-    let unfinal = change_without_odd_peer(network, &proposal);
+    let unfinal = change_without_odd_peer(network, actor, &proposal);
     network.run(actor, &["cert", "renew", text(&peer), "--authority", text(&new)]);
     unfinal
 }
@@ -114,6 +115,7 @@ fn the_last_change_of_an_answer_is_proven_by_a_removal_after_it() {
     for number in 2..64 {
         network.decide(&["proposal", "create", "labels", &format!("label-{number}")]);
     }
-    let (approving, _) = change_without_odd_peer(&mut network, &["proposal", "create", "labels", "last"]);
+    let (approving, _) =
+        change_without_odd_peer(&mut network, ODD, &["proposal", "create", "labels", "last"]);
     remove_and_audit(&network, approving);
 }

@@ -34,12 +34,14 @@ pub struct DiffArgs {
 pub async fn diff_proposal(session: &Session, proposal: &str) -> CliResult<()> {
     let id = proposal::resolve(session, proposal).await?;
     let (record, _) = proposal::record(session, &id).await?;
+    session.note(&format!("proposal {id}"));
     let config = session.current_config().await?;
     // Said once, with the first contract.
     let mut limits = limit_changes(&config.limits, &record.proposal);
     let mut deploys = false;
     for definition in record.proposal.definitions() {
         deploys = true;
+        session.note(&format!("contract `{}`", definition.name));
         let mut diff = compare(session, config.chaincode(&definition.name), definition).await?;
         diff.changes.append(&mut limits);
         show(diff, session.format())?;

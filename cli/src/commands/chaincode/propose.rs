@@ -22,28 +22,31 @@ pub(super) async fn propose(session: &Session, args: &ProposeArgs) -> CliResult<
         definition.name, definition.version, definition.digest
     ));
     let change = Change::Chaincode(definition);
-    proposal::propose(session, vec![change], vec![component.bytes], &args.life).await
+    proposal::propose(session, change, vec![component.bytes], &args.life).await
 }
 
 pub(super) async fn approve(session: &Session, args: &ApproveArgs) -> CliResult<()> {
-    let id = proposal::resolve(session, &args.proposal.proposal).await?;
+    let id = args.proposal.proposal;
     if let Some(source) = &args.rebuild {
         rebuild(session, &id, source).await?;
     }
-    proposal::decide(session, &id, true).await
+    proposal::approve(session, &id, &[]).await
 }
 
 /// Builds the source, which must give the one component that the proposal deploys.
 async fn rebuild(session: &Session, id: &Digest, source: &Path) -> CliResult<()> {
     let (record, _) = proposal::record(session, id).await?;
-    let mut definitions = record.proposal.definitions();
-    let (Some(definition), None) = (definitions.next(), definitions.next()) else {
+    let Change::Chaincode(definition) = proposal::sole_change(&record.proposal)? else {
         return Err(CliError::usage(
-            "the proposal does not deploy exactly one contract",
+            "the proposal deploys no contract",
             "approve it without --rebuild, after `e2l proposal show`",
         ));
     };
-    session.note(&format!("building {}", source.display()));
+    session.note(&format!(
+        "building {}, which is to become the contract `{}`",
+        source.display(),
+        definition.name
+    ));
     let built = e2l_chaincode_builder::build(source)
         .map_err(|error| CliError::usage(error, "name the directory of the contract's crate"))?;
     let found = built.digest;

@@ -1,6 +1,9 @@
 //! `e2l proposal create`.
 
+use super::authorities::{check_newcomer, read_certificate};
 use super::decide::conclude;
+use super::readable::sole_change;
+use super::show::holders;
 use crate::component::engine;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
@@ -160,7 +163,7 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
         CreateCommand::Authorities { of, files, life } => {
             let authorities = files
                 .iter()
-                .map(|file| authority(file))
+                .map(|file| read_certificate(file))
                 .collect::<CliResult<_>>()?;
             let actor = of.clone();
             (Change::Authorities { actor, authorities }, life)
@@ -191,23 +194,20 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
         CreateCommand::Labels { keys, life } => (Change::Labels(keys.iter().cloned().collect()), life),
         CreateCommand::RemoveChaincode { name, life } => (Change::RemoveChaincode(name.clone()), life),
     };
-    propose(session, vec![change], Vec::new(), life).await
+    propose(session, change, Vec::new(), life).await
 }
 
-/// Proposes changes of the configuration that is in force, and prints the proposal's id.
+/// Proposes a change of the configuration that is in force, and prints the proposal's id.
 pub(crate) async fn propose(
     session: &Session,
-    changes: Vec<Change>,
+    change: Change,
     components: Vec<Vec<u8>>,
     life: &Lifetime,
 ) -> CliResult<()> {
     let config = session.current_config().await?;
     let height = session.status().await?.final_height;
-    let changes = changes
-        .into_iter()
-        .map(|change| ProposedChange::of(&config, change));
     let mut proposal = GovernanceProposal {
-        changes: changes.collect(),
+        changes: vec![ProposedChange::of(&config, change)],
         expires_at: height.saturating_add(life.expires_in.max(1)),
         note: life.note.clone(),
     };
@@ -218,6 +218,7 @@ pub(crate) async fn propose(
     proposal
         .apply(&config)
         .map_err(|why| CliError::usage(why, "correct the proposal"))?;
+    check_newcomer(session, sole_change(&proposal)?).await?;
     follow_unfinal_changes(session, &mut proposal).await?;
     let id = proposal.id();
     let call = Call {
@@ -248,6 +249,9 @@ async fn revoke(session: &Session, named: &[String], life: &Lifetime) -> CliResu
     let (mut keys, mut life) = (BTreeSet::new(), life.clone());
     for text in named {
         let (key, certificate) = key(session, text).await?;
+        if let Some(certificate) = &certificate {
+            check_holder(session, text, certificate).await?;
+        }
         keys.insert(key);
         let note =
             certificate.map(|known| format!("{} ({} is of {})", life.note, key.short(), known.member()));
@@ -255,13 +259,34 @@ async fn revoke(session: &Session, named: &[String], life: &Lifetime) -> CliResu
             note.trim_start().clone_into(&mut life.note);
         }
     }
-    propose(session, vec![Change::Revoke(keys)], Vec::new(), &life).await
+    propose(session, Change::Revoke(keys), Vec::new(), &life).await
+}
+
+/// Anybody can put another actor's key into a certificate of its own, and ask for that one to be revoked.
+async fn check_holder(session: &Session, text: &str, certificate: &Certificate) -> CliResult<()> {
+    let named = certificate.member();
+    let holders = holders(session, &certificate.key_digest()).await?;
+    if holders.iter().any(|holder| holder.member().actor == named.actor) {
+        return Ok(());
+    }
+    holders.first().map_or(Ok(()), |holder| {
+        Err(CliError::refused(
+            format!(
+                "{text} names {named}, but on the ledger its key is that of {}; nothing was proposed",
+                holder.member()
+            ),
+            format!(
+                "to revoke that key anyway, name its digest: {}",
+                certificate.key_digest()
+            ),
+        ))
+    })
 }
 
 /// Digest of the key that is meant, and its certificate if that is known.
 async fn key(session: &Session, text: &str) -> CliResult<(Digest, Option<Certificate>)> {
     let der = match text.parse() {
-        Err(_) => authority(Path::new(text))?,
+        Err(_) => read_certificate(Path::new(text))?,
         Ok(digest) => {
             let known = session
                 .verifier()?
@@ -300,10 +325,4 @@ fn engine_of(program: &Path) -> CliResult<EngineProfile> {
         ),
         _ => CliError::file("run", program, &error),
     })
-}
-
-/// DER bytes of a certificate file.
-fn authority(path: &Path) -> CliResult<Vec<u8>> {
-    e2l_identity::read_certificate(path)
-        .map_err(|error| CliError::usage(error, "name a certificate file (PEM)"))
 }

@@ -1,16 +1,18 @@
 //! Approvals and rejections.
 
-use super::executable;
-use super::read::{Seen, index, seen};
+use super::read::{Seen, arrived, index, seen};
+use super::readable::sole_change;
 use super::show::awaited;
+use super::{authorities, executable};
 use crate::error::{CliError, CliResult, Exit};
 use crate::request::request;
 use crate::session::Session;
 use e2l_ledger::governance::{Decision, GOVERNANCE, ProposalRecord, ProposalStatus, function};
 use e2l_ledger::{Call, Canonical, Digest, ValidationCode};
 use std::io::Write;
+use std::path::PathBuf;
 
-/// The proposal that an id, or the start of one, names.
+/// The proposal that an id, or the start of one, names. Use it only for reading: the start can name another proposal later.
 pub(crate) async fn resolve(session: &Session, text: &str) -> CliResult<Digest> {
     if let Ok(id) = text.parse() {
         return Ok(id);
@@ -31,23 +33,32 @@ pub(crate) async fn resolve(session: &Session, text: &str) -> CliResult<Digest> 
     }
 }
 
-/// Approves or rejects a proposal, and says what came of it. What this release cannot execute it does not approve.
-pub(crate) async fn decide(session: &Session, id: &Digest, approves: bool) -> CliResult<()> {
-    if approves {
-        executable::check(session, id).await?;
-    }
-    let function = if approves {
-        function::APPROVE
-    } else {
-        function::REJECT
-    };
-    let call = Call {
+/// Approves a proposal after reading and checking it, and says what came of it. `own_authorities` are certificate files of new
+/// authorities that the caller's own actor may get.
+pub(crate) async fn approve(session: &Session, id: &Digest, own_authorities: &[PathBuf]) -> CliResult<()> {
+    let named = own_authorities
+        .iter()
+        .map(|file| authorities::read_certificate(file));
+    let named = named.collect::<CliResult<Vec<_>>>()?;
+    let proposal = arrived(session, id).await?;
+    let change = sole_change(&proposal)?;
+    authorities::check_newcomer(session, change).await?;
+    authorities::check_own(session, change, &named).await?;
+    executable::check(session, change).await?;
+    conclude(session, id, decision(function::APPROVE, id), ("approved", true)).await
+}
+
+/// Rejects a proposal, and says what came of it.
+pub(crate) async fn reject(session: &Session, id: &Digest) -> CliResult<()> {
+    conclude(session, id, decision(function::REJECT, id), ("rejected", false)).await
+}
+
+fn decision(function: &str, id: &Digest) -> Call {
+    Call {
         chaincode: GOVERNANCE.to_owned(),
         function: function.to_owned(),
         argument: Decision { proposal: *id }.encode(),
-    };
-    let word = if approves { "approved" } else { "rejected" };
-    conclude(session, id, call, (word, approves)).await
+    }
 }
 
 /// Makes a call about a proposal, and says what came of it. `word` tells what the call does, and `approves` whether it counts as an approval.

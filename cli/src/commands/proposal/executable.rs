@@ -1,32 +1,25 @@
 //! Before an actor approves a proposal: could its own peer execute the result? A peer stops if it lacks the engine or cannot compile a
 //! component.
 
-use super::read::newest;
 use crate::component::{Component, component_bytes};
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use e2l_ledger::governance::{Change, Engines};
-use e2l_ledger::{Canonical, Digest, EngineProfile, Member, StateKey};
+use e2l_ledger::{Canonical, EngineProfile, Member, StateKey};
 
-/// Checks that this actor can execute what a proposal puts in force.
+/// Checks that this actor can execute what a change puts in force.
 ///
 /// # Errors
-/// It does not.
-pub(super) async fn check(session: &Session, id: &Digest) -> CliResult<()> {
-    // Whether there is such a proposal the ledger says: this peer may be a block behind.
-    let Some((record, _)) = newest(session, id).await? else {
-        return Ok(());
-    };
-    for proposed in &record.proposal.changes {
-        match &proposed.change {
-            Change::Engine(proposed) => check_engine(session, proposed).await?,
-            Change::Chaincode(definition) => {
-                if let Some(bytes) = component_bytes(session, &definition.digest).await? {
-                    Component::admit(bytes, "the proposed component")?;
-                }
+/// It cannot.
+pub(super) async fn check(session: &Session, change: &Change) -> CliResult<()> {
+    match change {
+        Change::Engine(proposed) => check_engine(session, proposed).await?,
+        Change::Chaincode(definition) => {
+            if let Some(bytes) = component_bytes(session, &definition.digest).await? {
+                Component::admit(bytes, "the proposed component")?;
             }
-            _ => {}
         }
+        _ => {}
     }
     Ok(())
 }

@@ -1,21 +1,26 @@
 //! `e2l proposal`: how the actors change the network together.
 
+mod authorities;
 mod create;
 mod decide;
 mod executable;
 mod list;
 mod read;
+mod readable;
 mod show;
 
+pub(crate) use authorities::authority_digest;
 pub use create::CreateCommand;
 pub(crate) use create::{Lifetime, parse_policy, propose};
-pub(crate) use decide::{decide, resolve};
+pub(crate) use decide::{approve, reject, resolve};
 pub(crate) use read::record;
+pub(crate) use readable::sole_change;
 pub(crate) use show::{changed_limits, show};
 
 use crate::error::CliResult;
 use crate::session::Session;
-use e2l_ledger::Role;
+use e2l_ledger::{Digest, Role};
+use std::path::PathBuf;
 
 /// What to do with proposals.
 #[derive(Debug, Clone, clap::Subcommand)]
@@ -28,8 +33,9 @@ pub enum ProposalCommand {
     /// Approve a proposal in the name of the actor, signed by its admin
     ///
     /// What is signed is the digest of all that the proposal says: look at it first with `e2l proposal show`. Exit code 1
-    /// if its validation code is not VALID, or if this release could not execute what would come into force.
-    Approve(DecideArgs),
+    /// if its validation code is not VALID, if this release could not execute what would come into force, or if the proposal
+    /// has several changes or could let somebody else sign in an actor's name.
+    Approve(ApproveArgs),
     /// Reject a proposal in the name of the actor, signed by its admin
     ///
     /// It is closed when so many have rejected it that the policy cannot be met any more.
@@ -43,9 +49,27 @@ pub enum ProposalCommand {
 /// Which proposal is decided.
 #[derive(Debug, Clone, clap::Args)]
 pub struct DecideArgs {
-    /// Its id, or the start of it
-    #[arg(value_name = "PROPOSAL")]
-    pub proposal: String,
+    /// Its whole id, as `e2l proposal show` prints it
+    #[arg(value_name = "PROPOSAL", value_parser = whole_id)]
+    pub proposal: Digest,
+}
+
+/// Which proposal is approved.
+#[derive(Debug, Clone, clap::Args)]
+pub struct ApproveArgs {
+    #[command(flatten)]
+    proposal: DecideArgs,
+    /// Your own copy of a new certificate authority (PEM) that the proposal gives your actor
+    #[arg(long, value_name = "FILE")]
+    authority: Vec<PathBuf>,
+}
+
+/// A proposer can make two proposals whose ids start alike, and swap them after one was read. So a decision needs the whole id.
+fn whole_id(text: &str) -> Result<Digest, &'static str> {
+    text.parse().map_err(|_| {
+        "give all 64 digits of the id, because two proposals can start alike. Read it first with `e2l proposal show`, which \
+         prints the whole id"
+    })
 }
 
 /// Which proposal is shown.
@@ -73,14 +97,8 @@ impl ProposalCommand {
 pub async fn run(session: &Session, command: &ProposalCommand) -> CliResult<()> {
     match command {
         ProposalCommand::Create(command) => create::run(session, command).await,
-        ProposalCommand::Approve(args) => {
-            let id = resolve(session, &args.proposal).await?;
-            decide(session, &id, true).await
-        }
-        ProposalCommand::Reject(args) => {
-            let id = resolve(session, &args.proposal).await?;
-            decide(session, &id, false).await
-        }
+        ProposalCommand::Approve(args) => approve(session, &args.proposal.proposal, &args.authority).await,
+        ProposalCommand::Reject(args) => reject(session, &args.proposal).await,
         ProposalCommand::List => list::list(session).await,
         ProposalCommand::Show(args) => {
             let id = resolve(session, &args.proposal).await?;

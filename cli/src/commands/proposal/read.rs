@@ -2,14 +2,20 @@
 
 use crate::error::{CliError, CliResult, Exit};
 use crate::session::Session;
-use e2l_ledger::governance::{ProposalIndex, ProposalRecord};
+use e2l_client::LedgerClient;
+use e2l_ledger::governance::{GovernanceProposal, ProposalIndex, ProposalRecord};
 use e2l_ledger::proof::FinalHeader;
 use e2l_ledger::{Canonical, DecodeError, Digest, StateKey};
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use std::pin::pin;
 use std::time::Duration;
 
 /// How long finality may stand still before a proposal is shown without proof.
 const STILL: Duration = Duration::from_secs(3);
+/// How long all peers are asked for a proposal that the first peer does not have, and the pause between two questions to one peer.
+const ARRIVAL: Duration = Duration::from_secs(15);
+const ARRIVAL_PAUSE: Duration = Duration::from_millis(200);
 
 /// A proposal as it is shown.
 pub(super) struct Seen {
@@ -50,9 +56,8 @@ pub(crate) async fn record(session: &Session, id: &Digest) -> CliResult<(Proposa
 
 /// A proposal as one peer has it, even if its block is not final yet, and the height of that peer's newest block. `None` if the peer does not
 /// have it. The peer cannot show another text: the id is the text's digest.
-pub(super) async fn newest(session: &Session, id: &Digest) -> CliResult<Option<(ProposalRecord, u64)>> {
-    let read = session.client().newest_state_value(&StateKey::proposal(id)).await;
-    let (value, height) = read?;
+async fn newest(client: &LedgerClient, id: &Digest) -> CliResult<Option<(ProposalRecord, u64)>> {
+    let (value, height) = client.newest_state_value(&StateKey::proposal(id)).await?;
     let Some(bytes) = value else { return Ok(None) };
     let record = ProposalRecord::decode(&bytes).map_err(|error| unreadable(&error))?;
     if record.proposal.id() == *id {
@@ -62,6 +67,33 @@ pub(super) async fn newest(session: &Session, id: &Digest) -> CliResult<Option<(
         format!("the peer shows another proposal than {id}"),
         "ask another actor's peer with --actor",
     ))
+}
+
+/// The text of a proposal, from any peer that has it: the caller's own peer may be behind.
+pub(super) async fn arrived(session: &Session, id: &Digest) -> CliResult<GovernanceProposal> {
+    let client = session.client();
+    if let Some((record, _)) = newest(client, id).await? {
+        return Ok(record.proposal);
+    }
+    let peers = client.peers().filter_map(|peer| client.only(&peer.actor));
+    let mut asked: FuturesUnordered<_> = peers.map(|peer| wait_for(peer, id)).collect();
+    let found = tokio::time::timeout(ARRIVAL, asked.next()).await;
+    found.ok().flatten().ok_or_else(|| {
+        CliError::refused(
+            format!("no peer has a proposal {id}; nothing was approved"),
+            "name one that `e2l proposal list` shows",
+        )
+    })
+}
+
+/// Asks one peer until it shows the proposal.
+async fn wait_for(peer: LedgerClient, id: &Digest) -> GovernanceProposal {
+    loop {
+        if let Ok(Some((record, _))) = newest(&peer, id).await {
+            return record.proposal;
+        }
+        tokio::time::sleep(ARRIVAL_PAUSE).await;
+    }
 }
 
 /// A proposal with its proof. While no block becomes final it is shown without one: the actors may have to approve the removal of the very
@@ -97,7 +129,7 @@ pub(super) async fn seen(session: &Session, id: &Digest) -> CliResult<Seen> {
 
 /// A proposal as one peer has it, if that peer has blocks above the final height.
 async fn unproven(session: &Session, id: &Digest, last_final: u64) -> CliResult<Option<Seen>> {
-    let newest = newest(session, id)
+    let newest = newest(session.client(), id)
         .await?
         .filter(|(_, height)| last_final < *height);
     Ok(newest.map(|(record, height)| Seen {

@@ -1,8 +1,9 @@
 //! `e2l proposal show`.
 
+use super::authorities;
 use super::read::{Seen, seen};
 use crate::error::CliResult;
-use crate::output::{Format, sanitise, sanitise_json, stamp};
+use crate::output::{Format, display_width, sanitise, sanitise_json, stamp};
 use crate::session::Session;
 use e2l_ledger::governance::{Change, ProposalRecord, ProposalStatus};
 use e2l_ledger::{Certificate, Digest, InForce, Limits, StateKey};
@@ -68,15 +69,15 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     writeln!(out, "proposed by   {}", record.proposer)?;
     writeln!(out, "status        {}", record.status_at(height))?;
     if let ProposalStatus::Failed { code, why, .. } = &record.outcome {
-        writeln!(out, "              {code}: {}", sanitise(why))?;
+        writeln!(out, "              {}", indented(&format!("{code}: {why}")))?;
     }
     if !record.proposal.note.is_empty() {
-        writeln!(out, "note          {}", sanitise(&record.proposal.note))?;
+        writeln!(out, "note          {}", indented(&record.proposal.note))?;
     }
     writeln!(out, "expires       after height {}", record.proposal.expires_at)?;
     let before = before(session, &record, height);
     for proposed in &record.proposal.changes {
-        writeln!(out, "change        {}", sanitise(&proposed.change.to_string()))?;
+        writeln!(out, "change        {}", indented(&proposed.change.to_string()))?;
         for line in lines_of(session, &proposed.change, before.as_deref()).await? {
             writeln!(out, "              {}", sanitise(&line))?;
         }
@@ -93,13 +94,7 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     }
     if let Some(actors) = awaited(session, &record, height) {
         writeln!(out, "waits for     {actors}")?;
-        // The start of an id is looked up in a final state.
-        let digits = if is_proven { 12 } else { 64 };
-        writeln!(
-            out,
-            "to approve    e2l proposal approve {:.digits$}",
-            id.to_string()
-        )?;
+        writeln!(out, "to approve    e2l proposal approve \\\n              {id}")?;
     }
     session.note(&match is_proven {
         true => format!("as of height {height}, proven against the genesis"),
@@ -109,6 +104,38 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
         ),
     });
     Ok(())
+}
+
+/// Breaks a proposer's text into lines that fit beside the names of the fields. If the terminal broke them, the text could imitate a field.
+fn indented(text: &str) -> String {
+    const INDENT: usize = 14;
+    const WIDTH: usize = 80 - INDENT;
+    let mut lines: Vec<String> = Vec::new();
+    for word in sanitise(text).split_whitespace() {
+        match lines.last_mut() {
+            Some(line) if display_width(line) + 1 + display_width(word) <= WIDTH => {
+                line.extend([" ", word]);
+            }
+            _ => lines.extend(pieces(word, WIDTH)),
+        }
+    }
+    lines.join(&format!("\n{:INDENT$}", ""))
+}
+
+/// Splits a word into pieces of at most `width` columns. A character that is not ASCII counts as two.
+fn pieces(word: &str, width: usize) -> Vec<String> {
+    let (mut pieces, mut piece, mut used) = (Vec::new(), String::new(), 0);
+    for character in word.chars() {
+        let wide = if character.is_ascii() { 1 } else { 2 };
+        if used + wide > width {
+            pieces.push(std::mem::take(&mut piece));
+            used = 0;
+        }
+        piece.push(character);
+        used += wide;
+    }
+    pieces.push(piece);
+    pieces
 }
 
 /// Keys whose holders are looked up at the same time.
@@ -141,7 +168,7 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
 }
 
 /// The certificates under which a key has signed something on the ledger, one for each actor; proven.
-async fn holders(session: &Session, key: &Digest) -> CliResult<Vec<Certificate>> {
+pub(super) async fn holders(session: &Session, key: &Digest) -> CliResult<Vec<Certificate>> {
     let verifier = session.verifier()?;
     let mut found = Vec::new();
     for actor in session.actors() {
@@ -184,6 +211,8 @@ fn details(change: &Change, before: Option<&InForce>) -> Vec<String> {
             .into_iter()
             .map(|(name, now, then)| format!("{name}: {now} becomes {then}"))
             .collect(),
+        (Change::AddActor(actor), _) => authorities::lines(&actor.name, &actor.authorities, before),
+        (Change::Authorities { actor, authorities }, _) => authorities::lines(actor, authorities, before),
         (Change::Executables(executables), _) => executables.iter().map(Digest::to_string).collect(),
         (Change::Labels(keys), Some(config)) => config
             .labels
@@ -203,4 +232,23 @@ pub(crate) fn changed_limits(now: &Limits, then: &Limits) -> Vec<(String, Value,
         .filter(|(name, value)| then[*name] != **value)
         .map(|(name, value)| (name.clone(), value.clone(), then[name].clone()))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proposers_text_cannot_imitate_a_field() {
+        for padding in [" ", "\u{2800}", "x"] {
+            let text = format!("fine{}to approve    e2l proposal approve", padding.repeat(200));
+            let shown = format!("note          {}", indented(&text));
+            assert!(shown.lines().all(|line| display_width(line) <= 80), "{shown}");
+            let mut continued = shown.lines().skip(1);
+            assert!(
+                continued.all(|line| line.starts_with("              ")),
+                "{shown}"
+            );
+        }
+    }
 }

@@ -139,7 +139,7 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
     }
     for extra in &shown.extras {
         added(
-            format!("{} (not from the ledger)", extra.text),
+            format!("(not from the ledger) {}", extra.text),
             &extra.amount,
             true,
         );

@@ -1,0 +1,95 @@
+//! Certificate authorities in a proposal. Whoever holds an actor's authority can sign in that actor's name, and a proposer could
+//! name an authority of its own.
+
+use crate::error::{CliError, CliResult};
+use crate::session::Session;
+use e2l_ledger::governance::{Change, NewActor, authorities_digest};
+use e2l_ledger::{Digest, Domain, InForce, StateKey};
+use std::path::Path;
+
+/// DER bytes of a certificate file.
+pub(super) fn read_certificate(path: &Path) -> CliResult<Vec<u8>> {
+    e2l_identity::read_certificate(path)
+        .map_err(|error| CliError::usage(error, "name a certificate file (PEM)"))
+}
+
+/// The digest by which people compare an authority's certificate (DER).
+pub(crate) fn authority_digest(der: &[u8]) -> Digest {
+    Domain::Certificate.hash(der)
+}
+
+/// Lines that show an actor's proposed authorities: first the new ones, then those that it has in `before`.
+pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForce>) -> Vec<String> {
+    let known = before.and_then(|config| config.actor(actor));
+    let (kept, new): (Vec<_>, Vec<_>) = authorities
+        .iter()
+        .partition(|der| known.is_some_and(|known| known.authorities.contains(der)));
+    let mut lines = Vec::new();
+    for (heading, group) in [
+        (format!("authority to compare with what {actor} tells you:"), new),
+        (format!("authority that {actor} keeps:"), kept),
+    ] {
+        for der in group {
+            lines.extend([heading.clone(), authority_digest(der).to_string()]);
+        }
+    }
+    lines
+}
+
+/// Checks that a new actor gets only one authority. A second one could be the proposer's, and the new actor would not notice.
+/// An actor that returns has the authorities that it had.
+///
+/// # Errors
+/// A new actor gets more authorities, or no peer proves which ones a returning actor had.
+pub(super) async fn check_newcomer(session: &Session, change: &Change) -> CliResult<()> {
+    let Change::AddActor(newcomer) = change else {
+        return Ok(());
+    };
+    if newcomer.authorities.len() <= 1 || returns(session, newcomer).await? {
+        return Ok(());
+    }
+    let name = &newcomer.name;
+    Err(CliError::refused(
+        format!(
+            "the new actor `{name}` would get more than one certificate authority, so somebody else could sign in its name; \
+             nothing was approved"
+        ),
+        format!("get actor.json from `{name}` itself, and propose it unchanged: e2l peer join actor.json"),
+    ))
+}
+
+/// Checks that each new authority of the caller's own actor is among `named`, the certificates (DER) that the caller vouches for.
+///
+/// # Errors
+/// The change gives the actor another authority.
+pub(super) async fn check_own(session: &Session, change: &Change, named: &[Vec<u8>]) -> CliResult<()> {
+    let own = &session.signer().certificate().member().actor;
+    let proposed = match change {
+        Change::Authorities { actor, authorities } if actor == own => authorities,
+        _ => return Ok(()),
+    };
+    let config = session.current_config().await?;
+    let known = config.actor(own).map_or(&[][..], |actor| &actor.authorities);
+    match proposed
+        .iter()
+        .find(|der| !known.contains(der) && !named.contains(der))
+    {
+        None => Ok(()),
+        Some(der) => Err(CliError::refused(
+            format!(
+                "the proposal gives `{own}` a new certificate authority, {}, whose holder could sign in your name; nothing \
+                 was approved",
+                authority_digest(der)
+            ),
+            "if it is yours, name your own copy of its certificate: e2l proposal approve PROPOSAL --authority FILE",
+        )),
+    }
+}
+
+/// Whether the ledger proves that this actor has left with exactly these authorities.
+async fn returns(session: &Session, newcomer: &NewActor) -> CliResult<bool> {
+    let key = StateKey::former_actor(&newcomer.name);
+    let (former, _) = session.verifier()?.state_value(&key).await?;
+    let expected = authorities_digest(&newcomer.authorities);
+    Ok(former.is_some_and(|former| former[..] == expected.as_bytes()[..]))
+}

@@ -1,0 +1,37 @@
+//! An admin approves only what `e2l` can show at a glance. A proposer could hide one change behind another, or behind a long text.
+
+use crate::error::{CliError, CliResult};
+use e2l_ledger::governance::{Change, GovernanceProposal};
+
+/// The longest version of a contract that is approved, in bytes.
+const MAX_VERSION: usize = 64;
+
+/// The one change of a proposal. `e2l` never proposes more than one, although the ledger allows it.
+///
+/// # Errors
+/// The proposal has several changes, or its contract's version is not one short word of ASCII.
+pub(crate) fn sole_change(proposal: &GovernanceProposal) -> CliResult<&Change> {
+    let [proposed] = proposal.changes.as_slice() else {
+        return Err(CliError::refused(
+            format!(
+                "the proposal has {} changes, and one could hide or undo another; nothing was approved",
+                proposal.changes.len()
+            ),
+            "reject it, and ask its proposer for one proposal for each change",
+        ));
+    };
+    match &proposed.change {
+        Change::Chaincode(definition) if !is_plain(&definition.version) => Err(CliError::refused(
+            format!(
+                "the version of `{}` is not one word of up to {MAX_VERSION} ASCII characters; nothing was approved",
+                definition.name
+            ),
+            "give the contract a version such as 1.2.0, and propose it again",
+        )),
+        change => Ok(change),
+    }
+}
+
+fn is_plain(version: &str) -> bool {
+    version.len() <= MAX_VERSION && version.bytes().all(|byte| byte.is_ascii_graphic())
+}

@@ -1,0 +1,118 @@
+//! A proposer tries to get an approval for something that the approver has not seen.
+
+use super::steps::{refused, text};
+use e2l_identity::read_certificate;
+use e2l_ledger::governance::{
+    Change, GOVERNANCE, GovernanceProposal, NewActor, ProposedChange, Proposing, function,
+};
+use e2l_ledger::{Call, Canonical, Domain, Envelope, Policy, Role, SignedRequest};
+use e2l_tests::{Members, Network, Newcomer, PATIENCE, said, wait_until};
+use std::path::PathBuf;
+
+fn authority_file(network: &Network, actor: &str) -> PathBuf {
+    network.root().join("actors").join(actor).join("ca/ca.pem")
+}
+
+/// What the user's admin sees of a proposal.
+fn shown(network: &Network, id: &str) -> String {
+    wait_until("the user's peer has the proposal", PATIENCE, || {
+        let shown = network.e2l("user", &["proposal", "show", id]);
+        shown.status.success().then(|| said(&shown))
+    })
+}
+
+fn approvers(network: &Network, id: &str) -> serde_json::Value {
+    network.json("user", &["proposal", "show", id])["approved_by"].clone()
+}
+
+/// The provider proposes changes without the checks of `e2l`. Returns the proposal's id.
+async fn propose_unchecked(members: &Members, changes: &[Change]) -> String {
+    let proposed = |change: &Change| ProposedChange::of(members.config(), change.clone());
+    let proposal = GovernanceProposal {
+        changes: changes.iter().map(proposed).collect(),
+        expires_at: 1000,
+        note: String::new(),
+    };
+    let id = proposal.id().to_string();
+    let components = Vec::new();
+    let call = Call {
+        chaincode: GOVERNANCE.to_owned(),
+        function: function::PROPOSE.to_owned(),
+        argument: Proposing { proposal, components }.encode(),
+    };
+    let admin = members.identity("provider", Role::Admin, "admin").unwrap();
+    let request = SignedRequest::sign(members.digest(), [7; 16], 1000, call, &*admin);
+    let client = members.client(&admin, "provider").unwrap();
+    let envelope = Envelope::Request(request).encode();
+    client.submit(envelope.into()).await.unwrap();
+    id
+}
+
+/// Two proposals whose ids share 12 digits are found in a minute, so these digits do not say which one was read.
+#[test]
+fn the_start_of_an_id_shows_a_proposal_and_approves_none() {
+    let network = Network::start(1);
+    let id = network.run("provider", &["proposal", "create", "labels", "team"]);
+    let start = &id[..12];
+    let shown = shown(&network, start);
+    let command = shown.split_once("to approve").unwrap().1;
+    assert!(command.contains(&id), "{shown}");
+    for subject in ["proposal", "chaincode"] {
+        let output = network.e2l("user", &[subject, "approve", start]);
+        assert_eq!(output.status.code(), Some(2), "{}", said(&output));
+        assert!(said(&output).contains("64 digits"), "{}", said(&output));
+    }
+    assert_eq!(approvers(&network, &id), serde_json::json!(["provider"]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_proposer_cannot_slip_its_own_authority_to_another_actor() {
+    let network = Network::start(1);
+    let members = Members::of(&network).unwrap();
+    let foreign_file = authority_file(&network, "provider");
+    let foreign = read_certificate(&foreign_file).unwrap();
+    let foreign_digest = Domain::Certificate.hash(&foreign).to_string();
+
+    let newcomer = Newcomer::of(&network, "fourth", &[]);
+    let mut actor: NewActor = serde_json::from_slice(&std::fs::read(newcomer.file()).unwrap()).unwrap();
+    actor.authorities.push(foreign);
+    std::fs::write(newcomer.file(), serde_json::to_vec(&actor).unwrap()).unwrap();
+    let why = refused(&network, "developer", &["peer", "join", &newcomer.file()]);
+    assert!(why.contains("more than one"), "{why}");
+    let joining = propose_unchecked(&members, &[Change::AddActor(actor)]).await;
+
+    let own_file = authority_file(&network, "user");
+    let create = ["proposal", "create", "authorities", "user"];
+    let files = [text(&own_file), text(&foreign_file)];
+    let changing = network.run("provider", &[&create[..], &files[..]].concat());
+
+    for id in [&joining, &changing] {
+        let shown = shown(&network, id);
+        assert!(shown.contains(&foreign_digest), "{shown}");
+        let why = refused(&network, "user", &["proposal", "approve", id]);
+        assert!(why.contains("authority"), "{why}");
+        assert_eq!(approvers(&network, id), serde_json::json!(["provider"]));
+    }
+
+    // An observer cannot propose, so an actor must be able to vouch for an authority that another one proposes for it.
+    let approve = ["proposal", "approve", &changing, "--authority"];
+    refused(&network, "user", &[&approve[..], &files[..1]].concat());
+    network.run("user", &[&approve[..], &files[1..]].concat());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_change_that_comes_with_another_one_is_not_approved() {
+    let network = Network::start(1);
+    let members = Members::of(&network).unwrap();
+    let harmless = Change::Labels(["team".to_owned()].into());
+    let hidden = Change::Policies {
+        finality: Policy::Majority,
+        lifecycle: Policy::Majority,
+    };
+    let id = propose_unchecked(&members, &[hidden, harmless]).await;
+    for subject in ["proposal", "chaincode"] {
+        let why = refused(&network, "user", &[subject, "approve", &id]);
+        assert!(why.contains("has 2 changes"), "{why}");
+    }
+    assert_eq!(approvers(&network, &id), serde_json::json!(["provider"]));
+}
