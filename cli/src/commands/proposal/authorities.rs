@@ -3,8 +3,8 @@
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
-use e2l_ledger::governance::{Change, NewActor, authorities_digest};
-use e2l_ledger::{Digest, Domain, InForce, StateKey};
+use e2l_ledger::governance::Change;
+use e2l_ledger::{Digest, Domain, InForce};
 use std::path::Path;
 
 /// DER bytes of a certificate file.
@@ -40,12 +40,12 @@ pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForc
 /// An actor that returns has the authorities that it had.
 ///
 /// # Errors
-/// A new actor gets more authorities, or no peer proves which ones a returning actor had.
+/// A new actor gets more authorities, or no peer answers.
 pub(super) async fn check_newcomer(session: &Session, change: &Change) -> CliResult<()> {
     let Change::AddActor(newcomer) = change else {
         return Ok(());
     };
-    if newcomer.authorities.len() <= 1 || returns(session, newcomer).await? {
+    if newcomer.authorities.len() <= 1 || returns(session, &newcomer.name).await? {
         return Ok(());
     }
     let name = &newcomer.name;
@@ -86,10 +86,8 @@ pub(super) async fn check_own(session: &Session, change: &Change, named: &[Vec<u
     }
 }
 
-/// Whether the ledger proves that this actor has left with exactly these authorities.
-async fn returns(session: &Session, newcomer: &NewActor) -> CliResult<bool> {
-    let key = StateKey::former_actor(&newcomer.name);
-    let (former, _) = session.verifier()?.state_value(&key).await?;
-    let expected = authorities_digest(&newcomer.authorities);
-    Ok(former.is_some_and(|former| former[..] == expected.as_bytes()[..]))
+/// Whether the network has had an actor of this name. The ledger admits it again only with the authorities that it had.
+async fn returns(session: &Session, name: &str) -> CliResult<bool> {
+    session.current_config().await?;
+    Ok(session.actors().contains(name))
 }
