@@ -121,7 +121,7 @@ pub fn fit(event: &mut Event, most: usize) -> bool {
     event.attributes = own;
     let others_begin = encoded_len(event) + AROUND + SHORTENED.len() + WIDEST;
     let shortened = shorten(&mut others, most.saturating_sub(others_begin));
-    event.attributes.append(&mut others);
+    event.attributes.extend(others);
     shortened.after(before).note(&mut event.attributes);
     encoded_len(event) <= most
 }
