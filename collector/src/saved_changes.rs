@@ -8,7 +8,7 @@ use e2l_ledger::proof::{Anchor, ConfigChange};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-/// The file's name has its version. It holds a Borsh list of encoded [`ConfigChange`]s. Each one holds after those before it.
+/// The file's name has its version. It holds a Borsh list of encoded [`ConfigChange`]s. They must be verified in that order.
 const FILE: &str = "configuration-1";
 
 /// The file of one collector.
@@ -60,7 +60,7 @@ fn read(path: &Path, anchor: &Anchor) -> io::Result<()> {
 }
 
 fn write(path: &Path, anchor: &Anchor) -> io::Result<()> {
-    // A proof holds only against what was known when it arrived. So the proofs are made again, for a reader that knows only the genesis.
+    // A received proof depends on the changes that were known then. Rebuild the proofs so that they verify from the genesis.
     let proven = anchor.epochs().into_iter().filter_map(|epoch| {
         let finality = epoch.proof.as_ref()?.finality.clone();
         Some((epoch, finality))

@@ -1,5 +1,6 @@
-//! Certificate authorities in a proposal. Whoever holds an actor's authority can sign in that actor's name, and a proposer could
-//! name an authority of its own.
+//! Shows and checks the certificate authorities in a proposal.
+//!
+//! The owner of an actor's authority can sign as that actor. A malicious proposer could therefore add its own authority to another actor.
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
@@ -37,7 +38,7 @@ pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForc
 }
 
 /// Checks that a new actor gets only one authority. A second one could be the proposer's, and the new actor would not notice.
-/// An actor that returns has the authorities that it had.
+/// A former actor may return with several authorities.
 ///
 /// # Errors
 /// A new actor gets more authorities, or no peer answers.
@@ -58,7 +59,7 @@ pub(super) async fn check_newcomer(session: &Session, change: &Change) -> CliRes
     ))
 }
 
-/// Checks that each new authority of the caller's own actor is among `named`, the certificates (DER) that the caller vouches for.
+/// Checks that the caller's actor gets only new authorities that the caller has named. `named` holds their certificates (DER).
 ///
 /// # Errors
 /// The change gives the actor another authority.
@@ -86,7 +87,7 @@ pub(super) async fn check_own(session: &Session, change: &Change, named: &[Vec<u
     }
 }
 
-/// Whether the network has had an actor of this name. The ledger admits it again only with the authorities that it had.
+/// Whether the network has had an actor of this name. The ledger lets a former actor return only with its former authorities.
 async fn returns(session: &Session, name: &str) -> CliResult<bool> {
     session.current_config().await?;
     Ok(session.actors().contains(name))

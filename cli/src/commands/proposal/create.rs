@@ -262,10 +262,10 @@ async fn revoke(session: &Session, named: &[String], life: &Lifetime) -> CliResu
     propose(session, Change::Revoke(keys), Vec::new(), &life).await
 }
 
-/// Anybody can put another actor's key into a certificate of its own, and ask for that one to be revoked.
+/// Refuses a certificate whose key belongs to another actor on the ledger. An attacker could use such a certificate to get that key revoked.
 async fn check_holder(session: &Session, text: &str, certificate: &Certificate) -> CliResult<()> {
     let named = certificate.member();
-    // A revocation is urgent. It must not wait for a ledger that proves nothing at the moment.
+    // A revocation is urgent. It goes ahead even if no peer can prove the key's holder now.
     let Ok(holders) = holders(session, &certificate.key_digest()).await else {
         session.note(&format!(
             "no peer proves now whose key is in {text}: only that certificate says so"
@@ -275,18 +275,19 @@ async fn check_holder(session: &Session, text: &str, certificate: &Certificate) 
     if holders.iter().any(|holder| holder.member().actor == named.actor) {
         return Ok(());
     }
-    holders.first().map_or(Ok(()), |holder| {
-        Err(CliError::refused(
-            format!(
-                "{text} names {named}, but on the ledger its key is that of {}; nothing was proposed",
-                holder.member()
-            ),
-            format!(
-                "to revoke that key anyway, name its digest: {}",
-                certificate.key_digest()
-            ),
-        ))
-    })
+    let Some(holder) = holders.first() else {
+        return Ok(());
+    };
+    Err(CliError::refused(
+        format!(
+            "{text} names {named}, but on the ledger its key is that of {}; nothing was proposed",
+            holder.member()
+        ),
+        format!(
+            "to revoke that key anyway, name its digest: {}",
+            certificate.key_digest()
+        ),
+    ))
 }
 
 /// Digest of the key that is meant, and its certificate if that is known.

@@ -13,8 +13,9 @@ use std::time::Duration;
 
 /// How long finality may stand still before a proposal is shown without proof.
 const STILL: Duration = Duration::from_secs(3);
-/// How long all peers are asked for a proposal that the first peer does not have, and the pause between two questions to one peer.
+/// How long to wait for a proposal that the first peer does not have.
 const ARRIVAL: Duration = Duration::from_secs(15);
+/// Pause before a peer is asked for that proposal again.
 const ARRIVAL_PAUSE: Duration = Duration::from_millis(200);
 
 /// A proposal as it is shown.

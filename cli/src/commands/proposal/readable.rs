@@ -1,4 +1,4 @@
-//! An admin approves only what `e2l` can show at a glance. A proposer could hide one change behind another, or behind a long text.
+//! Refuses proposals that are hard to read. A proposer could hide a change among other changes or in a long text.
 
 use crate::error::{CliError, CliResult};
 use e2l_ledger::governance::{Change, GovernanceProposal};
