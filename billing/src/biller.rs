@@ -10,10 +10,11 @@ use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement};
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued, logs};
 use e2l_reader::{
-    Container, Gathered, Gatherer, Interval, Question, Source, Unproven, Verifier, actor_of, actors_of,
-    rfc3339,
+    Budget, Container, Gathered, Gatherer, Interval, Question, ReadLimit, Source, Unproven, Verifier,
+    actor_of, actors_of, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// Until when a new statement bills.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,6 +42,16 @@ pub struct Biller<'a, S> {
     /// The chaincode that keeps events.
     events: &'a str,
     name: TariffName,
+    limit: ReadLimit,
+}
+
+/// Which statements of a tariff later statements correct.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Corrected {
+    /// For each corrected statement, the number of the last one that corrects it.
+    pub by: BTreeMap<u32, u32>,
+    /// An actor whose recordings are over the read limit. If there is one, `by` may be incomplete.
+    pub over_read_limit: Option<String>,
 }
 
 /// A time that is billed, as of a height.
@@ -58,6 +69,7 @@ impl<'a, S: Source> Biller<'a, S> {
             verifier,
             events,
             name,
+            limit: ReadLimit::NONE,
         }
     }
 
@@ -186,26 +198,40 @@ impl<'a, S: Source> Biller<'a, S> {
         Ok(parts(&scopes, &Book::of(&versions, &read)))
     }
 
-    /// The statements that later ones correct, each with the number of the last that does. It computes those of [`Record::worth_computing`]
-    /// that have more lines than their tariff.
+    /// Finds the statements that later ones correct. It computes those of [`Record::worth_computing`] that have more lines than their tariff.
+    /// Nobody has asked for these statements, so the recordings behind them must fit into `limit`.
     ///
     /// # Errors
     /// There is no answer, or it is not proven.
-    pub async fn corrected(&self, record: &Record) -> Result<BTreeMap<u32, u32>, S::Error> {
+    pub async fn corrected(&self, record: &Record, limit: &ReadLimit) -> Result<Corrected, S::Error> {
+        let limited = Self {
+            limit: limit.clone(),
+            name: self.name.clone(),
+            ..*self
+        };
         let has_corrections = |number: u32| {
+            record.before(number)?;
             let (issued, versions) = (record.issued(number)?.0, record.agreed(number).ok()?);
             let scopes = scopes(&versions, billed(record, issued, &versions)?.time);
             let priced: usize = scopes.iter().map(|scope| scope.terms.lines.len()).sum();
             Some(issued.lines as usize > priced + issued.extras.len())
         };
-        let mut corrected = BTreeMap::new();
+        let mut corrected = Corrected::default();
         for number in record
             .worth_computing()
             .filter(|number| has_corrections(*number) == Some(true))
         {
             // The amounts are the same by all rules, and the newest read least.
-            match self.again_by(record, number, Some(RULES)).await {
-                Ok(later) => corrected.extend(later.corrections.iter().map(|one| (one.statement, number))),
+            match limited.again_by(record, number, Some(RULES)).await {
+                Ok(later) => {
+                    let earlier = later.corrections.iter().map(|one| (one.statement, number));
+                    corrected.by.extend(earlier);
+                }
+                // Later statements read at least as much.
+                Err(BillingError::OverReadLimit(actor)) => {
+                    corrected.over_read_limit = Some(actor);
+                    break;
+                }
                 Err(BillingError::Source(error)) => return Err(error),
                 // A statement that cannot be computed corrects nothing.
                 Err(_) => {}
@@ -330,7 +356,11 @@ impl<'a, S: Source> Biller<'a, S> {
         rules: u32,
     ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
         let progress = |_: &'static str, _: u64, _: u64| {};
-        let gatherer = Gatherer::new(self.verifier, self.events, None, &progress).up_to(height);
+        let gatherer = Gatherer::new(self.verifier, self.events, None, &progress)
+            .up_to(height)
+            .within(Arc::new(Budget::new(self.limit.clone())));
+        // The gatherer's budget starts anew with each selector. This one counts them together.
+        let kept = Budget::new(self.limit.clone());
         let gatherer = if rules == FIRST_RULES {
             gatherer.reading_everything()
         } else {
@@ -353,6 +383,11 @@ impl<'a, S: Source> Biller<'a, S> {
                     sum_by: None,
                 };
                 read.push(gatherer.gather(question).await.map_err(BillingError::Source)?);
+                let budget = gatherer.budget();
+                if !budget.admits(recorded_by) || kept.charge(recorded_by, budget.spent(recorded_by)).is_err()
+                {
+                    return Err(BillingError::OverReadLimit(recorded_by.to_owned()));
+                }
             }
         }
         Ok(read)

@@ -12,4 +12,7 @@ pub enum BillingError<E> {
     /// What is asked for makes no sense.
     #[error("{0}")]
     Question(String),
+    /// The recordings of this actor are over the reader's limit.
+    #[error("what {0} has recorded is over the read limit")]
+    OverReadLimit(String),
 }

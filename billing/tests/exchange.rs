@@ -15,28 +15,66 @@ fn issue(number: u32, height: u64) -> Message {
         extras: Vec::new(),
         digest: "0".repeat(64),
     };
+    message(Deed::Issue(issued))
+}
+
+fn message(deed: Deed) -> Message {
     Message {
         issuer: "provider".to_owned(),
         tariff: "shop".to_owned(),
-        deed: Deed::Issue(issued),
+        deed,
     }
 }
 
-#[test]
-fn an_issuer_cannot_go_back_to_a_height_before_what_it_has_billed() {
+/// A tariff that `user` has agreed to, and a place after all of its statements.
+fn agreed() -> (Exchange, Place) {
     let agreed = VersionState {
         from: "1970-01-01".to_owned(),
         is_agreed: true,
     };
-    let mut exchange = Exchange {
+    let exchange = Exchange {
         customer: "user".to_owned(),
         versions: vec![agreed],
         ..Exchange::default()
     };
     let place = Place {
         height: 100,
-        time_nano: 100,
+        time_nano: 1000,
     };
+    (exchange, place)
+}
+
+#[test]
+fn a_customers_objections_leave_room_for_the_issuers_statements() {
+    let (mut exchange, place) = agreed();
+    for statement in 1..=200 {
+        exchange.apply("provider", &issue(statement, 50), place).unwrap();
+        for line in 99_901..=100_000 {
+            let reason = "no".to_owned();
+            let dispute = message(Deed::Dispute {
+                statement,
+                line,
+                reason,
+            });
+            let room = exchange.check_room(&dispute.deed);
+            let applied = room.and_then(|()| exchange.apply("user", &dispute, place));
+            assert!(
+                applied.is_ok() || line > 99_901,
+                "every statement can be disputed"
+            );
+        }
+    }
+    let bytes = serde_json::to_vec(&exchange).unwrap().len();
+    assert!(bytes < 32 << 10, "the shared value has {bytes} bytes");
+
+    let cancel = message(Deed::Cancel { statement: 200 });
+    exchange.apply("provider", &cancel, place).unwrap();
+    assert!(exchange.statements[199].disputed.is_empty());
+}
+
+#[test]
+fn an_issuer_cannot_go_back_to_a_height_before_what_it_has_billed() {
+    let (mut exchange, place) = agreed();
     exchange.apply("provider", &issue(1, 50), place).unwrap();
     let why = exchange.apply("provider", &issue(2, 49), place).unwrap_err();
     assert!(why.contains("height"), "{why}");

@@ -163,6 +163,11 @@ impl Budget {
         self.limit.of(actor) > 0 && !self.state().exceeded.contains(actor)
     }
 
+    /// Bytes that the last reading has kept of an actor's recordings.
+    pub fn spent(&self, actor: &str) -> u64 {
+        self.state().costs.of(actor)
+    }
+
     /// Counts memory that the reader keeps.
     ///
     /// # Errors

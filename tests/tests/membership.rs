@@ -323,13 +323,21 @@ fn collectors_and_commands_find_peers_that_have_moved() {
 #[test]
 fn a_peer_that_has_missed_a_move_is_told_the_new_address() {
     let mut network = Network::start(1);
-    let [address, ..] = free_addresses();
+    // The peer returns to an address that the ledger has had before.
+    let [address, between, ..] = free_addresses();
+    move_peer(&mut network, "user", &address);
+    move_peer(&mut network, "user", &between);
+    collect(&network, 1);
     network.stop_peer("provider");
     network.wait_for_leader();
     move_peer(&mut network, "user", &address);
+    collect(&network, 1);
+    let height = &status(&network, "user")["final_height"];
     // The only other peer that is still at its first address goes.
     network.stop_peer("developer");
-    let moved = format!("moved = [{{ actor = \"user\", name = \"peer\", address = \"{address}\" }}]");
+    let moved = format!(
+        r#"moved = [{{ actor = "user", name = "peer", address = "{address}", until_height = {height} }}]"#
+    );
     network.configure_peer("provider", |text| format!("{moved}\n{text}"));
     network.start_peer("provider");
     collect(&network, 1);
@@ -338,6 +346,28 @@ fn a_peer_that_has_missed_a_move_is_told_the_new_address() {
     network.set_ledger_aside("provider");
     network.try_start_peer("provider", &[]).unwrap();
     collect(&network, 1);
+}
+
+#[test]
+fn a_mistyped_address_of_a_moved_peer_lapses() {
+    let mut network = Network::start(1);
+    let [nowhere, ..] = free_addresses();
+    network.stop_peer("provider");
+    network.wait_for_leader();
+    collect(&network, 1);
+    let height = &status(&network, "user")["final_height"];
+    let moved = format!(
+        r#"moved = [{{ actor = "user", name = "peer", address = "{nowhere}", until_height = {height} }}]"#
+    );
+    network.configure_peer("provider", |text| format!("{moved}\n{text}"));
+    network.start_peer("provider");
+    wait_until("the provider's peer reaches the user's", PATIENCE, || {
+        let log = network.peer_log("provider");
+        let since_start = log.rsplit("listening").next()?;
+        since_start
+            .contains(r#"the other peer answers peer="user""#)
+            .then_some(())
+    });
 }
 
 /// All actors agree on a genesis that says something else of an actor's peer.

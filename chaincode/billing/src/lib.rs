@@ -48,6 +48,7 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
         time_nano: context.block_time_nano,
     };
     let was_agreed = exchange.agreed_version().is_some();
+    exchange.check_room(&message.deed).map_err(reject)?;
     exchange.apply(&context.actor, &message, place).map_err(reject)?;
     count_said(&context.actor, &message, length)?;
     if is_new {

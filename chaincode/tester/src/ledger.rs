@@ -84,12 +84,12 @@ impl TestLedger {
         let store = LedgerStore::open(&directory.path().join("ledger"), &StoreOptions::default())?;
         store.initialize(&genesis)?;
         let (runtime, signatures) = (Arc::new(Runtime::new()?), Arc::new(SignatureCache::default()));
-        let mut executor = Executor::new(&store, runtime.clone(), shelf.clone(), signatures.clone())?;
+        let mut executor = Executor::new(&store, runtime, shelf, signatures.clone())?;
         executor.prepare(&genesis.config, &store.view())?;
         Ok(Self {
             store,
+            queries: executor.query_runner(),
             executor,
-            queries: QueryRunner::new(runtime, shelf),
             signatures,
             orderer: Orderer::new(members, leader()),
             network: genesis.digest(),

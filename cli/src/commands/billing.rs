@@ -4,11 +4,11 @@ use crate::error::{CliError, CliResult};
 use crate::request::request;
 use crate::session::Session;
 use e2l_billing::contract::{Deed, Exchange, Message, logs};
-use e2l_billing::{Biller, BillingError, CHAINCODE, TariffName};
+use e2l_billing::{Biller, BillingError, CHAINCODE, Corrected, Record, TariffName};
 use e2l_client::{Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, ValidationCode};
-use e2l_reader::EVENTS_CONTRACT;
+use e2l_reader::{EVENTS_CONTRACT, Source};
 use std::collections::BTreeSet;
 
 impl From<BillingError<VerifyError>> for CliError {
@@ -20,6 +20,7 @@ impl From<BillingError<VerifyError>> for CliError {
                 "`e2l tariff list` shows what there is; its customer agrees with `e2l tariff agree`",
             ),
             BillingError::Question(what) => Self::usage(what, "`e2l statement list` shows what was billed"),
+            BillingError::OverReadLimit(_) => Self::not_proven(error.to_string(), "raise --read-limit"),
         }
     }
 }
@@ -40,6 +41,26 @@ impl LiveBiller {
 /// The checkpoint is not there.
 pub fn biller(session: &Session) -> CliResult<LiveBiller> {
     session.verifier().map(LiveBiller)
+}
+
+/// Which statements of a tariff are corrected. Tells the user if the read limit hides some.
+///
+/// # Errors
+/// No peer answers, or what it says is not proven.
+pub async fn corrected<S: Source>(
+    session: &Session,
+    biller: &Biller<'_, S>,
+    record: &Record,
+) -> Result<Corrected, S::Error> {
+    let corrected = biller.corrected(record, &session.read_limit()).await?;
+    if let Some(actor) = &corrected.over_read_limit {
+        session.note(&format!(
+            "it is NOT KNOWN which statements of {} are corrected, because what {actor} has recorded is over the read limit: \
+             allow more with `--read-limit {actor}=SIZE`",
+            record.name
+        ));
+    }
+    Ok(corrected)
 }
 
 /// The caller's actor.

@@ -4,10 +4,10 @@ use crate::page_source::Failure;
 use crate::question::milliseconds;
 use crate::reading::Desk;
 use e2l_billing::contract::{StatementState, logs};
-use e2l_billing::{Biller, BillingError, CHAINCODE, Record, TariffName};
+use e2l_billing::{Biller, BillingError, CHAINCODE, Corrected, Record, TariffName};
 use e2l_reader::{Budget, EVENTS_CONTRACT, actors_of};
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// What each tariff costs its issuer's budget, bytes. That is more than its memory, because it takes requests of its own.
 const TARIFF: u64 = 256 << 10;
@@ -18,6 +18,7 @@ fn failed(error: BillingError<Failure>) -> Failure {
     match error {
         BillingError::Source(error) => error,
         BillingError::Tariff(why) | BillingError::Question(why) => Failure::NoAnswer(why),
+        BillingError::OverReadLimit(_) => Failure::NoAnswer(error.to_string()),
     }
 }
 
@@ -48,7 +49,8 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
         }
         let biller = biller(desk, &name);
         let record = biller.record().await.map_err(failed)?;
-        let mut shown = tariff(&record, &biller.corrected(&record).await?);
+        let corrected = biller.corrected(&record, desk.budget.limit()).await?;
+        let mut shown = tariff(&record, &corrected);
         shown["said"] = said_within(&record, &desk.budget).into();
         tariffs.push((name.issuer, shown));
     }
@@ -57,18 +59,19 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
     Ok(json!({ "tariffs": tariffs, "is_deployed": true }))
 }
 
-fn tariff(record: &Record, corrected: &BTreeMap<u32, u32>) -> Value {
+fn tariff(record: &Record, corrected: &Corrected) -> Value {
     let exchange = &record.exchange;
     let statements = (1_u32..).zip(&exchange.statements).filter_map(|(number, state)| {
         let (issued, said) = record.issued(number)?;
         Some(json!({
             "number": number, "total": issued.total, "until": milliseconds(issued.until_nano), "issued": milliseconds(said.time_nano),
-            "state": standing(state), "corrected_by": corrected.get(&number),
+            "state": standing(state), "corrected_by": corrected.by.get(&number),
         }))
     });
     json!({
         "tariff": record.name.to_string(), "issuer": record.name.issuer, "customer": exchange.customer, "currency": exchange.currency,
         "agreed": exchange.agreed_version(), "versions": exchange.versions.len(), "statements": statements.collect::<Vec<_>>(),
+        "over_read_limit": corrected.over_read_limit,
     })
 }
 

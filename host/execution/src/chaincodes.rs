@@ -5,6 +5,7 @@ use crate::error::ExecutionError;
 use e2l_ledger::{ChaincodeDefinition, Digest, Domain, NetworkConfig, StateKey};
 use e2l_runtime::{Admitted, Runtime, StaticLimits};
 use e2l_store::StoreError;
+use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -24,7 +25,8 @@ pub(crate) type ReadState<'a> = &'a dyn Fn(&StateKey) -> Result<Option<Vec<u8>>,
 pub(crate) struct Chaincodes {
     pub(crate) runtime: Arc<Runtime>,
     components: Arc<dyn Components>,
-    admitted: HashMap<Digest, Arc<Admitted>>,
+    /// Shared by the executor and its queries. It is never locked while a component is compiled.
+    admitted: Arc<Mutex<HashMap<Digest, Arc<Admitted>>>>,
     ahead: Ahead,
 }
 
@@ -34,7 +36,15 @@ impl Chaincodes {
             ahead: Ahead::new(Arc::clone(&runtime)),
             runtime,
             components,
-            admitted: HashMap::new(),
+            admitted: Arc::default(),
+        }
+    }
+
+    /// Another handle on the same compiled components, for another thread.
+    pub(crate) fn share(&self) -> Self {
+        Self {
+            admitted: Arc::clone(&self.admitted),
+            ..Self::new(Arc::clone(&self.runtime), Arc::clone(&self.components))
         }
     }
 
@@ -58,7 +68,7 @@ impl Chaincodes {
         state: ReadState<'_>,
     ) -> Result<Arc<Admitted>, ExecutionError> {
         let ChaincodeDefinition { name, digest, .. } = definition;
-        if let Some(admitted) = self.admitted.get(digest) {
+        if let Some(admitted) = self.admitted.lock().get(digest) {
             return Ok(admitted.clone());
         }
         let compiled = match self.ahead.take(digest) {
@@ -73,7 +83,7 @@ impl Chaincodes {
             source,
         })?;
         let admitted = Arc::new(admitted);
-        self.admitted.insert(*digest, admitted.clone());
+        self.admitted.lock().insert(*digest, admitted.clone());
         Ok(admitted)
     }
 
@@ -113,7 +123,7 @@ impl Chaincodes {
 
     /// Begins to compile a component that was checked.
     pub(crate) fn compile_ahead(&mut self, digest: Digest, bytes: Vec<u8>) {
-        if !self.admitted.contains_key(&digest) {
+        if !self.admitted.lock().contains_key(&digest) {
             self.ahead.begin(digest, bytes);
         }
     }
@@ -126,9 +136,9 @@ impl Chaincodes {
     /// Forgets what is neither active nor was asked for lately.
     pub(crate) fn retain(&mut self, config: &NetworkConfig) {
         const KEPT: usize = 16;
-        if self.admitted.len() > KEPT {
-            self.admitted
-                .retain(|digest, _| config.chaincodes.iter().any(|known| known.digest == *digest));
+        let mut admitted = self.admitted.lock();
+        if admitted.len() > KEPT {
+            admitted.retain(|digest, _| config.chaincodes.iter().any(|known| known.digest == *digest));
         }
     }
 }

@@ -5,6 +5,7 @@ use crate::chaincodes::{Chaincodes, Components};
 use crate::error::ExecutionError;
 use crate::head_cache::HeadCache;
 use crate::overlay::{Overlay, Writes};
+use crate::query::QueryRunner;
 use crate::signatures::SignatureCache;
 use crate::state_history::StateHistory;
 use e2l_ledger::governance::{Preparations, ProposalIndex, ProposalRecord};
@@ -67,6 +68,11 @@ impl Executor {
             state: StateHistory::new(map, tip.height),
             heads: HeadCache::default(),
         })
+    }
+
+    /// A runner of queries that uses the contracts which this executor compiles, now and later.
+    pub fn query_runner(&self) -> QueryRunner {
+        QueryRunner::of(self.chaincodes.share())
     }
 
     /// Proof of what the state holds under a key as of the newest block.

@@ -46,11 +46,15 @@ pub struct QueryRunner {
 }
 
 impl QueryRunner {
-    /// A runner with its own table of admitted chaincodes.
+    /// A runner that compiles each contract at its first query. [`Executor::query_runner`](crate::Executor::query_runner) avoids that wait.
     pub fn new(runtime: Arc<Runtime>, components: Arc<dyn Components>) -> Self {
+        Self::of(Chaincodes::new(runtime, components))
+    }
+
+    pub(crate) fn of(chaincodes: Chaincodes) -> Self {
         Self {
-            runtime: runtime.clone(),
-            chaincodes: Mutex::new(Chaincodes::new(runtime, components)),
+            runtime: Arc::clone(&chaincodes.runtime),
+            chaincodes: Mutex::new(chaincodes),
         }
     }
 

@@ -2,12 +2,15 @@
 //! height's, is noticed.
 
 use crate::common::members::Members;
-use crate::common::peer::{Orderer, Peer};
+use crate::common::peer::{Orderer, Peer, Shelf};
 use crate::common::{count, create_event, deep, event, hostile};
 use e2l_event::made_up_id;
-use e2l_execution::{ExecutionError, Reads};
+use e2l_execution::{Components, ExecutionError, Executor, Reads};
 use e2l_ledger::proof::{prove_range, verify_range};
-use e2l_ledger::{Call, Limits};
+use e2l_ledger::{Call, Digest, Limits};
+use e2l_runtime::Runtime;
+use parking_lot::Mutex;
+use std::sync::Arc;
 
 /// A peer after one block per list of calls.
 fn peer(members: &Members, blocks: Vec<Vec<Call>>) -> Peer {
@@ -147,5 +150,28 @@ fn the_entries_of_a_page_are_one_run_that_its_head_commits_to() {
         let mut swapped = run.entries.clone();
         swapped.swap(3, 4);
         assert!(!verify_range(&run.head, run.from, &swapped, &beside));
+    });
+}
+
+/// Gives each component once.
+struct Once(Mutex<Shelf>);
+
+impl Components for Once {
+    fn component(&self, digest: &Digest) -> std::io::Result<Option<Vec<u8>>> {
+        Ok(self.0.lock().0.remove(digest))
+    }
+}
+
+#[test]
+fn the_first_query_does_not_compile_its_contract_again() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut peer = Peer::new(&members);
+        let (runtime, once) = (Runtime::new().unwrap(), Once(Mutex::new(Shelf::full())));
+        peer.executor = Executor::new(&peer.store, runtime.into(), Arc::new(once), Arc::default()).unwrap();
+        peer.queries = peer.executor.query_runner();
+        let config = &members.genesis.config;
+        peer.executor.prepare(config, &peer.store.view()).unwrap();
+        peer.query("hostile", "count", "").unwrap();
     });
 }

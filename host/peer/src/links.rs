@@ -13,7 +13,7 @@ use e2l_ledger::{ActorConfig, Member, PeerConfig};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::RwLock;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::ClientConfig;
@@ -31,12 +31,14 @@ pub struct Links {
     peers: RwLock<Peers>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Peers {
     /// By Raft id.
     links: BTreeMap<u64, Arc<Link>>,
     /// How many other peers have no link, for example because their addresses cannot be used.
     without_link: usize,
+    /// The actors whose links go where the operator has said, and not where the ledger says.
+    moved: BTreeSet<String>,
 }
 
 impl Links {
@@ -57,14 +59,19 @@ impl Links {
     /// are kept. One whose address cannot be used is as good as away: an alarm says so, and everything else goes on.
     pub fn follow_configuration(&self) {
         let (mut links, mut unusable) = (BTreeMap::new(), BTreeMap::new());
-        let old = self.peers.read().links.clone();
+        let old = self.peers.read().clone();
+        let moves = self.unexecuted_moves();
         let configs = self.node.deciding();
         for (actor, peer) in configs.iter().flat_map(|config| config.voters()) {
             if actor.name == self.node.me.member().actor || self.node.is_left_out(&actor.name) {
                 continue;
             }
-            let kept = old.get(&peer.raft_id).filter(|link| link.is_to(actor, peer));
-            match kept.map_or_else(|| self.link(actor, peer), |kept| Ok(kept.clone())) {
+            let moved = moves.get(&actor.name).copied();
+            let stays = |link: &&Arc<Link>| {
+                link.is_to(actor, peer) && old.moved.contains(&actor.name) == moved.is_some()
+            };
+            let kept = old.links.get(&peer.raft_id).filter(stays);
+            match kept.map_or_else(|| self.link(actor, peer, moved), |kept| Ok(kept.clone())) {
                 Ok(link) => {
                     links.insert(peer.raft_id, link);
                 }
@@ -84,13 +91,19 @@ impl Links {
         *self.peers.write() = Peers {
             links,
             without_link: unusable.len(),
+            moved: moves.into_keys().collect(),
         };
     }
 
     /// The error is a sentence for the alarm.
-    fn link(&self, actor: &ActorConfig, peer: &PeerConfig) -> Result<Arc<Link>, String> {
+    fn link(
+        &self,
+        actor: &ActorConfig,
+        peer: &PeerConfig,
+        moved: Option<&MovedPeer>,
+    ) -> Result<Arc<Link>, String> {
         let cannot = |why: String| format!("the peer of {} cannot be called, because {why}", actor.name);
-        let (name, address) = match self.unexecuted_move(&actor.name) {
+        let (name, address) = match moved {
             Some(moved) => (&moved.name, &moved.address),
             None => (&peer.name, &peer.address),
         };
@@ -109,14 +122,16 @@ impl Links {
         })
     }
 
-    /// Where the operator says that an actor's peer is now, unless the ledger already knows that place. Later moves then count as usual.
-    fn unexecuted_move(&self, actor: &str) -> Option<&MovedPeer> {
-        let moved = self.moved.iter().find(|moved| moved.actor == actor)?;
-        let (epochs, next) = (self.node.anchor.epochs(), self.node.newest().header.height + 1);
-        let executed = epochs.iter().filter(|epoch| epoch.from <= next);
-        let mut places = executed.filter_map(|epoch| epoch.config.actor(actor)?.peer.as_ref());
-        let is_known = places.any(|peer| peer.name == moved.name && peer.address == moved.address);
-        (!is_known).then_some(moved)
+    /// Where the operator says that peers are, while this peer's ledger is too old to know. By actor.
+    fn unexecuted_moves(&self) -> BTreeMap<String, &MovedPeer> {
+        let height = self.node.newest().header.height;
+        let moves = self.moved.iter().filter(|moved| height < moved.until_height);
+        moves.map(|moved| (moved.actor.clone(), moved)).collect()
+    }
+
+    /// Whether a link goes where the operator has said. A later block ends that.
+    pub fn follows_operator(&self) -> bool {
+        !self.peers.read().moved.is_empty()
     }
 
     /// The link to a Raft id.

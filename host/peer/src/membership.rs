@@ -87,7 +87,7 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
         let changed = async {
             tokio::select! {
                 changed = config.changed() => changed,
-                changed = finalized.changed(), if changing => changed,
+                changed = finalized.changed(), if changing || links.follows_operator() => changed,
                 () = tokio::time::sleep(RELINK), if wanted.len() < links.count() => Ok(()),
             }
         };

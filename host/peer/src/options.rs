@@ -184,7 +184,7 @@ pub enum OptionsError {
     },
 }
 
-/// Another actor's peer that has moved or was replaced. The setting counts until this peer has executed that change.
+/// Another actor's peer that has moved or was replaced. This peer calls it there until it has caught up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MovedPeer {
@@ -194,6 +194,8 @@ pub struct MovedPeer {
     pub name: String,
     /// `host:port`.
     pub address: String,
+    /// A height at which the ledger has that address. Once this peer has executed it, only the ledger says where the other peer is.
+    pub until_height: u64,
 }
 
 impl PeerOptions {

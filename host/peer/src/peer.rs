@@ -35,7 +35,6 @@ use crate::withheld::fetch_withheld;
 use anyhow::{Context, Result, bail};
 use e2l_client::{TlsIncoming, ledger_server, peering_server, serve, serve_metrics};
 use e2l_consensus::{Participation, RaftNode, RaftOptions};
-use e2l_execution::{Components, QueryRunner};
 use e2l_identity::{
     CurrentIdentity, ExpectedPeer, Wanted, client_config, introduction_config, server_config,
 };
@@ -94,15 +93,12 @@ impl Peer {
         let (identity, source) = opened.with_context(|| format!("this peer's identity {origin}"))?;
         let identity = CurrentIdentity::new(identity);
 
-        let runtime = Arc::new(Runtime::new()?);
-        let components: Arc<dyn Components> =
-            Arc::new(ComponentDirectory::new(options.chaincode_dir.clone()));
         let opening = Opening {
             options,
             genesis: &genesis,
             identity: identity.clone(),
-            runtime: runtime.clone(),
-            components: components.clone(),
+            runtime: Arc::new(Runtime::new()?),
+            components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),
         };
         let mut ledger = opening.open()?;
         ledger
@@ -128,8 +124,8 @@ impl Peer {
         } = ledger;
         node.engine.check(&node.config())?;
         warn_if_not_trusted(&node);
+        let queries = QueryThreads::new(Arc::new(executor.query_runner()), node.clone());
         let chain = ChainThread::start(Chain::new(node.clone(), executor)?)?;
-        let queries = QueryThreads::new(Arc::new(QueryRunner::new(runtime, components)), node.clone());
 
         let trust: Arc<dyn e2l_identity::Trust> = node.clone();
         let tls = client_config(&identity, trust.clone(), ExpectedPeer::Any)?;

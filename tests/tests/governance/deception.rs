@@ -116,3 +116,27 @@ async fn a_change_that_comes_with_another_one_is_not_approved() {
     }
     assert_eq!(approvers(&network, &id), serde_json::json!(["provider"]));
 }
+
+/// A certificate that names a collector of the provider, and holds the key of the user's admin.
+fn certificate_with_anothers_key(members: &Members) -> String {
+    let key = std::fs::read_to_string(members.home("user", "admin").join("admin.key")).unwrap();
+    let key = rcgen::KeyPair::from_pem(&key).unwrap();
+    let id = format!("spiffe://{}/provider/collector/lost", members.config().network);
+    let mut params = rcgen::CertificateParams::default();
+    params.distinguished_name.push(rcgen::DnType::CommonName, "lost");
+    params.subject_alt_names = vec![rcgen::SanType::URI(id.try_into().unwrap())];
+    params.key_usages = vec![rcgen::KeyUsagePurpose::DigitalSignature];
+    params.self_signed(&key).unwrap().pem()
+}
+
+#[test]
+fn a_certificate_with_a_false_name_does_not_get_anothers_key_revoked() {
+    let network = Network::start(1);
+    let members = Members::of(&network).unwrap();
+    // The ledger knows a key's holder once the key has signed something.
+    network.run("user", &["proposal", "create", "labels", "team"]);
+    let file = network.root().join("lost.pem");
+    std::fs::write(&file, certificate_with_anothers_key(&members)).unwrap();
+    let why = refused(&network, "user", &["cert", "revoke", text(&file)]);
+    assert!(why.contains("on the ledger its key is that of"), "{why}");
+}

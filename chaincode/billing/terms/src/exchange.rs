@@ -12,8 +12,10 @@ const MAX_EXTRAS: usize = 100;
 const MAX_OF_TARIFF: usize = 1000;
 /// Highest number of a line.
 const MAX_LINE: u32 = 100_000;
-/// Most lines that can be disputed at one time.
+/// Most lines of one statement that can be disputed at one time.
 const MAX_DISPUTES: usize = 100;
+/// With so many open objections in a tariff, each further statement can get only one. Issuer and customer share the value that holds them.
+const MAX_DISPUTES_OF_TARIFF: usize = 300;
 
 /// One thing that an actor says. The argument of the contract's function `say`, and an entry of the exchange's log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -339,6 +341,26 @@ impl Exchange {
         Ok(())
     }
 
+    /// Checks that there is room for an objection. Only the contract calls this: readers must also follow logs from before this limit.
+    ///
+    /// # Errors
+    /// The tariff has too many open objections, and the statement has one already.
+    pub fn check_room(&self, deed: &Deed) -> Result<(), Refused> {
+        let Deed::Dispute { statement, .. } = deed else {
+            return Ok(());
+        };
+        let valid = self.statements.iter().filter(|one| !one.is_cancelled);
+        let open: usize = valid.map(|one| one.disputed.len()).sum();
+        let place = (*statement as usize).checked_sub(1);
+        let state = place.and_then(|place| self.statements.get(place));
+        if open >= MAX_DISPUTES_OF_TARIFF && state.is_some_and(|state| !state.disputed.is_empty()) {
+            return Err(format!(
+                "{open} lines of this tariff are disputed: settle some first"
+            ));
+        }
+        Ok(())
+    }
+
     fn statement(&mut self, number: u32) -> Result<&mut StatementState, Refused> {
         let place = (number as usize).checked_sub(1);
         let found = place.and_then(|place| self.statements.get_mut(place));
@@ -362,6 +384,7 @@ impl Exchange {
             );
         }
         statement.is_cancelled = true;
+        statement.disputed.clear();
         Ok(())
     }
 

@@ -35,3 +35,32 @@ pub(crate) fn sole_change(proposal: &GovernanceProposal) -> CliResult<&Change> {
 fn is_plain(version: &str) -> bool {
     version.len() <= MAX_VERSION && version.bytes().all(|byte| byte.is_ascii_graphic())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use e2l_ledger::governance::ProposedChange;
+    use e2l_ledger::{ChaincodeDefinition, Digest};
+
+    fn with_version(version: &str) -> GovernanceProposal {
+        let change = Change::Chaincode(ChaincodeDefinition {
+            name: "eventdb".to_owned(),
+            version: version.to_owned(),
+            digest: Digest::ZERO,
+        });
+        let replaces = Digest::ZERO;
+        GovernanceProposal {
+            changes: vec![ProposedChange { replaces, change }],
+            expires_at: 1,
+            note: String::new(),
+        }
+    }
+
+    #[test]
+    fn a_version_that_could_imitate_other_lines_is_refused() {
+        assert!(sole_change(&with_version("1.2.0-rc.1+7")).is_ok());
+        for version in ["2 digest 00ff", "2\u{a0}digest", &"2".repeat(MAX_VERSION + 1)] {
+            assert!(sole_change(&with_version(version)).is_err(), "{version}");
+        }
+    }
+}

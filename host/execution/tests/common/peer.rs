@@ -141,7 +141,7 @@ pub struct Peer {
     _directory: tempfile::TempDir,
     pub store: LedgerStore,
     pub executor: Executor,
-    queries: QueryRunner,
+    pub queries: QueryRunner,
     signatures: Arc<SignatureCache>,
     members: Known,
 }
@@ -161,9 +161,10 @@ impl Peer {
         let store = LedgerStore::open(directory.path(), &StoreOptions::default()).unwrap();
         store.initialize(&members.genesis).unwrap();
         let signatures = Arc::new(SignatureCache::default());
+        let executor = executor(&store, Shelf::full());
         Self {
-            executor: executor(&store, Shelf::full()),
-            queries: QueryRunner::new(Arc::new(Runtime::new().unwrap()), Arc::new(Shelf::full())),
+            queries: executor.query_runner(),
+            executor,
             _directory: directory,
             store,
             signatures,
