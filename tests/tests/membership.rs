@@ -71,12 +71,10 @@ fn is_complete(events: &[Value], sender: &str, count: u64) {
 async fn a_fourth_actor_joins_and_a_dead_one_is_removed_while_events_flow() {
     let mut network = Network::start(2);
     let members = Members::of(&network).unwrap();
-    // No request of an actor that stays may fail, whoever joins, dies or leaves.
-    let mut load = SteadyLoad::start(&network, &members, "developer").unwrap();
-    // A peer's first query is slow on a busy machine, so it comes before the collector's events.
-    load.progress(1).await.unwrap();
     network.configure_synthetic(1, RATE, EVENTS);
     let mut collector = network.collector(1, &["--source", "synthetic"]);
+    // No request of an actor that stays may fail, whoever joins, dies or leaves.
+    let mut load = SteadyLoad::start(&network, &members, "developer").unwrap();
     let mut auditor = Newcomer::of(&network, "auditor", &[]);
     auditor.start_peer();
     wait_until("the newcomer waits", PATIENCE, || {
