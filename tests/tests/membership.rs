@@ -360,11 +360,7 @@ fn a_mistyped_address_of_a_moved_peer_lapses() {
     network.configure_peer("provider", |text| format!("{moved}\n{text}"));
     network.start_peer("provider");
     wait_until("the provider's peer reaches the user's", PATIENCE, || {
-        let log = network.peer_log("provider");
-        let since_start = log.rsplit("listening").next()?;
-        since_start
-            .contains(r#"the other peer answers peer="user""#)
-            .then_some(())
+        (other(&network, "provider", "user")?["reachable"] == true).then_some(())
     });
 }
 

@@ -120,11 +120,13 @@ fn lacking(outcome: Outcome) -> Option<String> {
 }
 
 /// A collector with the longest name, of the actor whose call has decided.
+///
+/// No certificate has a name that starts with a hyphen. So that actor cannot record the trial's container in advance, which would make the trial cheaper.
 fn collector_of(caller: &Provenance) -> Provenance {
     let sender = Member {
         actor: caller.sender.actor.clone(),
         role: Role::Collector,
-        name: "z".repeat(63),
+        name: format!("-{}", "z".repeat(62)),
     };
     Provenance {
         sender: Arc::new(sender),
@@ -139,7 +141,7 @@ fn largest_event(config: &NetworkConfig, caller: &Provenance) -> Event {
     let mut event = Event {
         kind: EventKind::Container,
         action: "create".to_owned(),
-        // Nobody has recorded a container of this id.
+        // The trial's collector has recorded nothing, so any id is new.
         actor_id: caller.transaction.to_string(),
         attributes: BTreeMap::new(),
         scope: "local".to_owned(),

@@ -43,6 +43,8 @@ pub struct Members {
     pub second: Identity,
     /// Another actor's collector.
     pub foreign: Identity,
+    /// A collector of that actor, with the longest name that a certificate can have.
+    pub longest_named: Identity,
     pub admin: Identity,
     /// Admins of the other voting actors.
     pub others: [Identity; 2],
@@ -89,6 +91,7 @@ impl Members {
             collector: issue(&authority, Role::Collector, "collector-1"),
             second: issue(&authority, Role::Collector, "host-2"),
             foreign: issue_to(&others[1], OTHERS[1], Role::Collector, "collector-1"),
+            longest_named: issue_to(&others[1], OTHERS[1], Role::Collector, &"z".repeat(63)),
             admin: issue(&authority, Role::Admin, "admin"),
             client: issue(&authority, Role::Client, "client"),
             stranger: issue(&other, Role::Collector, "collector-2"),

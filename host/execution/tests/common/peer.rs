@@ -110,6 +110,7 @@ impl<'a> Orderer<'a> {
             collector,
             second,
             foreign,
+            longest_named,
             admin,
             stranger,
             others: [one, other],
@@ -119,7 +120,17 @@ impl<'a> Orderer<'a> {
             ..
         } = self.members;
         let members = [
-            collector, second, foreign, admin, stranger, one, other, successor, other_peer, peer,
+            collector,
+            second,
+            foreign,
+            longest_named,
+            admin,
+            stranger,
+            one,
+            other,
+            successor,
+            other_peer,
+            peer,
         ];
         let signs = |member: &&&Identity| {
             let digest = member.certificate().digest();

@@ -3,11 +3,11 @@
 use super::decide;
 use crate::common::deep;
 use crate::common::members::Members;
-use crate::common::stage::{Stage, component, deploy, limits};
+use crate::common::stage::{Stage, approve, component, deploy, limits};
 use crate::common::{create_event, event};
 use e2l_ledger::event::Event;
 use e2l_ledger::governance::{Change, ProposalStatus};
-use e2l_ledger::{Limits, ValidationCode};
+use e2l_ledger::{Digest, Envelope, Limits, ValidationCode};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 
@@ -123,6 +123,32 @@ fn a_limit_that_would_keep_events_off_the_ledger_does_not_come_into_force() {
             decide(&mut stage, vec![back], Vec::new());
         }
         assert_eq!(refused, ["fuel_per_call", "write_bytes_per_call"]);
+    });
+}
+
+#[test]
+fn the_last_approver_cannot_make_the_trial_cheaper() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        // Enough for a container's second event, and too little for its first.
+        let proposal = stage.proposal([limits(|limits| limits.fuel_per_call = 10_000_000)], 40);
+        let id = proposal.id();
+        stage.propose(&proposal, Vec::new());
+        stage.call(&members.others[0], approve(id));
+        let Envelope::Request(approval) = stage.signed(&members.others[1], approve(id)) else {
+            panic!("an approval is a request");
+        };
+        let mut first = event("any", 1);
+        first.actor_id = approval.header.transaction_id().to_string();
+        let calls = vec![create_event(&first)];
+        let batch = stage
+            .orderer
+            .batch_by(&members.longest_named, 1, Digest::ZERO, calls);
+        for envelope in [Envelope::Batch(batch), Envelope::Request(approval)] {
+            assert_eq!(stage.block(vec![envelope])[0].0, ValidationCode::Valid);
+        }
+        assert!(matches!(stage.record(&id).outcome, ProposalStatus::Failed { .. }));
     });
 }
 
