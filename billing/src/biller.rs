@@ -2,7 +2,7 @@
 
 use crate::CHAINCODE;
 use crate::error::BillingError;
-use crate::lines::{Book, RunPart, Sum, lines, parts, scopes};
+use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};
 use crate::money::{self, Exact, fixed, parse, round};
 use crate::record::{Record, TariffName};
 use crate::reporting::Words;
@@ -15,6 +15,9 @@ use e2l_reader::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+/// What one of [`Book::steps`] counts against a read limit, in bytes. The default limit then allows some seconds of computing.
+const STEP: u64 = 8;
 
 /// Until when a new statement bills.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,7 +45,8 @@ pub struct Biller<'a, S> {
     /// The chaincode that keeps events.
     events: &'a str,
     name: TariffName,
-    limit: ReadLimit,
+    /// Counts all that this biller reads and computes.
+    budget: Budget,
 }
 
 /// Which statements of a tariff later statements correct.
@@ -69,7 +73,7 @@ impl<'a, S: Source> Biller<'a, S> {
             verifier,
             events,
             name,
-            limit: ReadLimit::NONE,
+            budget: Budget::new(ReadLimit::NONE),
         }
     }
 
@@ -199,13 +203,13 @@ impl<'a, S: Source> Biller<'a, S> {
     }
 
     /// Finds the statements that later ones correct. It computes those of [`Record::worth_computing`] that have more lines than their tariff.
-    /// Nobody has asked for these statements, so the recordings behind them must fit into `limit`.
+    /// Nobody has asked for these statements, so all reading and computing together must fit into the recording actor's `limit`.
     ///
     /// # Errors
     /// There is no answer, or it is not proven.
     pub async fn corrected(&self, record: &Record, limit: &ReadLimit) -> Result<Corrected, S::Error> {
         let limited = Self {
-            limit: limit.clone(),
+            budget: Budget::new(limit.clone()),
             name: self.name.clone(),
             ..*self
         };
@@ -358,9 +362,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let progress = |_: &'static str, _: u64, _: u64| {};
         let gatherer = Gatherer::new(self.verifier, self.events, None, &progress)
             .up_to(height)
-            .within(Arc::new(Budget::new(self.limit.clone())));
-        // The gatherer's budget starts anew with each selector. This one counts them together.
-        let kept = Budget::new(self.limit.clone());
+            .within(Arc::new(Budget::new(self.budget.limit().clone())));
         let gatherer = if rules == FIRST_RULES {
             gatherer.reading_everything()
         } else {
@@ -384,13 +386,21 @@ impl<'a, S: Source> Biller<'a, S> {
                 };
                 read.push(gatherer.gather(question).await.map_err(BillingError::Source)?);
                 let budget = gatherer.budget();
-                if !budget.admits(recorded_by) || kept.charge(recorded_by, budget.spent(recorded_by)).is_err()
-                {
-                    return Err(BillingError::OverReadLimit(recorded_by.to_owned()));
-                }
+                // The gatherer's budget starts anew with each selector.
+                let bytes = match budget.admits(recorded_by) {
+                    true => budget.spent(recorded_by),
+                    false => u64::MAX,
+                };
+                self.spend(recorded_by, bytes)?;
             }
         }
         Ok(read)
+    }
+
+    /// Counts work that an actor's recordings cause.
+    fn spend(&self, actor: &str, bytes: u64) -> Result<(), BillingError<S::Error>> {
+        let charged = self.budget.charge(actor, bytes);
+        charged.map_err(|_| BillingError::OverReadLimit(actor.to_owned()))
     }
 
     /// Up to when all collectors have reported that matter.
@@ -420,18 +430,24 @@ impl<'a, S: Source> Biller<'a, S> {
             };
             let scopes = scopes(&versions, billed.time);
             let decimals = decimals(&versions);
-            let (then, now) = (lines(&scopes, then), lines(&scopes, now));
-            let changed = then
-                .iter()
-                .zip(&now)
-                .filter(|(then, now)| then.amount != now.amount);
-            corrections.extend(changed.map(|(then, now)| Correction {
+            for scope in &scopes {
+                let steps = then.steps(*scope).saturating_add(now.steps(*scope));
+                self.spend(
+                    actor_of(&scope.terms.tariff.recorded_by),
+                    steps.saturating_mul(STEP),
+                )?;
+            }
+            let both = amounts(&scopes, then).into_iter().zip(amounts(&scopes, now));
+            let changed = both
+                .zip(1..)
+                .filter(|((then, now), _)| then.rounded != now.rounded);
+            corrections.extend(changed.map(|((then, now), line)| Correction {
                 statement: earlier,
-                line: now.line.number,
-                name: now.line.name.clone(),
-                before: then.line.amount.clone(),
-                now: now.line.amount.clone(),
-                amount: fixed(&(&now.amount - &then.amount), decimals),
+                line,
+                name: now.name.to_owned(),
+                amount: fixed(&(now.rounded - then.rounded), decimals),
+                before: then.text,
+                now: now.text,
             }));
         }
         Ok(corrections)

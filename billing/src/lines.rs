@@ -96,13 +96,22 @@ impl<'a> Book<'a> {
         Self(books)
     }
 
+    /// A measure of the work that [`amounts`] takes for a scope: each line looks at each container's selectors and events.
+    pub fn steps(&self, scope: Scope<'_>) -> u64 {
+        let selectors = scope.terms.containers.len() as u64;
+        let of_one = |ran: &Ran<'_>| selectors + ran.container.events() - ran.container.probes();
+        let of_line: u64 = self.recorded_for(scope).iter().map(of_one).sum();
+        of_line.saturating_mul(scope.terms.lines.len() as u64)
+    }
+
+    fn recorded_for(&self, scope: Scope<'_>) -> &[Ran<'a>] {
+        let ran = self.0.get(scope.terms.tariff.recorded_by.as_str());
+        ran.map_or(&[][..], Vec::as_slice)
+    }
+
     /// Those that a line of a version is about, and that ran within a time or shortly before.
     fn selected<'b>(&'b self, scope: Scope<'b>, priced: &'b Priced) -> impl Iterator<Item = &'b Ran<'a>> {
-        let ran = self
-            .0
-            .get(scope.terms.tariff.recorded_by.as_str())
-            .map_or(&[][..], Vec::as_slice);
-        ran.iter().filter(move |ran| {
+        self.recorded_for(scope).iter().filter(move |ran| {
             let holds = |filter: &Filter| filter.holds(ran.container, ran.watch);
             let until = ran.hull.to.saturating_add(priced.measure.minimum.max(1));
             let is_near = Interval::new(ran.hull.from, until).common(scope.time).is_some();
@@ -189,6 +198,45 @@ pub fn lines(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Sum> {
         .collect()
 }
 
+/// A line's amount, without what explains it.
+pub struct Amount<'a> {
+    /// The line's name.
+    pub name: &'a str,
+    /// Rounded, in the tariff's currency.
+    pub rounded: Exact,
+    /// The same as a statement shows it.
+    pub text: String,
+}
+
+/// The amounts of [`lines`], in their order. This is much faster, because it computes no fraction for each container.
+pub fn amounts<'a>(scopes: &'a [Scope<'a>], book: &Book<'_>) -> Vec<Amount<'a>> {
+    let amount = |(scope, priced): (Scope<'a>, &'a Priced)| {
+        let mut all = Quantity::default();
+        for ran in book.selected(scope, priced) {
+            let runs = priced
+                .measure
+                .of_runs(&ran.life, ran.watch, (scope.since, scope.time));
+            runs.into_iter().for_each(|(_, quantity)| all += quantity);
+        }
+        let rounded = charged(&billed(all, scope.terms, priced), scope.terms, priced);
+        Amount {
+            name: &priced.rate.name,
+            text: fixed(&rounded, scope.terms.tariff.decimals),
+            rounded,
+        }
+    };
+    priced(scopes).map(amount).collect()
+}
+
+/// The rounded price of a quantity.
+fn charged(quantity: &Exact, terms: &Terms, priced: &Priced) -> Exact {
+    round(
+        &(quantity * &priced.price),
+        terms.tariff.decimals,
+        terms.tariff.rounding,
+    )
+}
+
 /// The runs behind each line, in the order of the lines.
 pub fn parts(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Vec<RunPart>> {
     let each = priced(scopes);
@@ -258,7 +306,7 @@ fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum 
     let (least, most) = all.in_units(&priced.measure);
     let quantity = billed(all, scope.terms, priced);
     let price = &priced.price;
-    let of = |quantity: &Exact| round(&(quantity * price), tariff.decimals, tariff.rounding);
+    let of = |quantity: &Exact| charged(quantity, scope.terms, priced);
     let (sum, amount) = (&quantity * price, of(&quantity));
     let line = Line {
         number,

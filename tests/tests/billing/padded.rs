@@ -1,4 +1,4 @@
-//! A customer pads its objections, so that no statement fits into a file any more.
+//! One side of a tariff pads what it says, to make the other side's work large.
 
 use super::{Office, PROJECT, TARIFF};
 use crate::usage::Scene;
@@ -6,14 +6,24 @@ use e2l_client::LedgerClient;
 use e2l_identity::Identity;
 use e2l_ledger::{Call, Canonical, Digest, Envelope, Role, SignedRequest};
 use e2l_tests::Members;
-use serde_json::json;
+use serde_json::{Value, json};
 
-/// Objects to a line, or withdraws that, with a message of 65,000 bytes. Returns whether the contract takes it.
-async fn object(client: &LedgerClient, (network, admin): (Digest, &Identity), number: u128) -> bool {
+/// Objects to a line, or withdraws that. Returns whether the contract takes it.
+async fn object(client: &LedgerClient, signer: (Digest, &Identity), number: u128) -> bool {
     let deed = match number % 2 {
         0 => json!({"dispute": {"statement": 1, "line": 1, "reason": "no"}}),
         _ => json!({"withdraw": {"statement": 1, "line": 1}}),
     };
+    say(client, signer, number, deed).await
+}
+
+/// Says something about the tariff, with a message of 65,000 bytes. Returns whether the contract takes it.
+async fn say(
+    client: &LedgerClient,
+    (network, admin): (Digest, &Identity),
+    number: u128,
+    deed: Value,
+) -> bool {
     let message = json!({"issuer": "provider", "tariff": "shop", "deed": deed});
     let mut argument = message.to_string().into_bytes();
     argument.resize(65_000, b' ');
@@ -57,4 +67,38 @@ fn a_customer_cannot_make_its_statements_too_large_for_a_file() {
     office.does("user", &["verify", out, "--genesis", genesis]);
     assert_eq!(taken, 257, "16 MiB");
     office.does("provider", &["statement", "issue", "--out", out]);
+}
+
+#[test]
+fn an_issuers_statements_share_one_read_limit_in_a_list() {
+    let scene = Scene::set();
+    let office = Office::set(&[scene.life("shop-1", 3600, 1800, &[PROJECT])], scene);
+    let tariff = office.file("tariff.toml", TARIFF);
+    office.does("provider", &["tariff", "propose", tariff.to_str().unwrap()]);
+    office.does("user", &["tariff", "agree", "provider/shop"]);
+
+    let (network, runtime) = (&office.0.network, &office.0.runtime);
+    let members = Members::of(network).unwrap();
+    let admin = members.identity("provider", Role::Admin, "admin").unwrap();
+    let height = network.view("provider").unwrap().final_height;
+    // Each claims many lines, so readers look for corrections in it.
+    let issue = |number: u32| {
+        let until = office.0.now - 100 + i64::from(number);
+        let deed = json!({"issue": {
+            "number": number, "since_nano": until - 1, "until_nano": until, "height": height, "rules": 2, "version": 1,
+            "lines": 999, "total": "1", "digest": "0".repeat(64),
+        }});
+        runtime.block_on(async {
+            let client = members.client(&admin, "user").unwrap();
+            assert!(say(&client, (members.digest(), &admin), number.into(), deed).await);
+        });
+    };
+    let list = ["--read-limit", "provider=400KiB", "statement", "list"];
+    (1..=2).for_each(issue);
+    assert_eq!(network.json("user", &list)[0]["state"], "issued");
+    (3..=13).for_each(issue);
+    assert_eq!(
+        network.json("user", &list)[0]["state"],
+        "issued, corrections not known"
+    );
 }
