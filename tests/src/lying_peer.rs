@@ -247,8 +247,13 @@ impl wire::ledger_server::Ledger for Lying {
         &self,
         request: Request<wire::GetStateRequest>,
     ) -> Result<Response<wire::GetStateReply>, Status> {
-        let key = e2l_ledger::StateKey::from_bytes(request.into_inner().key.to_vec());
-        let reply = self.truth.state_value(&key).await.map_err(failed)?;
+        let request = request.into_inner();
+        let key = e2l_ledger::StateKey::from_bytes(request.key.to_vec());
+        let mut reply = self.truth.state_value(&key).await.map_err(failed)?;
+        if request.newest {
+            // Such a value has no proof. A missing one is altered as if it were empty.
+            reply.value = Some(self.alter(&reply.value.unwrap_or_default()));
+        }
         Ok(Response::new(wire::GetStateReply {
             proof: self.alter(&reply.proof),
             ..reply

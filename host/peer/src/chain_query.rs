@@ -59,19 +59,15 @@ impl QueryThreads {
         answer
     }
 
-    /// What a chaincode says of itself.
+    /// What a chaincode says of itself; `None` if its `describe` fails.
     ///
     /// # Errors
-    /// None of that name is active, or it fails.
-    pub async fn describe(&self, name: &str) -> Result<e2l_runtime::Description, Status> {
+    /// None of that name is active, or this peer cannot run it.
+    pub async fn describe(&self, name: &str) -> Result<Option<e2l_runtime::Description>, Status> {
         let (name, config) = (name.to_owned(), self.node.config());
         let view = self.node.newest().view;
-        let described = self.on_thread(move |runner| {
-            let admitted = runner.admitted(&name, &config, &view)?;
-            admitted
-                .describe()
-                .map_err(|error| QueryError::Failed(error.to_string()))
-        });
+        let described =
+            self.on_thread(move |runner| Ok(runner.admitted(&name, &config, &view)?.describe().ok()));
         described.await?.map_err(query_status)
     }
 

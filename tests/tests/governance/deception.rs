@@ -3,11 +3,15 @@
 use super::steps::{refused, text};
 use e2l_identity::read_certificate;
 use e2l_ledger::governance::{
-    Change, GOVERNANCE, GovernanceProposal, NewActor, ProposedChange, Proposing, function,
+    Change, GOVERNANCE, GovernanceProposal, NewActor, ProposalRecord, ProposalStatus, ProposedChange,
+    Proposing, function,
 };
-use e2l_ledger::{Call, Canonical, Domain, Envelope, Policy, Role, SignedRequest};
-use e2l_tests::{Members, Network, Newcomer, PATIENCE, said, wait_until};
+use e2l_ledger::{
+    Call, Canonical, ChaincodeDefinition, Domain, Envelope, Policy, Role, SignedRequest, Signer,
+};
+use e2l_tests::{LyingPeer, Members, Network, Newcomer, PATIENCE, said, wait_until};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 fn authority_file(network: &Network, actor: &str) -> PathBuf {
     network.root().join("actors").join(actor).join("ca/ca.pem")
@@ -139,4 +143,39 @@ fn a_certificate_with_a_false_name_does_not_get_anothers_key_revoked() {
     std::fs::write(&file, certificate_with_anothers_key(&members)).unwrap();
     let why = refused(&network, "user", &["cert", "revoke", text(&file)]);
     assert!(why.contains("on the ledger its key is that of"), "{why}");
+}
+
+/// A leader could collect approvals in this way, and order its proposal with a harmful component before them.
+#[test]
+fn a_contract_whose_component_nobody_shows_is_not_approved() {
+    let mut network = Network::start(1);
+    network.stop_peer("user");
+    network.run("provider", &["proposal", "create", "labels", "team"]);
+    let members = Members::of(&network).unwrap();
+    let change = Change::Chaincode(ChaincodeDefinition {
+        name: "report".to_owned(),
+        version: "1.0.0".to_owned(),
+        digest: Domain::Chaincode.hash(b"kept back"),
+    });
+    let proposal = GovernanceProposal {
+        changes: vec![ProposedChange::of(members.config(), change)],
+        expires_at: 1000,
+        note: String::new(),
+    };
+    let id = proposal.id().to_string();
+    let admin = members.identity("user", Role::Admin, "admin").unwrap();
+    let record = ProposalRecord {
+        proposal,
+        proposer: admin.certificate().member().clone(),
+        votes: Default::default(),
+        outcome: ProposalStatus::Open,
+    };
+    let invent = move |value: &mut Vec<u8>| {
+        if value.is_empty() {
+            *value = record.encode();
+        }
+    };
+    let _liar = LyingPeer::start(&members, "user", "provider", Arc::new(invent)).unwrap();
+    let why = refused(&network, "provider", &["proposal", "approve", &id]);
+    assert!(why.contains("cannot be checked"), "{why}");
 }

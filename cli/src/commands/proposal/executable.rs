@@ -1,11 +1,12 @@
 //! Before an actor approves a proposal: could its own peer execute the result? A peer stops if it lacks the engine or cannot compile a
 //! component.
 
+use super::read::arrived_component;
 use crate::component::{Component, component_bytes};
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use e2l_ledger::governance::{Change, Engines};
-use e2l_ledger::{Canonical, EngineProfile, Member, StateKey};
+use e2l_ledger::{Canonical, Digest, EngineProfile, Member, StateKey};
 
 /// Checks that this actor can execute what a change puts in force.
 ///
@@ -13,15 +14,34 @@ use e2l_ledger::{Canonical, EngineProfile, Member, StateKey};
 /// It cannot.
 pub(super) async fn check(session: &Session, change: &Change) -> CliResult<()> {
     match change {
-        Change::Engine(proposed) => check_engine(session, proposed).await?,
-        Change::Chaincode(definition) => {
-            if let Some(bytes) = component_bytes(session, &definition.digest).await? {
-                Component::admit(bytes, "the proposed component")?;
-            }
-        }
-        _ => {}
+        Change::Engine(proposed) => check_engine(session, proposed).await,
+        Change::Chaincode(definition) => check_component(session, &definition.digest).await,
+        _ => Ok(()),
     }
-    Ok(())
+}
+
+/// Compiles a proposed component. A leader could show a proposal without its component, and order both after the approvals.
+async fn check_component(session: &Session, digest: &Digest) -> CliResult<()> {
+    let bytes = match component_bytes(session, digest).await? {
+        Some(bytes) => Some(bytes),
+        // A component of the genesis is on no ledger, and every peer has compiled it.
+        None if is_of_genesis(session, digest) => return Ok(()),
+        None => arrived_component(session, digest).await,
+    };
+    let bytes = bytes.ok_or_else(|| {
+        CliError::refused(
+            format!(
+                "no peer has the proposed component {digest}, so it cannot be checked; nothing was approved"
+            ),
+            "approve only a proposal that `e2l proposal show` shows",
+        )
+    })?;
+    Component::admit(bytes, "the proposed component").map(drop)
+}
+
+fn is_of_genesis(session: &Session, digest: &Digest) -> bool {
+    let genesis = session.anchor().config_at(0);
+    genesis.chaincodes.iter().any(|known| known.digest == *digest)
 }
 
 /// Whether this actor's own peer could go on: it has said on the ledger which engines are installed beside it.

@@ -5,7 +5,7 @@ use crate::session::Session;
 use e2l_client::LedgerClient;
 use e2l_ledger::governance::{GovernanceProposal, ProposalIndex, ProposalRecord};
 use e2l_ledger::proof::FinalHeader;
-use e2l_ledger::{Canonical, DecodeError, Digest, StateKey};
+use e2l_ledger::{Canonical, DecodeError, Digest, Domain, StateKey};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use std::pin::pin;
@@ -13,9 +13,9 @@ use std::time::Duration;
 
 /// How long finality may stand still before a proposal is shown without proof.
 const STILL: Duration = Duration::from_secs(3);
-/// How long to wait for a proposal that the first peer does not have.
+/// How long to wait for a proposal or component that the first peer does not have.
 const ARRIVAL: Duration = Duration::from_secs(15);
-/// Pause before a peer is asked for that proposal again.
+/// Pause before a peer is asked for it again.
 const ARRIVAL_PAUSE: Duration = Duration::from_millis(200);
 
 /// A proposal as it is shown.
@@ -76,10 +76,8 @@ pub(super) async fn arrived(session: &Session, id: &Digest) -> CliResult<Governa
     if let Some((record, _)) = newest(client, id).await? {
         return Ok(record.proposal);
     }
-    let peers = client.peers().filter_map(|peer| client.only(&peer.actor));
-    let mut asked: FuturesUnordered<_> = peers.map(|peer| wait_for(peer, id)).collect();
-    let found = tokio::time::timeout(ARRIVAL, asked.next()).await;
-    found.ok().flatten().ok_or_else(|| {
+    let ask = async |peer: &LedgerClient| Some(newest(peer, id).await.ok()??.0.proposal);
+    from_any_peer(client, ask).await.ok_or_else(|| {
         CliError::refused(
             format!("no peer has a proposal {id}; nothing was approved"),
             "name one that `e2l proposal list` shows",
@@ -87,14 +85,30 @@ pub(super) async fn arrived(session: &Session, id: &Digest) -> CliResult<Governa
     })
 }
 
-/// Asks one peer until it shows the proposal.
-async fn wait_for(peer: LedgerClient, id: &Digest) -> GovernanceProposal {
-    loop {
-        if let Ok(Some((record, _))) = newest(&peer, id).await {
-            return record.proposal;
+/// A proposed component whose block may not be final yet, from any peer that has it. No peer can show other bytes than the digest names.
+pub(super) async fn arrived_component(session: &Session, digest: &Digest) -> Option<Vec<u8>> {
+    let ask = async |peer: &LedgerClient| {
+        let (bytes, _) = peer.newest_state_value(&StateKey::component(digest)).await.ok()?;
+        Some(
+            bytes
+                .filter(|bytes| Domain::Chaincode.hash(bytes) == *digest)?
+                .to_vec(),
+        )
+    };
+    from_any_peer(session.client(), ask).await
+}
+
+/// Asks all peers again and again until one has an answer, for at most [`ARRIVAL`].
+async fn from_any_peer<T>(client: &LedgerClient, ask: impl AsyncFn(&LedgerClient) -> Option<T>) -> Option<T> {
+    let wait_for = async |peer: LedgerClient| loop {
+        if let Some(answer) = ask(&peer).await {
+            return answer;
         }
         tokio::time::sleep(ARRIVAL_PAUSE).await;
-    }
+    };
+    let peers = client.peers().filter_map(|peer| client.only(&peer.actor));
+    let mut asked: FuturesUnordered<_> = peers.map(&wait_for).collect();
+    tokio::time::timeout(ARRIVAL, asked.next()).await.ok().flatten()
 }
 
 /// A proposal with its proof. While no block becomes final it is shown without one: the actors may have to approve the removal of the very

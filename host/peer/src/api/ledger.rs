@@ -493,14 +493,15 @@ impl Ledger for LedgerApi {
         let height = self.finalized()?.at.header.height;
         let mut chaincodes = Vec::new();
         for definition in &self.node.config().chaincodes {
+            // A contract that cannot describe itself is listed without functions, so that the others stay usable.
             let description = self.queries.describe(&definition.name).await?;
             chaincodes.push(Chaincode {
                 name: definition.name.clone(),
                 version: definition.version.clone(),
                 digest: definition.digest.0.to_vec().into(),
                 functions: description
-                    .functions
                     .into_iter()
+                    .flat_map(|description| description.functions)
                     .map(|function| ChaincodeFunction {
                         name: function.name,
                         kind: function.kind.to_string(),
