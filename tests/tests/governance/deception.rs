@@ -121,9 +121,9 @@ async fn a_change_that_comes_with_another_one_is_not_approved() {
     assert_eq!(approvers(&network, &id), serde_json::json!(["provider"]));
 }
 
-/// A certificate that names a collector of the provider, and holds the key of the user's admin.
-fn certificate_with_anothers_key(members: &Members) -> String {
-    let key = std::fs::read_to_string(members.home("user", "admin").join("admin.key")).unwrap();
+/// A certificate that names a collector of the provider, and holds the key of another actor's admin or peer.
+fn certificate_with_anothers_key(members: &Members, actor: &str, member: &str) -> String {
+    let key = std::fs::read_to_string(members.home(actor, member).join(format!("{member}.key"))).unwrap();
     let key = rcgen::KeyPair::from_pem(&key).unwrap();
     let id = format!("spiffe://{}/provider/collector/lost", members.config().network);
     let mut params = rcgen::CertificateParams::default();
@@ -139,10 +139,17 @@ fn a_certificate_with_a_false_name_does_not_get_anothers_key_revoked() {
     let members = Members::of(&network).unwrap();
     // The ledger knows a key's holder once the key has signed something.
     network.run("user", &["proposal", "create", "labels", "team"]);
-    let file = network.root().join("lost.pem");
-    std::fs::write(&file, certificate_with_anothers_key(&members)).unwrap();
-    let why = refused(&network, "user", &["cert", "revoke", text(&file)]);
-    assert!(why.contains("on the ledger its key is that of"), "{why}");
+    wait_until("all peers have endorsed that", PATIENCE, || {
+        let status = network.json("user", &["peer", "status"]);
+        (status.get(0).unwrap_or(&status)["sealed_height"].as_u64()? > 0).then_some(())
+    });
+    // At least one of these peers has not led.
+    for (actor, member) in [("user", "admin"), ("user", "peer"), ("developer", "peer")] {
+        let file = network.root().join("lost.pem");
+        std::fs::write(&file, certificate_with_anothers_key(&members, actor, member)).unwrap();
+        let why = refused(&network, "user", &["cert", "revoke", text(&file)]);
+        assert!(why.contains("on the ledger its key is that of"), "{why}");
+    }
 }
 
 /// A leader could collect approvals in this way, and order its proposal with a harmful component before them.

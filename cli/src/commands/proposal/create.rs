@@ -2,8 +2,8 @@
 
 use super::authorities::{check_newcomer, read_certificate};
 use super::decide::conclude;
+use super::holders::Holders;
 use super::readable::sole_change;
-use super::show::holders;
 use crate::component::engine;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
@@ -247,14 +247,21 @@ async fn follow_unfinal_changes(session: &Session, proposal: &mut GovernanceProp
 /// The ledger knows the holder of a key only once the key has signed something there. So the note names the holders, as far as it has room.
 async fn revoke(session: &Session, named: &[String], life: &Lifetime) -> CliResult<()> {
     let (mut keys, mut life) = (BTreeSet::new(), life.clone());
+    let holders = Holders::read(session).await;
     for text in named {
         let (key, certificate) = key(session, text).await?;
         if let Some(certificate) = &certificate {
-            check_holder(session, text, certificate).await?;
+            check_holder(session, &holders, text, certificate).await?;
         }
         keys.insert(key);
-        let note =
-            certificate.map(|known| format!("{} ({} is of {})", life.note, key.short(), known.member()));
+        let note = certificate.map(|known| {
+            format!(
+                "{} ({} is said to be of {})",
+                life.note,
+                key.short(),
+                known.member()
+            )
+        });
         if let Some(note) = note.filter(|note| note.len() <= MAX_NOTE) {
             note.trim_start().clone_into(&mut life.note);
         }
@@ -263,10 +270,15 @@ async fn revoke(session: &Session, named: &[String], life: &Lifetime) -> CliResu
 }
 
 /// Refuses a certificate whose key belongs to another actor on the ledger. An attacker could use such a certificate to get that key revoked.
-async fn check_holder(session: &Session, text: &str, certificate: &Certificate) -> CliResult<()> {
+async fn check_holder(
+    session: &Session,
+    holders: &Holders<'_>,
+    text: &str,
+    certificate: &Certificate,
+) -> CliResult<()> {
     let named = certificate.member();
     // A revocation is urgent. It goes ahead even if no peer can prove the key's holder now.
-    let Ok(holders) = holders(session, &certificate.key_digest()).await else {
+    let Ok(holders) = holders.of(&certificate.key_digest()).await else {
         session.note(&format!(
             "no peer proves now whose key is in {text}: only that certificate says so"
         ));

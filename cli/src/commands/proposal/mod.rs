@@ -4,6 +4,7 @@ mod authorities;
 mod create;
 mod decide;
 mod executable;
+mod holders;
 mod list;
 mod read;
 mod readable;

@@ -1,12 +1,13 @@
 //! `e2l proposal show`.
 
 use super::authorities;
+use super::holders::Holders;
 use super::read::{Seen, seen};
 use crate::error::CliResult;
 use crate::output::{Format, display_width, sanitise, sanitise_json, stamp};
 use crate::session::Session;
 use e2l_ledger::governance::{Change, ProposalRecord, ProposalStatus};
-use e2l_ledger::{Certificate, Digest, InForce, Limits, StateKey};
+use e2l_ledger::{Digest, InForce, Limits};
 use futures::{StreamExt, TryStreamExt};
 use serde_json::{Value, json};
 use std::io::Write;
@@ -148,7 +149,8 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
     };
     let mut lines = Vec::new();
     // A proposal can name 2,000 keys, and its approvers must see whose each one is.
-    let found = futures::stream::iter(keys).map(|key| holders(session, key));
+    let holders = Holders::read(session).await;
+    let found = futures::stream::iter(keys).map(|key| holders.of(key));
     let found: Vec<_> = found.buffered(KEYS_AT_ONCE).try_collect().await?;
     for (key, holders) in keys.iter().zip(found) {
         lines.push(format!("key {key}"));
@@ -165,21 +167,6 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
         }
     }
     Ok(lines)
-}
-
-/// The certificates under which a key has signed something on the ledger, one for each actor; proven.
-pub(super) async fn holders(session: &Session, key: &Digest) -> CliResult<Vec<Certificate>> {
-    let verifier = session.verifier()?;
-    let mut found = Vec::new();
-    for actor in session.actors() {
-        let (named, _) = verifier.state_value(&StateKey::holder(key, &actor)).await?;
-        let named = named.and_then(|digest| <[u8; 32]>::try_from(digest).ok());
-        if let Some(digest) = named.map(Digest) {
-            let (der, _) = verifier.state_value(&StateKey::certificate(&digest)).await?;
-            found.extend(der.and_then(|der| Certificate::parse(&der).ok()));
-        }
-    }
-    Ok(found)
 }
 
 /// The configuration that a proposal changes, or has changed; `None` if it never will.

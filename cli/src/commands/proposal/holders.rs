@@ -1,0 +1,66 @@
+//! Finds out whose a key is. Any actor can issue a certificate for another actor's public key, so only a signature shows who holds it.
+
+use crate::error::CliResult;
+use crate::session::Session;
+use e2l_ledger::proof::FinalHeaderProof;
+use e2l_ledger::{Canonical, Certificate, Digest, StateKey};
+
+/// Looks up the holders of keys.
+pub(super) struct Holders<'a> {
+    session: &'a Session,
+    /// The ledger's state names only those who have sent or ordered something. A follower's key is known from its endorsements.
+    endorsers: Vec<Certificate>,
+}
+
+impl<'a> Holders<'a> {
+    /// Reads the endorsers of the newest final block, and of the newest that all have endorsed. It goes on without those that no peer proves.
+    pub(super) async fn read(session: &'a Session) -> Self {
+        let mut endorsers = Vec::new();
+        if let Ok(status) = session.status().await {
+            for height in [status.final_height, status.sealed_height]
+                .into_iter()
+                .filter(|height| *height > 0)
+            {
+                endorsers.extend(endorsers_of(session, height).await.unwrap_or_default());
+            }
+        }
+        Self { session, endorsers }
+    }
+
+    /// The certificates under which a key has signed something, at most one for each actor; proven.
+    ///
+    /// # Errors
+    /// No peer answers, or what it says is not proven.
+    pub(super) async fn of(&self, key: &Digest) -> CliResult<Vec<Certificate>> {
+        let mut found = Vec::new();
+        for actor in self.session.actors() {
+            let is_meant = |known: &&Certificate| known.key_digest() == *key && known.member().actor == actor;
+            found.extend(match self.endorsers.iter().find(is_meant) {
+                Some(endorser) => Some(endorser.clone()),
+                None => self.in_state(key, &actor).await?,
+            });
+        }
+        Ok(found)
+    }
+
+    async fn in_state(&self, key: &Digest, actor: &str) -> CliResult<Option<Certificate>> {
+        let verifier = self.session.verifier()?;
+        let (named, _) = verifier.state_value(&StateKey::holder(key, actor)).await?;
+        let Some(digest) = named.and_then(|digest| <[u8; 32]>::try_from(digest).ok()) else {
+            return Ok(None);
+        };
+        let (der, _) = verifier
+            .state_value(&StateKey::certificate(&Digest(digest)))
+            .await?;
+        Ok(der.and_then(|der| Certificate::parse(&der).ok()))
+    }
+}
+
+/// The certificates in a block's proof of finality; `None` without a valid proof.
+async fn endorsers_of(session: &Session, height: u64) -> Option<Vec<Certificate>> {
+    let reply = session.client().block(height).await.ok()?;
+    let proof = FinalHeaderProof::decode(&reply.finality).ok()?;
+    proof.verify(session.anchor()).ok()?;
+    let certificates = proof.certificates.iter();
+    certificates.map(|der| Certificate::parse(der).ok()).collect()
+}
