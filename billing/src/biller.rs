@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// What one of [`Book::steps`] counts against a read limit, in bytes. The default limit then allows some seconds of computing.
-const STEP: u64 = 8;
+const STEP: u64 = 4;
 
 /// Until when a new statement bills.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -13,6 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Where more runs of a container than this begin at the same moment, each shows only this many events. No engine tells such runs.
 const SHARED_EVENTS: usize = 8;
+/// What each event and selector of a billed container counts in [`Book::steps`].
+const STEPS_OF_EVENT: u64 = 32;
 
 /// A container, as those have recorded it whose word counts.
 pub struct Ran<'a> {
@@ -27,6 +29,12 @@ impl<'a> Ran<'a> {
     /// The events from the start of a run up to the start of the next.
     fn events_of(&self, run: &Run) -> Vec<EventRef> {
         events_of(run, &self.life.runs, |time| self.container.deciding_events(time))
+    }
+
+    /// Whether it ran within a scope's time, or so shortly before that a line's minimum reaches into it.
+    fn is_near(&self, scope: Scope<'_>, priced: &Priced) -> bool {
+        let until = self.hull.to.saturating_add(priced.measure.minimum.max(1));
+        Interval::new(self.hull.from, until).common(scope.time).is_some()
     }
 
     fn of(recordings: &[(&'a Container, &'a Watch)]) -> Option<Self> {
@@ -96,12 +104,24 @@ impl<'a> Book<'a> {
         Self(books)
     }
 
-    /// A measure of the work that [`amounts`] takes for a scope: each line looks at each container's selectors and events.
+    /// A measure of the work that [`amounts`] takes for a scope. One step skips a container that ran at another time.
     pub fn steps(&self, scope: Scope<'_>) -> u64 {
         let selectors = scope.terms.containers.len() as u64;
-        let of_one = |ran: &Ran<'_>| selectors + ran.container.events() - ran.container.probes();
-        let of_line: u64 = self.recorded_for(scope).iter().map(of_one).sum();
-        of_line.saturating_mul(scope.terms.lines.len() as u64)
+        let of_one = |ran: &Ran<'_>, priced| match ran.is_near(scope, priced) {
+            true => STEPS_OF_EVENT * (selectors + ran.container.events() - ran.container.probes()),
+            false => 1,
+        };
+        let of_line = |priced| {
+            self.recorded_for(scope)
+                .iter()
+                .map(move |ran| of_one(ran, priced))
+        };
+        scope
+            .terms
+            .lines
+            .iter()
+            .flat_map(of_line)
+            .fold(0, u64::saturating_add)
     }
 
     fn recorded_for(&self, scope: Scope<'_>) -> &[Ran<'a>] {
@@ -113,9 +133,9 @@ impl<'a> Book<'a> {
     fn selected<'b>(&'b self, scope: Scope<'b>, priced: &'b Priced) -> impl Iterator<Item = &'b Ran<'a>> {
         self.recorded_for(scope).iter().filter(move |ran| {
             let holds = |filter: &Filter| filter.holds(ran.container, ran.watch);
-            let until = ran.hull.to.saturating_add(priced.measure.minimum.max(1));
-            let is_near = Interval::new(ran.hull.from, until).common(scope.time).is_some();
-            is_near && scope.terms.containers.iter().any(holds) && priced.of.as_ref().is_none_or(holds)
+            ran.is_near(scope, priced)
+                && scope.terms.containers.iter().any(holds)
+                && priced.of.as_ref().is_none_or(holds)
         })
     }
 }

@@ -30,7 +30,12 @@ pub(super) async fn list(session: &Session) -> CliResult<()> {
         Column::new("SUMMARY").shrink(20),
     ]);
     for chaincode in &reply.chaincodes {
-        for function in &chaincode.functions {
+        // A contract that names no function still gets a row.
+        let blank = chaincode
+            .functions
+            .is_empty()
+            .then(wire::ChaincodeFunction::default);
+        for function in chaincode.functions.iter().chain(&blank) {
             let digest = hex::encode(&chaincode.digest);
             table.push(vec![
                 Cell::new(&chaincode.name, Style::Bold),
