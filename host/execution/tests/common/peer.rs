@@ -123,7 +123,6 @@ impl<'a> Orderer<'a> {
             collector,
             second,
             foreign,
-            longest_named,
             admin,
             stranger,
             one,
@@ -131,6 +130,7 @@ impl<'a> Orderer<'a> {
             successor,
             other_peer,
             peer,
+            longest_named,
         ];
         let signs = |member: &&&Identity| {
             let digest = member.certificate().digest();
