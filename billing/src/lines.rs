@@ -31,7 +31,7 @@ impl<'a> Ran<'a> {
         events_of(run, &self.life.runs, |time| self.container.deciding_events(time))
     }
 
-    /// Whether it ran within a scope's time, or so shortly before that a line's minimum reaches into it.
+    /// Whether the container ran within a scope's time. The line's minimum duration is added to its last run.
     fn is_near(&self, scope: Scope<'_>, priced: &Priced) -> bool {
         let until = self.hull.to.saturating_add(priced.measure.minimum.max(1));
         Interval::new(self.hull.from, until).common(scope.time).is_some()
@@ -218,13 +218,13 @@ pub fn lines(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Sum> {
         .collect()
 }
 
-/// A line's amount, without what explains it.
+/// A line's amount, without its quantity, containers and reasons.
 pub struct Amount<'a> {
     /// The line's name.
     pub name: &'a str,
     /// Rounded, in the tariff's currency.
     pub rounded: Exact,
-    /// The same as a statement shows it.
+    /// The rounded amount as text, with the tariff's number of decimals.
     pub text: String,
 }
 

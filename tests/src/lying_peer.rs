@@ -251,7 +251,7 @@ impl wire::ledger_server::Ledger for Lying {
         let key = e2l_ledger::StateKey::from_bytes(request.key.to_vec());
         let mut reply = self.truth.state_value(&key).await.map_err(failed)?;
         if request.newest {
-            // Such a value has no proof. A missing one is altered as if it were empty.
+            // The newest value comes without a proof. If it is missing, the lie gets an empty value to alter.
             reply.value = Some(self.alter(&reply.value.unwrap_or_default()));
         }
         Ok(Response::new(wire::GetStateReply {

@@ -73,7 +73,7 @@ async fn a_fourth_actor_joins_and_a_dead_one_is_removed_while_events_flow() {
     let members = Members::of(&network).unwrap();
     network.configure_synthetic(1, RATE, EVENTS);
     let mut collector = network.collector(1, &["--source", "synthetic"]);
-    // No request of an actor that stays may fail, whoever joins, dies or leaves.
+    // The developer's requests must all succeed while other actors join, crash or leave.
     let mut load = SteadyLoad::start(&network, &members, "developer").unwrap();
     let mut auditor = Newcomer::of(&network, "auditor", &[]);
     auditor.start_peer();
@@ -290,6 +290,14 @@ fn move_peer(network: &mut Network, actor: &str, address: &str) {
     network.start_peer(actor);
 }
 
+/// Adds a `moved` setting for the user's peer to the provider's `peer.toml`.
+fn tell_provider_where_user_is(network: &Network, address: &str, until_height: &Value) {
+    let moved = format!(
+        r#"moved = [{{ actor = "user", name = "peer", address = "{address}", until_height = {until_height} }}]"#
+    );
+    network.configure_peer("provider", |text| format!("{moved}\n{text}"));
+}
+
 /// Runs a collector until ten more events are final.
 fn collect(network: &Network, number: usize) {
     network.configure_synthetic(number, 0.0, 10);
@@ -333,10 +341,7 @@ fn a_peer_that_has_missed_a_move_is_told_the_new_address() {
     let height = &status(&network, "user")["final_height"];
     // The only other peer that is still at its first address goes.
     network.stop_peer("developer");
-    let moved = format!(
-        r#"moved = [{{ actor = "user", name = "peer", address = "{address}", until_height = {height} }}]"#
-    );
-    network.configure_peer("provider", |text| format!("{moved}\n{text}"));
+    tell_provider_where_user_is(&network, &address, height);
     network.start_peer("provider");
     collect(&network, 1);
 
@@ -354,10 +359,7 @@ fn a_mistyped_address_of_a_moved_peer_lapses() {
     network.wait_for_leader();
     collect(&network, 1);
     let height = &status(&network, "user")["final_height"];
-    let moved = format!(
-        r#"moved = [{{ actor = "user", name = "peer", address = "{nowhere}", until_height = {height} }}]"#
-    );
-    network.configure_peer("provider", |text| format!("{moved}\n{text}"));
+    tell_provider_where_user_is(&network, &nowhere, height);
     network.start_peer("provider");
     wait_until("the provider's peer reaches the user's", PATIENCE, || {
         (other(&network, "provider", "user")?["reachable"] == true).then_some(())

@@ -8,6 +8,16 @@ use e2l_ledger::{Call, Canonical, Digest, Envelope, Role, SignedRequest};
 use e2l_tests::Members;
 use serde_json::{Value, json};
 
+/// A network with one recorded container, and a tariff of the provider that the user has agreed to.
+fn agreed_tariff() -> Office {
+    let scene = Scene::set();
+    let office = Office::set(&[scene.life("shop-1", 3600, 1800, &[PROJECT])], scene);
+    let tariff = office.file("tariff.toml", TARIFF);
+    office.does("provider", &["tariff", "propose", tariff.to_str().unwrap()]);
+    office.does("user", &["tariff", "agree", "provider/shop"]);
+    office
+}
+
 /// Objects to a line, or withdraws that. Returns whether the contract takes it.
 async fn object(client: &LedgerClient, signer: (Digest, &Identity), number: u128) -> bool {
     let deed = match number % 2 {
@@ -39,11 +49,7 @@ async fn say(
 
 #[test]
 fn a_customer_cannot_make_its_statements_too_large_for_a_file() {
-    let scene = Scene::set();
-    let mut office = Office::set(&[scene.life("shop-1", 3600, 1800, &[PROJECT])], scene);
-    let tariff = office.file("tariff.toml", TARIFF);
-    office.does("provider", &["tariff", "propose", tariff.to_str().unwrap()]);
-    office.does("user", &["tariff", "agree", "provider/shop"]);
+    let mut office = agreed_tariff();
     office.does("provider", &["statement", "issue"]);
 
     let members = Members::of(&office.0.network).unwrap();
@@ -71,12 +77,7 @@ fn a_customer_cannot_make_its_statements_too_large_for_a_file() {
 
 #[test]
 fn an_issuers_statements_share_one_read_limit_in_a_list() {
-    let scene = Scene::set();
-    let office = Office::set(&[scene.life("shop-1", 3600, 1800, &[PROJECT])], scene);
-    let tariff = office.file("tariff.toml", TARIFF);
-    office.does("provider", &["tariff", "propose", tariff.to_str().unwrap()]);
-    office.does("user", &["tariff", "agree", "provider/shop"]);
-
+    let office = agreed_tariff();
     let (network, runtime) = (&office.0.network, &office.0.runtime);
     let members = Members::of(network).unwrap();
     let admin = members.identity("provider", Role::Admin, "admin").unwrap();

@@ -1,9 +1,10 @@
-//! Finds out whose a key is. Any actor can issue a certificate for another actor's public key, so only a signature shows who holds it.
+//! Finds the holder of a key. Any actor can issue a certificate for another actor's public key, so only a signature shows who holds it.
 
 use crate::error::CliResult;
 use crate::session::Session;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Canonical, Certificate, Digest, StateKey};
+use std::collections::BTreeSet;
 
 /// Looks up the holders of keys.
 pub(super) struct Holders<'a> {
@@ -13,14 +14,13 @@ pub(super) struct Holders<'a> {
 }
 
 impl<'a> Holders<'a> {
-    /// Reads the endorsers of the newest final block, and of the newest that all have endorsed. It goes on without those that no peer proves.
+    /// Reads the endorsers of the newest final block and of the newest sealed block. A block without a valid proof is skipped.
     pub(super) async fn read(session: &'a Session) -> Self {
         let mut endorsers = Vec::new();
         if let Ok(status) = session.status().await {
-            for height in [status.final_height, status.sealed_height]
-                .into_iter()
-                .filter(|height| *height > 0)
-            {
+            // Usually both heights are the same. Nobody endorses the genesis.
+            let heights = BTreeSet::from([status.final_height, status.sealed_height]);
+            for &height in heights.range(1..) {
                 endorsers.extend(endorsers_of(session, height).await.unwrap_or_default());
             }
         }

@@ -15,7 +15,7 @@ use std::time::Duration;
 const STILL: Duration = Duration::from_secs(3);
 /// How long to wait for a proposal or component that the first peer does not have.
 const ARRIVAL: Duration = Duration::from_secs(15);
-/// Pause before a peer is asked for it again.
+/// Pause between two requests to the same peer.
 const ARRIVAL_PAUSE: Duration = Duration::from_millis(200);
 
 /// A proposal as it is shown.
@@ -85,7 +85,7 @@ pub(super) async fn arrived(session: &Session, id: &Digest) -> CliResult<Governa
     })
 }
 
-/// A proposed component whose block may not be final yet, from any peer that has it. No peer can show other bytes than the digest names.
+/// Fetches a proposed component from any peer, even if its block is not final yet. The bytes are checked against the digest.
 pub(super) async fn arrived_component(session: &Session, digest: &Digest) -> Option<Vec<u8>> {
     let ask = async |peer: &LedgerClient| {
         let (bytes, _) = peer.newest_state_value(&StateKey::component(digest)).await.ok()?;
