@@ -5,6 +5,7 @@ use e2l_client::wire::refusal::Reason;
 use e2l_client::{Thread, refusal, refusal_status};
 use e2l_execution::{QueryCall, QueryError, QueryRunner, Reads};
 use e2l_ledger::{ChaincodeDefinition, Member};
+use e2l_runtime::RuntimeError;
 use std::sync::Arc;
 use tokio::sync::{Semaphore, oneshot};
 use tonic::Status;
@@ -67,7 +68,13 @@ impl QueryThreads {
         let (name, config) = (name.to_owned(), self.node.config());
         let view = self.node.newest().view;
         let described =
-            self.on_thread(move |runner| Ok(runner.admitted(&name, &config, &view)?.describe().ok()));
+            self.on_thread(
+                move |runner| match runner.admitted(&name, &config, &view)?.describe() {
+                    Ok(description) => Ok(Some(description)),
+                    Err(RuntimeError::Describe(_)) => Ok(None),
+                    Err(error) => Err(QueryError::Execution(error.into())),
+                },
+            );
         described.await?.map_err(query_status)
     }
 

@@ -97,6 +97,7 @@ struct Counts {
     globals: u64,
     code_bytes: u64,
     work: u64,
+    weight: u64,
     arguments: u64,
 }
 
@@ -161,26 +162,33 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
         if let ValidPayload::Func(function, body) = validator.payload(&payload).map_err(invalid)? {
             let mut function = function.into_validator(Default::default());
             let work = Work::of(&mut function, &body).map_err(invalid)?;
-            limit(
-                "operands on the stack of one function",
-                work.operands,
-                u64::from(limits.operands),
-            )?;
-            limit(
-                "units of work for the compiler in one function",
-                work.total(),
-                limits.function_work,
-            )?;
-            counts.arguments += work.arguments;
-            limit("arguments in all calls", counts.arguments, MAX_ARGUMENTS)?;
-            counts.work += work.total();
-            limit("units of work for the compiler", counts.work, limits.work)?;
+            count_work(&work, &mut counts, limits)?;
         }
         if let (Payload::ComponentTypeSection(_), Some(types)) = (&payload, validator.types(0)) {
             wiring.check_sizes(types)?;
         }
     }
     Ok(())
+}
+
+/// Checks what one function asks of the compiler, alone and together with the functions before it.
+fn count_work(work: &Work, counts: &mut Counts, limits: &StaticLimits) -> Result<(), AdmissionError> {
+    limit(
+        "operands on the stack of one function",
+        work.operands,
+        u64::from(limits.operands),
+    )?;
+    limit(
+        "units of work for the compiler in one function",
+        work.total(),
+        limits.function_work,
+    )?;
+    counts.arguments += work.arguments;
+    limit("arguments in all calls", counts.arguments, MAX_ARGUMENTS)?;
+    counts.work += work.total();
+    limit("units of work for the compiler", counts.work, limits.work)?;
+    counts.weight += work.weight;
+    limit("weighted instructions", counts.weight, limits.weight)
 }
 
 fn count(payload: &Payload<'_>, counts: &mut Counts, limits: &StaticLimits) -> Result<(), AdmissionError> {

@@ -22,6 +22,8 @@ pub struct StaticLimits {
     pub function_work: u64,
     /// The same, of all functions.
     pub work: u64,
+    /// Weight of the instructions of all functions. It bounds time, and the size of the compiled code.
+    pub weight: u64,
     /// Bytes of all functions' bodies.
     pub code_bytes: u64,
     /// Parameters of one function type.
@@ -48,6 +50,7 @@ impl Default for StaticLimits {
             operands: 1_000,
             function_work: 25_000_000,
             work: 100_000_000,
+            weight: 500_000,
             code_bytes: 2 << 20,
             parameters: 64,
             results: 4,

@@ -12,8 +12,8 @@ const MAX_WASM_STACK: usize = 16 << 20;
 /// Stack that a thread needs to run contracts, bytes: what compiled code may use, and room for the host.
 pub const REQUIRED_STACK_BYTES: usize = MAX_WASM_STACK + (8 << 20);
 
-/// Counts the rules of admission: what is refused, and in which words, is part of a proposal's result.
-const ADMISSION: u32 = 10;
+/// Version of the rules for admitting components and executing blocks. Raise it with every change that can alter a result or the state.
+const ADMISSION: u32 = 11;
 
 /// Fuel per byte that a host call copies, and per host call: a byte copied and hashed costs about as much as
 /// an instruction, a call some hundreds.

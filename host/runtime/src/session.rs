@@ -199,7 +199,9 @@ impl<S: HostState> Session<S> {
         let (outcome, state) = settled(self.attempt(kind, state, context, function, argument)?);
         if had_neighbour && !matches!(outcome, Outcome::Accepted { .. }) {
             self.live = None;
-            return Ok(settled(self.attempt(kind, state, context, function, argument)?));
+            let (second, state) = settled(self.attempt(kind, state, context, function, argument)?);
+            // The sender's quota pays for both runs. Auditors compute that quota from the fuel in the results.
+            return Ok((second.plus_fuel(outcome.fuel()), state));
         }
         Ok((outcome, state))
     }

@@ -2,6 +2,7 @@
 //!
 //! Where control can come from several places the compiler decides for every value which one holds there. So its time and
 //! memory grow with a function's branches times its values, and with the square of its branches: kilobytes can take hours.
+//! Other instructions have a weight, because some cost far more than others.
 
 use crate::admission::features;
 use wasmparser::{FuncValidator, FunctionBody, Operator, OperatorsReader, WasmModuleResources};
@@ -11,8 +12,12 @@ use wasmparser::{FuncValidator, FunctionBody, Operator, OperatorsReader, WasmMod
 const BRANCH: u64 = 256;
 /// What each value costs at each branch.
 const VALUE: u64 = 16;
+/// The optimiser keeps results to use them again, or moves them out of loops. So this much weight counts as one more value.
+const WEIGHT_PER_VALUE: u64 = 16;
 /// Branches that the compiler makes of an instruction that uses a table: its elements are made when they are first used.
 const OF_TABLE: u64 = 8;
+/// Branches that the compiler makes of an instruction that grows, fills or copies memory: it checks the fuel first.
+const OF_BULK_MEMORY: u64 = 2;
 
 /// Counts of one function.
 #[derive(Default)]
@@ -23,6 +28,8 @@ pub(crate) struct Work {
     pub operands: u64,
     /// Arguments of all its direct calls. The validator checks each, and a call takes two bytes.
     pub arguments: u64,
+    /// Sum of the [weights](weight) of its instructions.
+    pub weight: u64,
     /// Parameters and locals.
     locals: u64,
     /// The open blocks: whether each is a loop.
@@ -48,6 +55,7 @@ impl Work {
             ..Self::default()
         };
         while !operators.eof() {
+            work.weight += weight(operators.get_binary_reader().read_u8()?);
             let (operator, at) = operators.read_with_offset()?;
             function.op(at, &operator)?;
             work.note(&operator);
@@ -63,8 +71,12 @@ impl Work {
 
     /// The function's work.
     pub fn total(&self) -> u64 {
-        let values = VALUE * (self.locals + self.operands);
-        self.branches.saturating_mul(BRANCH + self.branches + values)
+        let values = self.locals + self.operands + self.weight / WEIGHT_PER_VALUE;
+        let of_branches = self
+            .branches
+            .saturating_mul(BRANCH + self.branches + VALUE * values);
+        // The register allocator compares each value with the instructions that run while the value is needed.
+        of_branches.saturating_add(self.weight * values)
     }
 
     fn note(&mut self, operator: &Operator<'_>) {
@@ -91,7 +103,25 @@ impl Work {
             | Operator::TableFill { .. }
             | Operator::TableCopy { .. }
             | Operator::TableInit { .. } => OF_TABLE,
+            Operator::MemoryGrow { .. }
+            | Operator::MemoryFill { .. }
+            | Operator::MemoryCopy { .. }
+            | Operator::MemoryInit { .. } => OF_BULK_MEMORY,
             _ => 0,
         };
+    }
+}
+
+/// What an instruction costs the compiler, by the first byte of its encoding. The measurements are in
+/// docs/decisions/0037-what-compiling-may-cost.md. Instructions that are not listed get the highest weight.
+fn weight(opcode: u8) -> u64 {
+    match opcode {
+        // Control instructions count as branches. `drop`, locals and scalar constants make no code by themselves.
+        0x00..=0x0f | 0x1a | 0x20..=0x22 | 0x41..=0x44 => 0,
+        // Calls, `select`, globals, scalar loads and stores, `memory.size`.
+        0x10 | 0x11 | 0x1b | 0x1c | 0x23 | 0x24 | 0x28..=0x3f => 1,
+        // Integer comparisons, arithmetic, shifts and conversions; neither counts of bits nor rotations.
+        0x45..=0x5a | 0x6a..=0x76 | 0x7c..=0x88 | 0xa7 | 0xac | 0xad | 0xc0..=0xc4 => 1,
+        _ => 4,
     }
 }

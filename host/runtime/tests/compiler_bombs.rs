@@ -82,7 +82,72 @@ fn repeat(function: &mut Function, count: u32, instructions: &[Instruction<'_>])
     }
 }
 
-const BOMBS: [Bomb; 14] = [
+/// Repeats instructions that turn one i32 into another, between a load and a store.
+fn chain(function: &mut Function, count: u32, instructions: &[Instruction<'_>]) {
+    function.instructions().local_get(0).local_get(0).i32_load(PLACE);
+    repeat(function, count, instructions);
+    function.instructions().i32_store(PLACE);
+}
+
+/// Repeats instructions while the values of 2,000 locals are needed afterwards.
+fn among_locals(function: &mut Function, count: u32, instructions: &[Instruction<'_>]) {
+    for local in 1..2_000 {
+        function
+            .instructions()
+            .local_get(local - 1)
+            .i32_load(PLACE)
+            .local_set(local);
+    }
+    chain(function, count, instructions);
+    for local in 1..2_000 {
+        function
+            .instructions()
+            .local_get(local - 1)
+            .local_get(local)
+            .i32_store(PLACE);
+    }
+}
+
+const BOMBS: [Bomb; 24] = [
+    bomb("square roots", 2, |f, n| {
+        f.instructions().local_get(0).local_get(0).f32_load(PLACE);
+        repeat(f, n, &[Instruction::F32Sqrt]);
+        f.instructions().f32_store(PLACE);
+    }),
+    bomb("roundings of vectors", 2, |f, n| {
+        f.instructions().local_get(0).local_get(0).v128_load(PLACE);
+        repeat(f, n, &[Instruction::F32x4Nearest]);
+        f.instructions().v128_store(PLACE);
+    }),
+    bomb("counts of bits", 2, |f, n| chain(f, n, &[Instruction::I32Popcnt])),
+    bomb("rotations", 2, |f, n| {
+        chain(f, n, &[Instruction::I32Const(3), Instruction::I32Rotl]);
+    }),
+    bomb("additions of constants", 2, |f, n| {
+        chain(f, n, &[Instruction::I32Const(3), Instruction::I32Add]);
+    }),
+    bomb("loads", 2, |f, n| chain(f, n, &[Instruction::I32Load(PLACE)])),
+    bomb("growths of the memory", 2, |f, n| {
+        chain(f, n, &[Instruction::MemoryGrow(0)]);
+    }),
+    bomb("fills of the memory, 2,000 locals", 2_000, |f, n| {
+        use Instruction::{LocalGet, MemoryFill};
+        among_locals(f, n, &[LocalGet(1), LocalGet(2), LocalGet(3), MemoryFill(0)]);
+    }),
+    bomb("divisions, 2,000 locals", 2_000, |f, n| {
+        among_locals(f, n, &[Instruction::I32Const(7), Instruction::I32RemS]);
+    }),
+    bomb("results that the optimiser keeps", 2, |f, n| {
+        f.instructions().local_get(0).i32_load(PLACE).local_set(0);
+        for divisor in (0..2).flat_map(|_| (3..).take(n as usize)) {
+            f.instructions()
+                .local_get(0)
+                .local_get(0)
+                .i32_const(divisor)
+                .i32_rem_s()
+                .i32_store(PLACE);
+        }
+    }),
     bomb("back edges, 2,000 locals", 2_000, |f, n| back_edges(f, 2_000, n)),
     bomb("back edges, 200 locals", 200, |f, n| back_edges(f, 200, n)),
     bomb("back edges, 2 locals", 2, |f, n| back_edges(f, 2, n)),
@@ -281,6 +346,17 @@ fn what_would_take_gigabytes_is_refused() {
         matches!(refused, AdmissionError::Limit { what, .. } if what.contains("work for the compiler")),
         "{refused}"
     );
+}
+
+#[test]
+fn megabytes_of_costly_instructions_without_a_branch_are_refused() {
+    for (size, copies, limit) in [
+        (130_000, 1, "work for the compiler"),
+        (200, 9_000, "weighted instructions"),
+    ] {
+        let refused = check(&holding(&[module(&BOMBS[0], size, copies)])).unwrap_err();
+        assert!(refused.to_string().contains(limit), "{refused}");
+    }
 }
 
 #[test]
