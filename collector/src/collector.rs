@@ -155,10 +155,7 @@ impl Collector {
         let is_placed = !resumed || place.is_some();
         let head = place.map(|place| place.head);
         if let Some(head) = head.filter(|head| !spool.has_signed(head) || !spool.can_follow(head)) {
-            let reason = Reason::OlderCopy {
-                since_nano: started_nano,
-                above: 0,
-            };
+            let reason = Reason::of(&spool, &head, None, started_nano);
             let most = BatchLimits::new(&config.limits, options.batch.max_events).event_bytes;
             Renewal::after(head, reason).renew(&mut spool, (&mut recorder, most), &stats)?;
         }

@@ -17,7 +17,7 @@ const ASK_EVERY: Duration = Duration::from_secs(3);
 /// Least time between two searches for peers that have moved. Each opens a connection to every known address.
 const SEARCH_PAUSE: Duration = Duration::from_secs(30);
 
-/// Learns the changes of the configuration, each proven from the genesis on, and saves them for the next start. It never returns.
+/// Learns the changes of the configuration, verifies each, and saves them for the next start. It never returns.
 pub async fn follow_configuration(client: LedgerClient, anchor: Arc<Anchor>, mut saved: SavedChanges) {
     let unanswered = Notify::new();
     let save = async {

@@ -142,6 +142,9 @@ const GATHER_MS: u64 = 150;
 const GATHER_READ: Duration = Duration::from_millis(50);
 /// Largest `gather_ms`.
 const MAX_GATHER_MS: u64 = 10_000;
+/// A leader can keep back about 17 windows of batches. Each that it orders after it was given up costs the collector an incarnation,
+/// and the ledger accepts a jump of at most 1,024 incarnations.
+const MAX_WINDOW: usize = 32;
 
 impl BatchOptions {
     /// Least time between two batches that are not full.
@@ -262,6 +265,9 @@ impl CollectorOptions {
         self.identity_origin()?;
         if self.batch.max_events == 0 || self.batch.window == 0 {
             return Err("`batch.max_events` and `batch.window` must be at least 1");
+        }
+        if self.batch.window > MAX_WINDOW {
+            return Err("`batch.window` is at most 32");
         }
         if self.batch.gather_ms.is_some_and(|gather| gather > MAX_GATHER_MS) {
             return Err("`batch.gather_ms` is at most 10000");

@@ -236,10 +236,7 @@ impl Pipeline {
             }
             return Placed::GoesOn;
         }
-        let reason = Reason::OlderCopy {
-            since_nano: now_nano(),
-            above: unsigned.map_or(0, |unsigned| unsigned.incarnation),
-        };
+        let reason = Reason::of(&self.spool, &head, unsigned.as_ref(), now_nano());
         self.give_up(head, reason);
         Placed::GivenUp(self.spool.incarnation())
     }

@@ -31,6 +31,20 @@ pub enum Reason {
     },
 }
 
+impl Reason {
+    /// Why a spool cannot go on after `head`, the collector's last batch on the ledger. `unsigned` is a batch that waits at a peer,
+    /// and that the spool has never signed. `now_nano` is in nanoseconds since the Unix epoch.
+    pub fn of(spool: &Spool, head: &SenderHead, unsigned: Option<&SenderHead>, now_nano: i64) -> Self {
+        match unsigned {
+            None if spool.has_given_up(head) => Self::NotTaken,
+            _ => Self::OlderCopy {
+                since_nano: now_nano,
+                above: unsigned.map_or(0, |unsigned| unsigned.incarnation),
+            },
+        }
+    }
+}
+
 /// What is not on the ledger is to be recorded anew.
 #[derive(Debug, Clone)]
 pub struct Renewal {

@@ -1,39 +1,40 @@
-//! The proofs of the configuration's changes, saved beside the spool.
+//! The changes of the configuration that this collector has verified, saved beside the spool.
 //!
-//! With them a restarted collector finds the peers although none is still at its address in the genesis. The file is only a cache. Each
-//! proof is verified when it is read, and what does not verify is learned from the peers again.
+//! With them a restarted collector finds the peers although none is still at its address in the genesis. Their proofs are not kept,
+//! because a liar can pad a valid proof to 64 MiB. So the collector trusts this file, as it trusts its spool. If the file is damaged or
+//! belongs to another network, the changes are learned from the peers again.
 
 use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, ConfigChange};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-/// The file's name has its version. It holds a Borsh list of encoded [`ConfigChange`]s. They must be verified in that order.
-const FILE: &str = "configuration-1";
+/// The file's name has its version. It holds a [`checksum`], then a Borsh list of [`e2l_ledger::proof::KnownChange`].
+const FILE: &str = "configuration-2";
+/// The version before: a Borsh list of encoded [`ConfigChange`]s, to be verified in that order.
+const FORMER_FILE: &str = "configuration-1";
 
 /// The file of one collector.
 pub struct SavedChanges {
     path: PathBuf,
-    /// How many configurations were known when the file was last read or written.
+    /// How many configurations the file has, that of the genesis included.
     count: usize,
 }
 
 impl SavedChanges {
     /// Reads the file in a spool's directory, and gives its changes to `anchor`.
     pub fn load(spool: &Path, anchor: &Anchor) -> Self {
-        let path = spool.join(FILE);
-        match read(&path, anchor) {
-            Err(error) if error.kind() != ErrorKind::NotFound => {
-                tracing::warn!(path = %path.display(), %error, "saved changes cannot be used: the peers are asked");
-            }
-            _ => {}
-        }
+        let (path, former) = (spool.join(FILE), spool.join(FORMER_FILE));
+        warn_if_unusable(&path, read(&path, anchor));
         let count = anchor.count();
+        // What only the former file has is written with the next update.
+        warn_if_unusable(&former, read_former(&former, anchor));
         Self { path, count }
     }
 
-    /// Writes the file if `anchor` has learned a change. After an error the next call tries again.
+    /// Frees the proofs in `anchor`, and writes the file if it has learned a change. After an error the next call tries again.
     pub fn update(&mut self, anchor: &Anchor) {
+        anchor.forget_proofs();
         let count = anchor.count();
         if count == self.count {
             return;
@@ -51,7 +52,30 @@ impl SavedChanges {
     }
 }
 
+fn warn_if_unusable(path: &Path, read: io::Result<()>) {
+    if let Err(error) = read
+        && error.kind() != ErrorKind::NotFound
+    {
+        tracing::warn!(path = %path.display(), %error, "saved changes cannot be used: the peers are asked");
+    }
+}
+
+/// BLAKE3 of the list, keyed with the network's digest.
+fn checksum(anchor: &Anchor, list: &[u8]) -> [u8; 32] {
+    *blake3::keyed_hash(&anchor.network().0, list).as_bytes()
+}
+
 fn read(path: &Path, anchor: &Anchor) -> io::Result<()> {
+    let bytes = std::fs::read(path)?;
+    match bytes.split_first_chunk::<32>() {
+        Some((sum, list)) if *sum == checksum(anchor, list) => {
+            anchor.restore(borsh::from_slice(list)?).map_err(io::Error::other)
+        }
+        _ => Err(io::Error::other("it is damaged, or belongs to another network")),
+    }
+}
+
+fn read_former(path: &Path, anchor: &Anchor) -> io::Result<()> {
     for bytes in borsh::from_slice::<Vec<Vec<u8>>>(&std::fs::read(path)?)? {
         let change = ConfigChange::decode(&bytes).map_err(io::Error::other)?;
         anchor.learn(&change).map_err(io::Error::other)?;
@@ -60,17 +84,18 @@ fn read(path: &Path, anchor: &Anchor) -> io::Result<()> {
 }
 
 fn write(path: &Path, anchor: &Anchor) -> io::Result<()> {
-    // A received proof depends on the changes that were known then. Rebuild the proofs so that they verify from the genesis.
-    let proven = anchor.epochs().into_iter().filter_map(|epoch| {
-        let finality = epoch.proof.as_ref()?.finality.clone();
-        Some((epoch, finality))
-    });
-    let proofs = anchor.afresh().reach_all(proven.collect());
+    let list = borsh::to_vec(&anchor.known_changes())?;
     let new = path.with_extension("new");
     let mut file = std::fs::File::create(&new)?;
-    file.write_all(&borsh::to_vec(&Vec::from_iter(
-        proofs.iter().map(Canonical::encode),
-    ))?)?;
+    file.write_all(&checksum(anchor, &list))?;
+    file.write_all(&list)?;
     file.sync_all()?;
-    std::fs::rename(new, path)
+    std::fs::rename(new, path)?;
+    if let Some(spool) = path.parent() {
+        std::fs::File::open(spool)?.sync_all()?;
+    }
+    match std::fs::remove_file(path.with_file_name(FORMER_FILE)) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
 }

@@ -32,9 +32,9 @@ fn write(collector: &Collector, dir: &Path) {
 #[test]
 fn spools_of_this_format_and_the_one_before_are_read() {
     if std::env::var("E2L_BLESS").is_ok() {
-        write(&Collector::new(), &kept(6));
+        write(&Collector::new(), &kept(7));
     }
-    for format in [5, 6] {
+    for format in [6, 7] {
         is_read(format);
     }
 }

@@ -305,3 +305,45 @@ fn a_batch_holds_what_one_component_has_recorded() {
         (None, Some(&"e"))
     );
 }
+
+/// Gives up three batches, of which a leader then orders two, one by one. `failed` calls of the first one fail. The collector restarts
+/// each time. Returns the events that it sends after each.
+fn sent_after_late_batches(failed: u64) -> [String; 2] {
+    let collector = Collector::new();
+    let mut spool = collector.begin();
+    take(&mut spool, &["a", "left-out", "b", "c", "d", "e", "f"]);
+    let signed = all(&mut spool, &collector);
+    drop(spool);
+    let reopen = |head| {
+        let mut spool = collector.open().unwrap();
+        let reopening = Reopening {
+            head: &head,
+            component: NEW,
+            forgets_before: None,
+            above: 0,
+        };
+        let anew = |event: &mut Event| event.actor_id != "left-out";
+        spool.reopen(&reopening, anew, |_, _| event("gap")).unwrap();
+        ids(&all(&mut spool, &collector)).join(" ")
+    };
+    reopen(SenderHead::default());
+    [0, 1].map(|number| {
+        reopen(SenderHead {
+            failed,
+            ..SenderHead::after(&signed[number].0)
+        })
+    })
+}
+
+#[test]
+fn events_of_a_given_up_batch_that_is_ordered_later_are_not_recorded_again() {
+    assert_eq!(sent_after_late_batches(0), ["c d e f gap gap", "f gap gap gap"]);
+}
+
+#[test]
+fn no_event_is_lost_if_a_given_up_batch_is_ordered_later_and_a_call_fails() {
+    assert_eq!(
+        sent_after_late_batches(1),
+        ["a b c d e f gap gap", "a b c d e f gap gap gap"]
+    );
+}

@@ -75,6 +75,33 @@ fn a_receipt_does_not_grow_with_the_age_of_the_network() {
 }
 
 #[test]
+fn changes_are_restored_without_their_proofs_and_a_gap_stays_open() {
+    let mut ledger = Ledger::new();
+    let stolen = Digest([7; 32]);
+    let revoke = |next: &mut InForce| next.revoke(&[stolen].into());
+    let known = changed(&mut ledger, &[&revoke, &limit(400), &limit(401)]);
+    let peers = ["developer", "provider", "user"].map(|actor| ledger.members.peer(actor));
+    let change = |from: usize, height: u64| {
+        let finality = ledger.finality_by(height, height, &peers.each_ref());
+        ConfigChange::new(&known[from], &known[height as usize], finality)
+    };
+    let anchor = Anchor::new(&ledger.members.genesis).unwrap();
+    anchor.learn(&change(0, 1)).unwrap();
+    anchor.learn(&change(1, 3)).unwrap();
+    anchor.forget_proofs();
+    assert!(anchor.epochs().iter().all(|epoch| epoch.proof.is_none()));
+
+    let restored = anchor.afresh();
+    restored.restore(anchor.known_changes()).unwrap();
+    for anchor in [anchor, restored] {
+        assert_eq!((anchor.known_from(), anchor.newest_from()), (2, 4));
+        assert!(anchor.newest().revokes_key(&stolen));
+        anchor.learn(&change(1, 2)).unwrap();
+        assert_eq!(anchor.known_from(), 4);
+    }
+}
+
+#[test]
 fn changes_are_skipped_only_as_far_as_known_voters_have_endorsed_them() {
     let mut ledger = Ledger::new();
     let votes = |actor: &'static str, suffrage| {

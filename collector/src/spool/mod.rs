@@ -7,6 +7,7 @@ mod batches;
 mod directory;
 mod error;
 mod frame;
+mod given_up;
 mod place;
 mod record;
 mod recorded_by;
@@ -31,7 +32,7 @@ use crate::reconcile::Known;
 use bytes::Bytes;
 use e2l_ledger::event::Event;
 use e2l_ledger::{Digest, Member};
-use record::{Checkpoint, EVENT_PREFIX, Record};
+use record::{Checkpoint, EVENT_PREFIX, GivenUp, Record};
 use reserve::Reserve;
 use segment::Segment;
 use std::collections::VecDeque;
@@ -78,6 +79,7 @@ pub struct Spool {
     /// Sequence number of the first of them.
     first_stored: u64,
     batches: VecDeque<StoredBatch>,
+    given_up: Vec<GivenUp>,
     cached_bytes: usize,
     /// Whether events or batches wait for a commit.
     dirty: bool,
@@ -151,6 +153,7 @@ impl Spool {
             // Events before it are in earlier segments; where those are gone, the events are final.
             first_stored: head.next_event,
             batches: VecDeque::new(),
+            given_up: Vec::new(),
             cached_bytes: 0,
             dirty: false,
             known: Known::default(),

@@ -65,6 +65,17 @@ pub enum Record {
     },
     /// What containers may use, as the events so far say. Follows what they say besides. Since format 6.
     Limits(Limits),
+    /// Follows the events that were recorded anew: the batches that held them before. Since format 7.
+    GivenUp(Vec<GivenUp>),
+}
+
+/// A signed batch of an earlier incarnation that was not on the ledger when this one began.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct GivenUp {
+    /// Digest of its header.
+    pub digest: Digest,
+    /// How many of this incarnation's first events it holds, together with the batches before it.
+    pub events: u64,
 }
 
 /// How far a recording was read.

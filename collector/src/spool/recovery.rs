@@ -269,6 +269,7 @@ fn apply(spool: &mut Spool, record: Record, group: u64, segment: u64, at: u64) -
         Record::Component(component) => spool.note_component(component),
         Record::Reopened(known) => spool.known = known,
         Record::Limits(limits) => spool.known.set_limits(limits),
+        Record::GivenUp(batches) => spool.given_up = batches,
     }
     Ok(())
 }

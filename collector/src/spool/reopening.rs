@@ -21,11 +21,11 @@ const NEW: &str = "reopening";
 /// File that says that it is whole: number of its first group.
 const WHOLE: &str = "reopened";
 /// Events between two commits.
-const GROUP: usize = 1024;
+const GROUP: u64 = 1024;
 
 /// How a spool is begun anew.
 pub struct Reopening<'a> {
-    /// Where the collector stands on the ledger; proven, and nothing that was signed before can come on it any more.
+    /// The collector's last batch on the ledger, as the peers have proven.
     pub head: &'a SenderHead,
     /// The component by which events are recorded from now on.
     pub component: Option<Digest>,
@@ -49,6 +49,7 @@ impl Spool {
         mut anew: impl FnMut(&mut Event) -> bool,
         statement: impl FnOnce(u64, u64) -> Event,
     ) -> Result<(), SpoolError> {
+        self.doubt_delivery(reopening.head);
         self.finalize(self.reached_by(reopening.head), reopening.head.failed);
         self.commit()?;
         let first = self.write_anew(reopening, &mut anew, statement)?;
@@ -100,12 +101,13 @@ impl Spool {
         // Names of segments tell old and new apart.
         new.next_group = self.next_group;
         new.rotate()?;
-        let (mut recorded, mut left_out) = (0, 0);
-        for (at, stored) in self.events.iter().enumerate() {
+        let delivered = self.events_delivered_by(reopening.head);
+        let (mut kept, mut left_out) = (Vec::new(), 0);
+        for (at, stored) in (0_u64..).zip(&self.events).filter(|(at, _)| *at >= delivered) {
             let mut event = self.event_of(stored)?;
             if anew(&mut event) {
                 new.take(&mut event, None, stored.since_nano);
-                recorded += 1;
+                kept.push(at);
             } else {
                 left_out += 1;
             }
@@ -113,9 +115,10 @@ impl Spool {
                 new.commit()?;
             }
         }
-        let mut said = statement(recorded, left_out);
+        let mut said = statement(kept.len() as u64, left_out);
         let now_nano = said.received_nano;
         new.take(&mut said, None, now_nano);
+        new.put(&Record::GivenUp(self.given_up_for(&kept)));
         if reopening.forgets_before.is_none() {
             let limits = known.limits().clone();
             new.put(&Record::Reopened(known));

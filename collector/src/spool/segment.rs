@@ -8,9 +8,9 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 /// Starts every segment. The last two digits are the format of what follows.
-const MAGIC: [u8; 8] = *b"E2Lspl06";
+const MAGIC: [u8; 8] = *b"E2Lspl07";
 /// The same of the release before. What is newer is written only to segments that are begun now.
-const OLDER: [u8; 8] = *b"E2Lspl05";
+const OLDER: [u8; 8] = *b"E2Lspl06";
 /// Bytes before the first frame.
 pub const HEADER: usize = 8 + 16;
 

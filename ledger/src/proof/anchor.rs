@@ -1,8 +1,10 @@
 use super::{ConfigChange, FinalHeader, FinalHeaderProof, ProofError};
 use crate::block::Header;
+use crate::config::NetworkConfig;
 use crate::genesis::{Genesis, GenesisError, GenesisFile};
 use crate::hash::Digest;
 use crate::in_force::InForce;
+use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
@@ -15,7 +17,10 @@ pub struct Epoch {
     pub config: Arc<InForce>,
     /// Commitment to the configuration.
     pub(super) root: Digest,
-    /// That it came into force; `None` for the genesis's, and where this machine has executed the change itself.
+    /// Commitment to the configuration directly before it. `None` if the caller vouches that no change lies in between.
+    previous_root: Option<Digest>,
+    /// Proof that it came into force. `None` for the genesis's, if this machine has executed the change itself, and after
+    /// [`Anchor::forget_proofs`].
     pub proof: Option<Arc<ConfigChange>>,
 }
 
@@ -25,6 +30,7 @@ impl Epoch {
             from,
             root: in_force.root(),
             config: Arc::new(in_force),
+            previous_root: proof.as_ref().map(|change| change.finality.header.config_root),
             proof,
         }
     }
@@ -37,9 +43,18 @@ impl Epoch {
 
     /// Whether no change lies between the epoch below and this one.
     fn follows(&self, below: &Self) -> bool {
-        let change = self.proof.as_ref();
-        change.is_none_or(|change| change.finality.header.config_root == below.root)
+        self.previous_root.is_none_or(|root| root == below.root)
     }
+}
+
+/// A verified change without its proof. A program saves these for its own next start, and must take them from nobody else.
+#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct KnownChange {
+    from: u64,
+    previous_root: Option<Digest>,
+    config: NetworkConfig,
+    /// Keys that were revoked since the change before it in the list, in order.
+    revoked: Vec<Digest>,
 }
 
 /// What a verifier trusts: a genesis that every actor has approved, and the changes of its configuration that were
@@ -101,7 +116,11 @@ impl Anchor {
     pub fn afresh_with(&self, epochs: impl IntoIterator<Item = Epoch>) -> Self {
         let anchor = self.afresh();
         for epoch in epochs {
-            anchor.insert(Epoch { proof: None, ..epoch });
+            anchor.insert(Epoch {
+                previous_root: None,
+                proof: None,
+                ..epoch
+            });
         }
         anchor
     }
@@ -216,6 +235,46 @@ impl Anchor {
     /// happens when it is known.
     pub fn know(&self, from: u64, in_force: InForce) {
         self.insert(Epoch::new(from, in_force, None));
+    }
+
+    /// Frees the proofs of all changes, which stay known. A liar can pad a valid proof to many megabytes, so a program that runs
+    /// for long and shows nobody a proof should call this.
+    pub fn forget_proofs(&self) {
+        let mut epochs = self.epochs.write().unwrap_or_else(PoisonError::into_inner);
+        epochs.iter_mut().for_each(|epoch| epoch.proof = None);
+    }
+
+    /// All known changes in order, without their proofs.
+    pub fn known_changes(&self) -> Vec<KnownChange> {
+        let known = |pair: &[Epoch]| KnownChange {
+            from: pair[1].from,
+            previous_root: pair[1].previous_root,
+            config: pair[1].config.config().clone(),
+            revoked: pair[1].config.revoked_since(pair[0].config.revocations.count),
+        };
+        self.read(|epochs| epochs.windows(2).map(known).collect())
+    }
+
+    /// Trusts again what [`known_changes`](Self::known_changes) has returned for the same genesis.
+    ///
+    /// # Errors
+    /// A configuration does not commit to the revoked keys. The changes before it are learned.
+    pub fn restore(&self, changes: Vec<KnownChange>) -> Result<(), ProofError> {
+        let mut below = self.config_at(0);
+        for change in changes {
+            let in_force = below.followed_by(change.config, &change.revoked);
+            let in_force = in_force.ok_or(ProofError::NotIncluded {
+                what: "list of revoked keys",
+                height: change.from.saturating_sub(1),
+            })?;
+            let epoch = Epoch {
+                previous_root: change.previous_root,
+                ..Epoch::new(change.from, in_force, None)
+            };
+            below = epoch.config.clone();
+            self.insert(epoch);
+        }
+        Ok(())
     }
 
     /// Nothing happens when something is known to begin there.

@@ -18,7 +18,7 @@ mod sender_head;
 mod state_value;
 
 pub use ancestry::{AncestryProof, HeaderRange};
-pub use anchor::{Anchor, Epoch};
+pub use anchor::{Anchor, Epoch, KnownChange};
 pub use auditor::{AuditError, Auditor};
 pub use collector_approval::{CollectorApproval, last_collector_change};
 pub use config_change::ConfigChange;

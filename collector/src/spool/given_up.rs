@@ -1,0 +1,55 @@
+//! Batches that were signed and then given up. A leader can keep such a batch, and order it later in a block that it dates back.
+//!
+//! Their events were recorded anew at the start of this incarnation. The spool remembers which ones, so that none reaches the ledger twice.
+
+use super::Spool;
+use super::record::GivenUp;
+use e2l_ledger::SenderHead;
+
+impl Spool {
+    /// Whether the collector's last batch on the ledger is one that this spool has given up.
+    pub fn has_given_up(&self, head: &SenderHead) -> bool {
+        self.find_given_up(head).is_some()
+    }
+
+    /// How many of the first stored events the ledger has executed in given-up batches, up to `head`.
+    pub(super) fn events_delivered_by(&self, head: &SenderHead) -> u64 {
+        self.find_given_up(head).map_or(0, |batch| batch.events)
+    }
+
+    fn find_given_up(&self, head: &SenderHead) -> Option<&GivenUp> {
+        self.still_orderable()
+            .iter()
+            .find(|batch| batch.digest == head.digest)
+    }
+
+    /// Forgets which events the given-up batches held, if calls of them have failed up to `head`. The spool cannot tell which calls,
+    /// so it sends all events again: a duplicate is better than a loss.
+    pub(super) fn doubt_delivery(&mut self, head: &SenderHead) {
+        if head.failed > self.head.failed {
+            self.given_up.iter_mut().for_each(|batch| batch.events = 0);
+        }
+    }
+
+    /// What the next incarnation has to remember. `kept` has the positions of the stored events that it takes over, in order and from 0.
+    pub(super) fn given_up_for(&self, kept: &[u64]) -> Vec<GivenUp> {
+        let signed = self.batches.iter().map(|batch| GivenUp {
+            digest: batch.header.digest(),
+            events: batch.first_event + u64::from(batch.header.count) - self.first_stored,
+        });
+        let all = self.still_orderable().iter().copied().chain(signed);
+        all.map(|batch| GivenUp {
+            events: kept.partition_point(|position| *position < batch.events) as u64,
+            ..batch
+        })
+        .collect()
+    }
+
+    /// Once this incarnation is on the ledger, no batch of an earlier one can follow.
+    fn still_orderable(&self) -> &[GivenUp] {
+        match self.head.final_batch {
+            0 => &self.given_up,
+            _ => &[],
+        }
+    }
+}
