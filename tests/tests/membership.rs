@@ -1,17 +1,18 @@
 //! Actors and their peers come and go while events flow, with the command line.
 
+mod moves;
+
 use crate::governance::propose_removal;
 use anyhow::Context;
 use e2l_client::wire::AnnounceRequest;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::{Target, connect_lazy};
-use e2l_ledger::{Approval, Canonical, GenesisFile, Role, SignedVote, Signer, Vote};
+use e2l_ledger::{Canonical, Role, SignedVote, Signer, Vote};
 use e2l_tests::{
     Members, Network, Newcomer, PATIENCE, SteadyLoad, announce, event, eventually, free_addresses, record,
     said, wait_until,
 };
 use serde_json::Value;
-use std::path::{Path, PathBuf};
 use std::process::{Child, Output};
 
 /// What the collector invents, and how fast.
@@ -280,154 +281,6 @@ fn a_lost_peer_is_replaced_by_its_actor_alone() {
     );
     let audited = network.e2l("provider", &["audit", "--of", "provider"]);
     assert!(audited.status.success(), "{}", said(&audited));
-}
-
-/// Moves an actor's peer to another address, as the guide says.
-fn move_peer(network: &mut Network, actor: &str, address: &str) {
-    proposed(network, actor, &["peer", "move", address]);
-    network.stop_peer(actor);
-    network.listen_at(actor, address);
-    network.start_peer(actor);
-}
-
-/// Adds a `moved` setting for the user's peer to the provider's `peer.toml`.
-fn tell_provider_where_user_is(network: &Network, address: &str, until_height: &Value) {
-    let moved = format!(
-        r#"moved = [{{ actor = "user", name = "peer", address = "{address}", until_height = {until_height} }}]"#
-    );
-    network.configure_peer("provider", |text| format!("{moved}\n{text}"));
-}
-
-/// Runs a collector until ten more events are final.
-fn collect(network: &Network, number: usize) {
-    network.configure_synthetic(number, 0.0, 10);
-    let mut collector = network.collector(number, &["--source", "synthetic"]);
-    let ended = wait_until("the collector ends", PATIENCE, || collector.try_wait().unwrap());
-    assert!(ended.success(), "{}", network.collector_log(number));
-}
-
-#[test]
-fn collectors_and_commands_find_peers_that_have_moved() {
-    let mut network = Network::start(2);
-    let addresses = free_addresses();
-    collect(&network, 1);
-    // A majority needs the peer that has moved.
-    move_peer(&mut network, "user", &addresses[0]);
-    assert_eq!(status(&network, "user")["actor"], "user");
-    network.stop_peer("developer");
-    collect(&network, 1);
-
-    // Now no running peer is where the genesis says.
-    network.start_peer("developer");
-    move_peer(&mut network, "provider", &addresses[1]);
-    network.stop_peer("developer");
-    collect(&network, 1);
-    network.configure_collector(2, |text| format!("contacts = [\"{}\"]\n{text}", addresses[0]));
-    collect(&network, 2);
-}
-
-#[test]
-fn a_peer_that_has_missed_a_move_is_told_the_new_address() {
-    let mut network = Network::start(1);
-    // The peer returns to an address that the ledger has had before.
-    let [address, between, ..] = free_addresses();
-    move_peer(&mut network, "user", &address);
-    move_peer(&mut network, "user", &between);
-    collect(&network, 1);
-    network.stop_peer("provider");
-    network.wait_for_leader();
-    move_peer(&mut network, "user", &address);
-    collect(&network, 1);
-    let height = &status(&network, "user")["final_height"];
-    // The only other peer that is still at its first address goes.
-    network.stop_peer("developer");
-    tell_provider_where_user_is(&network, &address, height);
-    network.start_peer("provider");
-    collect(&network, 1);
-
-    network.stop_peer("provider");
-    network.set_ledger_aside("provider");
-    network.try_start_peer("provider", &[]).unwrap();
-    collect(&network, 1);
-}
-
-#[test]
-fn a_mistyped_address_of_a_moved_peer_lapses() {
-    let mut network = Network::start(1);
-    let [nowhere, ..] = free_addresses();
-    network.stop_peer("provider");
-    network.wait_for_leader();
-    collect(&network, 1);
-    let height = &status(&network, "user")["final_height"];
-    tell_provider_where_user_is(&network, &nowhere, height);
-    network.start_peer("provider");
-    wait_until("the provider's peer reaches the user's", PATIENCE, || {
-        (other(&network, "provider", "user")?["reachable"] == true).then_some(())
-    });
-}
-
-/// All actors agree on a genesis that says something else of an actor's peer.
-fn with_address(network: &Network, actor: &str, address: &str) {
-    let members = Members::of(network).unwrap();
-    let path = network.root().join("genesis.json");
-    let mut file: GenesisFile = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
-    let mut actors = file.genesis.config.actors.iter_mut();
-    let known = actors.find(|known| known.name == actor).unwrap();
-    known.peer.as_mut().unwrap().address = address.to_owned();
-    let approve = |actor| {
-        let admin = members.identity(actor, Role::Admin, "admin").unwrap();
-        Approval::sign(&file.genesis, &*admin)
-    };
-    file.approvals = Network::actors().map(approve).into();
-    let text = serde_json::to_vec(&file).unwrap();
-    for copy in copies(&network.root(), "genesis.json") {
-        std::fs::write(copy, &text).unwrap();
-    }
-}
-
-/// Files of this name in a directory, however deep.
-fn copies(directory: &Path, name: &str) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(directory).unwrap();
-    let found = entries.flat_map(|entry| {
-        let path = entry.unwrap().path();
-        match path.is_dir() {
-            true => copies(&path, name),
-            false => path.ends_with(name).then_some(path).into_iter().collect(),
-        }
-    });
-    found.collect()
-}
-
-#[test]
-fn a_peer_whose_address_nobody_can_use_is_away_and_stops_nobody() {
-    let addresses = free_addresses();
-    let mut network = Network::laid_out(&addresses, 1, &[]);
-    with_address(&network, "user", "peer.example");
-    network.start_peers();
-    record(&network, 1, "eventdb", event("without-the-user", "start"));
-    let alarm = || {
-        let status = status(&network, "developer");
-        let alarms = status["alarms"].to_string();
-        alarms.contains("no usable address of it").then_some(alarms)
-    };
-    let alarm = wait_until("it is said", PATIENCE, alarm);
-    assert!(alarm.contains("the peer of user cannot be called"), "{alarm}");
-
-    network.stop_peer("developer");
-    network.start_peer("developer");
-    let user = Network::actors()
-        .iter()
-        .position(|actor| *actor == "user")
-        .unwrap();
-    proposed(&network, "user", &["peer", "move", &addresses[user]]);
-    wait_until("everybody calls everybody", PATIENCE, || {
-        let all = Network::actors().into_iter().all(|actor| {
-            let status = status(&network, actor);
-            let mut peers = status["peers"].as_array().unwrap().iter();
-            status["alarms"] == serde_json::json!([]) && peers.all(|peer| peer["reachable"] == true)
-        });
-        all.then_some(())
-    });
 }
 
 #[test]

@@ -19,7 +19,7 @@ use crate::error::{CliError, CliResult};
 use crate::output::sanitise;
 use crate::session::Session;
 use e2l_billing::contract::Deed;
-use e2l_billing::{Biller, Statement, TariffName};
+use e2l_billing::{Biller, BillingError, Statement, TariffName};
 use e2l_ledger::Role;
 use e2l_reader::EVENTS_CONTRACT;
 use issue::{DraftArgs, draft, reader, write};
@@ -190,17 +190,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
                 session.note(&format!("the objection to line {line} is withdrawn"));
             }
         }
-        // Also one that this release cannot compute, or that bills nothing, can be objected to.
-        Deed::Dispute { line, .. } => {
-            let record = biller(session)?.of(&name.tariff).record().await?;
-            let lines = record.issued(name.number).map_or(0, |(issued, _)| issued.lines);
-            if lines > 0 && !(1..=lines).contains(line) {
-                return Err(CliError::usage(
-                    format!("{name} has {lines} lines, and no line {line}"),
-                    "name one of them",
-                ));
-            }
-        }
+        Deed::Dispute { line, .. } => check_line(session, name, *line).await?,
         _ => {}
     }
     say(session, &name.tariff, deed).await?;
@@ -210,6 +200,33 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
         session.note(&format!("{name} is {state}{said}"));
     }
     Ok(())
+}
+
+/// Catches a mistyped line number. The issuer may have signed a false number of lines, so a line that the ledger gives can be disputed too.
+/// A statement that has no lines, or that this release cannot compute, can be disputed by any number.
+async fn check_line(session: &Session, name: &StatementName, line: u32) -> CliResult<()> {
+    let live = biller(session)?;
+    let biller = live.of(&name.tariff);
+    let record = biller.record().await?;
+    let signed = record.issued(name.number).map_or(0, |(issued, _)| issued.lines);
+    if signed == 0 || (1..=signed).contains(&line) {
+        return Ok(());
+    }
+    let computed = match biller.again(&record, name.number).await {
+        Err(BillingError::Source(error)) => return Err(error.into()),
+        other => other.ok(),
+    };
+    let Some(computed) = computed.and_then(|statement| statement.issued()) else {
+        return Ok(());
+    };
+    let lines = signed.max(computed.lines);
+    if (1..=lines).contains(&line) {
+        return Ok(());
+    }
+    Err(CliError::usage(
+        format!("{name} has {lines} lines, and no line {line}"),
+        "name one of them",
+    ))
 }
 
 /// What is to be paid, and what of it the ledger does not give.

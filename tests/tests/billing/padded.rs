@@ -103,3 +103,34 @@ fn an_issuers_statements_share_one_read_limit_in_a_list() {
         "issued, corrections not known"
     );
 }
+
+#[test]
+fn a_line_that_the_issuer_has_not_counted_can_be_disputed() {
+    let office = agreed_tariff();
+    let (network, now) = (&office.0.network, office.0.now);
+    let members = Members::of(network).unwrap();
+    let admin = members.identity("provider", Role::Admin, "admin").unwrap();
+    // The tariff has two lines.
+    let deed = json!({"issue": {
+        "number": 1, "since_nano": now - 7_200_000_000_000, "until_nano": now - 100,
+        "height": network.view("provider").unwrap().final_height, "rules": 2, "version": 1,
+        "lines": 1, "total": "1", "digest": "0".repeat(64),
+    }});
+    office.0.runtime.block_on(async {
+        let client = members.client(&admin, "user").unwrap();
+        assert!(say(&client, (members.digest(), &admin), 1, deed).await);
+    });
+    let dispute = |line| {
+        [
+            "statement",
+            "dispute",
+            "provider/shop/1",
+            "--line",
+            line,
+            "--reason",
+            "too high",
+        ]
+    };
+    office.is_refused("user", &dispute("3"), "has 2 lines");
+    office.does("user", &dispute("2"));
+}

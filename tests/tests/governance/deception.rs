@@ -98,6 +98,10 @@ async fn a_proposer_cannot_slip_its_own_authority_to_another_actor() {
         assert_eq!(approvers(&network, id), serde_json::json!(["provider"]));
     }
 
+    let dropping = network.run("provider", &[&create[..], &files[1..]].concat());
+    let shown = shown(&network, &dropping);
+    assert!(shown.contains("authority that user LOSES"), "{shown}");
+
     // An observer cannot propose, so an actor must be able to vouch for an authority that another one proposes for it.
     let approve = ["proposal", "approve", &changing, "--authority"];
     refused(&network, "user", &[&approve[..], &files[..1]].concat());

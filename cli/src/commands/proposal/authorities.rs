@@ -19,16 +19,22 @@ pub(crate) fn authority_digest(der: &[u8]) -> Digest {
     Domain::Certificate.hash(der)
 }
 
-/// Lines that show an actor's proposed authorities: first the new ones, then those that it has in `before`.
+/// Lines that show an actor's proposed authorities: the new ones, those that it keeps from `before`, and those that it loses.
 pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForce>) -> Vec<String> {
     let known = before.and_then(|config| config.actor(actor));
     let (kept, new): (Vec<_>, Vec<_>) = authorities
         .iter()
         .partition(|der| known.is_some_and(|known| known.authorities.contains(der)));
+    let present = known.iter().flat_map(|known| &known.authorities);
+    let lost = present.filter(|der| !authorities.contains(der)).collect();
     let mut lines = Vec::new();
     for (heading, group) in [
         (format!("authority to compare with what {actor} tells you:"), new),
         (format!("authority that {actor} keeps:"), kept),
+        (
+            format!("authority that {actor} LOSES, with all its members:"),
+            lost,
+        ),
     ] {
         for der in group {
             lines.extend([heading.clone(), authority_digest(der).to_string()]);
