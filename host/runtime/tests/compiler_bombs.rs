@@ -535,13 +535,14 @@ fn calls_with_many_arguments_are_bounded_also_where_nothing_reaches_them() {
     let (mut types, mut functions, mut code) =
         (TypeSection::new(), FunctionSection::new(), CodeSection::new());
     types.ty().function([ValType::I32; 64], []);
-    functions.function(0);
     let mut body = Function::new([]);
     body.instruction(&Instruction::Unreachable);
-    for _ in 0..40_000 {
-        body.instruction(&Instruction::Call(0));
+    repeat(&mut body, 1_000, &[Instruction::Call(0)]);
+    body.instruction(&Instruction::End);
+    for _ in 0..40 {
+        functions.function(0);
+        code.function(&body);
     }
-    code.function(body.instruction(&Instruction::End));
     let (mut module, mut component) = (Module::new(), wasm_encoder::Component::new());
     component.section(&wasm_encoder::ModuleSection(
         module.section(&types).section(&functions).section(&code),

@@ -2,7 +2,8 @@
 
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::StatusReply;
-use e2l_ledger::{Call, Envelope};
+use e2l_collector::spool::{Directory, Owner, Reopening, Spool};
+use e2l_ledger::{Call, Envelope, SenderHead, Signer};
 use e2l_tests::{CollectorProcess, PATIENCE, TestCollector, event, wait_until};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -60,27 +61,33 @@ async fn batches_that_a_leader_keeps_back_wait_until_another_leads() {
     stage.nobody_is_convicted();
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_restarted_collector_goes_on_when_a_leader_orders_more_batches_than_it_has_sent_again() {
-    const KEPT: usize = 6;
-    let mut stage = Stage::set("majority").await;
+/// Batches with their certificates, by sequence number.
+type Kept = BTreeMap<u64, (Envelope, Vec<u8>)>;
+
+/// A collector takes 20 events, and is killed while the leader keeps some of its batches.
+fn keep_batches(stage: &Stage) -> Kept {
     let (network, settings) = (&stage.network, "\n[batch]\nmax_events = 1\nwindow = 8\n");
     network.configure_collector(1, |text| text + settings);
     network.configure_synthetic(1, 0.0, 20);
     let collector = CollectorProcess::synthetic(network, 1);
-    let mut kept = BTreeMap::new();
+    let mut kept = Kept::new();
     wait_until("the leader keeps batches", PATIENCE, || {
         for forwarded in stage.liar.take_forwarded() {
             if let Envelope::Batch(batch) = &forwarded.0 {
                 kept.insert(batch.header.sequence, forwarded);
             }
         }
-        (kept.len() >= KEPT).then_some(())
+        (kept.len() >= 6).then_some(())
     });
     collector.kill();
+    kept
+}
+
+/// The collector starts again, and takes 5 more events. The leader then orders the kept batches and goes. The collector must finish.
+async fn order_after_restart(stage: &mut Stage, kept: Kept) {
+    let network = &stage.network;
     let streams = || network.collector_log(1).matches("submitting").count();
     let before = streams();
-
     network.configure_collector(1, |text| text.replace("window = 8", "window = 1"));
     network.configure_synthetic(1, 0.0, 5);
     let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
@@ -102,6 +109,50 @@ async fn a_restarted_collector_goes_on_when_a_leader_orders_more_batches_than_it
     });
     assert!(ended.success(), "{}", stage.network.collector_log(1));
     stage.nobody_is_convicted();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restarted_collector_goes_on_when_a_leader_orders_more_batches_than_it_has_sent_again() {
+    let mut stage = Stage::set("majority").await;
+    let kept = keep_batches(&stage);
+    order_after_restart(&mut stage, kept).await;
+}
+
+/// Gives up all signed batches in the collector's spool, as the collector does when a component's grace has ended.
+/// Returns the number of events in the spool.
+fn give_up_batches(stage: &Stage) -> u64 {
+    let owner = Owner {
+        network: stage.members.digest(),
+        sender: stage.collectors[0].identity.certificate().member().clone(),
+    };
+    let directory = Directory::lock(&stage.network.collector_home(1).join("spool")).unwrap();
+    let mut spool = Spool::open(directory, &owner).unwrap().ok().unwrap();
+    let reopening = Reopening {
+        head: &SenderHead::default(),
+        component: None,
+        forgets_before: None,
+        above: 0,
+    };
+    spool
+        .reopen(&reopening, |_| true, |_, _| event("web", "start"))
+        .unwrap();
+    spool.unfinal()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_event_comes_twice_when_a_leader_orders_batches_that_were_given_up() {
+    let mut stage = Stage::set("majority").await;
+    let kept = keep_batches(&stage);
+    let spooled = give_up_batches(&stage);
+    order_after_restart(&mut stage, kept).await;
+    let events = stage.network.events(HONEST[0]);
+    let of_containers = events.iter().filter(|event| event["type"] == "container");
+    let log = stage.network.collector_log(1);
+    assert_eq!(of_containers.count() as u64, spooled + 5, "{log}");
+    assert!(
+        log.contains("recorded anew") && !log.contains("older copy"),
+        "{log}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,8 +1,9 @@
 //! A peer moves to another address, and the other programs find it there.
 
 use super::{other, proposed, status};
-use e2l_ledger::{Approval, GenesisFile, Role};
-use e2l_tests::{Members, Network, PATIENCE, event, free_addresses, record, wait_until};
+use e2l_ledger::proof::ConfigChange;
+use e2l_ledger::{Approval, Canonical, GenesisFile, Role};
+use e2l_tests::{Members, Network, PATIENCE, event, eventually, free_addresses, record, wait_until};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
@@ -48,6 +49,42 @@ fn collectors_and_commands_find_peers_that_have_moved() {
     collect(&network, 1);
     network.configure_collector(2, |text| format!("contacts = [\"{}\"]\n{text}", addresses[0]));
     collect(&network, 2);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_collector_saves_changes_without_their_proofs() {
+    let mut network = Network::start(1);
+    let addresses = free_addresses();
+    collect(&network, 1);
+    move_peer(&mut network, "user", &addresses[0]);
+    move_peer(&mut network, "provider", &addresses[1]);
+    let members = Members::of(&network).unwrap();
+    let reader = members.identity("developer", Role::Client, "client").unwrap();
+    let client = members.only(&reader, "developer").unwrap();
+    let both = eventually("both moves are proven", PATIENCE, || async {
+        let proofs = client.config_changes(0).await?.changes;
+        anyhow::ensure!(proofs.len() == 2, "{} are", proofs.len());
+        Ok(Vec::from_iter(proofs.into_iter().map(Vec::from)))
+    });
+    let proofs: Vec<Vec<u8>> = both.await.unwrap();
+    // From here on, only saved changes lead the collector to a peer. It starts with the file of the release before.
+    network.stop_peer("developer");
+    let spool = network.collector_home(1).join("spool");
+    let (former, file) = (spool.join("configuration-1"), spool.join("configuration-2"));
+    std::fs::write(&former, borsh::to_vec(&proofs).unwrap()).unwrap();
+    collect(&network, 1);
+    assert!(!former.exists());
+    collect(&network, 1);
+
+    let mut saved = std::fs::read(&file).unwrap();
+    let header = ConfigChange::decode(&proofs[0]).unwrap().finality.header.encode();
+    assert!(!saved.windows(header.len()).any(|bytes| bytes == header));
+
+    saved[40] ^= 1;
+    std::fs::write(&file, saved).unwrap();
+    network.start_peer("developer");
+    collect(&network, 1);
+    assert!(network.collector_log(1).contains("saved changes cannot be used"));
 }
 
 #[test]
