@@ -294,7 +294,7 @@ fn limits_are_those_of_the_configuration() {
             OutOfFuel,
         ];
         assert_eq!(codes, expected);
-        assert!(block.results.iter().all(|result| result.fuel <= 2 * 1_000_000));
+        assert!(block.results.iter().all(|result| result.fuel <= 1_000_000));
     });
 }
 

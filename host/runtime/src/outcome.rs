@@ -31,18 +31,11 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// Fuel used. For a call that was repeated in a fresh instance, it is the sum of both runs.
+    /// Fuel used.
     pub fn fuel(&self) -> u64 {
         match self {
             Self::Accepted { fuel, .. } | Self::Rejected { fuel, .. } | Self::Failed { fuel, .. } => *fuel,
         }
-    }
-
-    pub(crate) fn plus_fuel(mut self, more: u64) -> Self {
-        let (Self::Accepted { fuel, .. } | Self::Rejected { fuel, .. } | Self::Failed { fuel, .. }) =
-            &mut self;
-        *fuel = fuel.saturating_add(more);
-        self
     }
 }
 

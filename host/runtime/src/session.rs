@@ -199,9 +199,7 @@ impl<S: HostState> Session<S> {
         let (outcome, state) = settled(self.attempt(kind, state, context, function, argument)?);
         if had_neighbour && !matches!(outcome, Outcome::Accepted { .. }) {
             self.live = None;
-            let (second, state) = settled(self.attempt(kind, state, context, function, argument)?);
-            // The sender's quota pays for both runs. Auditors compute that quota from the fuel in the results.
-            return Ok((second.plus_fuel(outcome.fuel()), state));
+            return Ok(settled(self.attempt(kind, state, context, function, argument)?));
         }
         Ok((outcome, state))
     }

@@ -27,19 +27,10 @@ fn assert_fails(outcome: &Outcome, expected: Failure, word: &str, call: &str) {
         Outcome::Failed { kind, detail, fuel } => {
             assert_eq!(*kind, expected, "{call}: {detail}");
             assert!(detail.contains(word), "{call}: {detail}");
-            assert!((1..=2 * LIMITS.fuel).contains(fuel), "{call}: {fuel}");
+            assert!((1..=LIMITS.fuel).contains(fuel), "{call}: {fuel}");
         }
         other => panic!("{call}: {other:?}"),
     }
-}
-
-/// A call that ran twice ends as it does alone, and has the fuel of its first run on top.
-fn assert_repeated(mut repeated: Outcome, alone: &Outcome) {
-    let (Outcome::Accepted { fuel, .. } | Outcome::Rejected { fuel, .. } | Outcome::Failed { fuel, .. }) =
-        &mut repeated;
-    let first_run = std::mem::replace(fuel, alone.fuel()) - alone.fuel();
-    assert!((1..=LIMITS.fuel).contains(&first_run), "{first_run}: {alone:?}");
-    assert_eq!(repeated, *alone);
 }
 
 #[test]
@@ -63,7 +54,7 @@ fn each_failure_has_its_kind_leaves_nothing_behind_and_harms_no_neighbour() {
 }
 
 #[test]
-fn the_outcome_is_the_same_in_another_engine_and_after_other_calls() {
+fn outcome_and_fuel_are_the_same_in_another_engine_and_after_other_calls() {
     deep(|| {
         let runtime = Runtime::new().unwrap();
         let elsewhere = runtime.admit(component(), &StaticLimits::default()).unwrap();
@@ -74,7 +65,7 @@ fn the_outcome_is_the_same_in_another_engine_and_after_other_calls() {
             let mut fresh = Block::new(&elsewhere, LIMITS);
             assert_eq!(fresh.invoke(function, argument), alone, "{function} elsewhere");
             assert_eq!(fresh.invoke(function, argument), alone, "{function} again");
-            assert_repeated(used.invoke(function, argument), &alone);
+            assert_eq!(used.invoke(function, argument), alone, "{function} after others");
             used.invoke("taint", "");
         }
     });
@@ -183,7 +174,7 @@ fn what_a_neighbour_left_in_memory_rejects_no_transaction() {
             let alone = Block::hostile().invoke("touchy", manner);
             let mut block = Block::hostile();
             assert!(matches!(block.invoke("taint", ""), Outcome::Accepted { .. }));
-            assert_repeated(block.invoke("touchy", manner), &alone);
+            assert_eq!(block.invoke("touchy", manner), alone, "{manner}");
             assert_eq!(
                 block.state.resets, 1,
                 "{manner}: the first attempt's writes are dropped"

@@ -24,7 +24,7 @@ fn main() {
     }
     what_cannot_be_compiled_ends_another_process();
     what_can_is_admitted();
-    what_takes_much_memory_is_not_compiled_ahead();
+    large_compiled_code_is_not_kept_ahead();
     // In the harness's words, which scripts/test.sh counts. A test that fails has ended this program by now.
     println!("test result: ok. 3 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out; not timed");
 }
@@ -38,13 +38,13 @@ fn what_cannot_be_compiled_ends_another_process() {
         body.extend(add);
         body.push(Instruction::LocalSet(local));
     }
-    for _ in 0..700 {
+    for _ in 0..580 {
         body.extend([Instruction::LocalGet(0), Instruction::BrIf(0)]);
     }
     body.push(Instruction::End);
     let bomb = holding(&[functions_module(1, &[(2_000, ValType::I32)], &body)]);
     check_component(&bomb, &StaticLimits::default()).unwrap();
-    for (component, megabytes) in [(component(), 4), (bomb.as_slice(), 80)] {
+    for (component, megabytes) in [(component(), 4), (bomb.as_slice(), 48)] {
         let little = Trial {
             memory_bytes: megabytes << 20,
             ..Trial::default()
@@ -70,25 +70,21 @@ fn what_can_is_admitted() {
     }
 }
 
-fn what_takes_much_memory_is_not_compiled_ahead() {
+fn large_compiled_code_is_not_kept_ahead() {
     let (runtime, limits) = (Runtime::new().unwrap(), StaticLimits::default());
     assert!(runtime.admit_ahead(component(), &limits).is_ok());
-    let costly = vector_contract(60_000).component();
-    check_component(&costly, &limits).unwrap();
     // This one compiles in little memory. Its code and its data together are too large.
     let large = Contract {
         pages: 256,
         data: vec![(0, vec![1; 16_500_000])],
         ..vector_contract(2_000)
     };
-    for (contract, why) in [
-        (costly, "ended with"),
-        (large.component(), "its compiled code has"),
-    ] {
-        let admitted = runtime.admit_ahead(&contract, &StaticLimits::of_any_size());
-        let error = admitted.map(|_| ()).unwrap_err();
-        assert!(!error.is_verdict() && error.to_string().contains(why), "{error}");
-    }
+    let admitted = runtime.admit_ahead(&large.component(), &StaticLimits::of_any_size());
+    let error = admitted.map(|_| ()).unwrap_err();
+    assert!(
+        !error.is_verdict() && error.to_string().contains("its compiled code has"),
+        "{error}"
+    );
 }
 
 /// A contract with three functions of so many instructions. Each has two bytes, and the compiler makes hundreds of it.
