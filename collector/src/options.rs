@@ -142,8 +142,8 @@ const GATHER_MS: u64 = 150;
 const GATHER_READ: Duration = Duration::from_millis(50);
 /// Largest `gather_ms`.
 const MAX_GATHER_MS: u64 = 10_000;
-/// A leader can keep back about 17 windows of batches. Each that it orders after it was given up costs the collector an incarnation,
-/// and the ledger accepts a jump of at most 1,024 incarnations.
+/// Largest `window`. A leader can withhold about 17 windows of batches, and order them after the collector has given them up.
+/// Each such batch forces a new incarnation. The ledger accepts a jump of at most 1,024 incarnations.
 const MAX_WINDOW: usize = 32;
 
 impl BatchOptions {

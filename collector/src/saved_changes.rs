@@ -27,7 +27,7 @@ impl SavedChanges {
         let (path, former) = (spool.join(FILE), spool.join(FORMER_FILE));
         warn_if_unusable(&path, read(&path, anchor));
         let count = anchor.count();
-        // What only the former file has is written with the next update.
+        // Count first, so that the next update copies the changes from the former file to the new one.
         warn_if_unusable(&former, read_former(&former, anchor));
         Self { path, count }
     }

@@ -306,8 +306,8 @@ fn a_batch_holds_what_one_component_has_recorded() {
     );
 }
 
-/// Gives up three batches, of which a leader then orders two, one by one. `failed` calls of the first one fail. The collector restarts
-/// each time. Returns the events that it sends after each.
+/// The collector gives up three batches. A leader then orders the first batch, and later the second. The collector restarts after each.
+/// `failed` is the number of calls that fail in the first batch. Returns the events that the collector sends after each restart.
 fn sent_after_late_batches(failed: u64) -> [String; 2] {
     let collector = Collector::new();
     let mut spool = collector.begin();

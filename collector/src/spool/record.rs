@@ -65,7 +65,7 @@ pub enum Record {
     },
     /// What containers may use, as the events so far say. Follows what they say besides. Since format 6.
     Limits(Limits),
-    /// Follows the events that were recorded anew: the batches that held them before. Since format 7.
+    /// The batches that the collector gave up before this incarnation. Since format 7.
     GivenUp(Vec<GivenUp>),
 }
 
@@ -74,7 +74,7 @@ pub enum Record {
 pub struct GivenUp {
     /// Digest of its header.
     pub digest: Digest,
-    /// How many of this incarnation's first events it holds, together with the batches before it.
+    /// If this batch reaches the ledger, this many events at the start of the spool are already recorded there.
     pub events: u64,
 }
 
