@@ -6,6 +6,7 @@ use e2l_runtime::{AdmissionError, Admitted, REQUIRED_STACK_BYTES, Runtime, Stati
 use parking_lot::{Condvar, Mutex};
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread;
 
@@ -18,6 +19,20 @@ struct Job {
     digest: Digest,
     bytes: Vec<u8>,
     done: SyncSender<Compiled>,
+    cancelled: Arc<AtomicBool>,
+}
+
+/// The claim on a job's result. Dropping it cancels the job's trial.
+struct Ticket {
+    digest: Digest,
+    compiled: Receiver<Compiled>,
+    cancelled: Arc<AtomicBool>,
+}
+
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        self.cancelled.store(true, Ordering::Relaxed);
+    }
 }
 
 /// What is to be compiled, in turn.
@@ -39,7 +54,7 @@ pub(crate) struct Ahead {
     queue: Arc<Queue>,
     has_thread: bool,
     /// Oldest first.
-    begun: VecDeque<(Digest, Receiver<Compiled>)>,
+    begun: VecDeque<Ticket>,
 }
 
 impl Ahead {
@@ -55,38 +70,44 @@ impl Ahead {
 
     /// Begins to compile a component that was checked. Never waits.
     pub(crate) fn begin(&mut self, digest: Digest, bytes: Vec<u8>) {
-        if self.begun.iter().any(|(begun, _)| *begun == digest) || !self.thread() {
+        if self.begun.iter().any(|ticket| ticket.digest == digest) || !self.thread() {
             return;
         }
         if self.begun.len() >= MOST
-            && let Some((oldest, _)) = self.begun.pop_front()
+            && let Some(oldest) = self.begun.pop_front()
         {
-            self.queue.withdraw(&oldest);
+            self.queue.withdraw(&oldest.digest);
         }
         let (done, compiled) = sync_channel(1);
-        self.begun.push_back((digest, compiled));
-        self.queue
-            .state
-            .lock()
-            .jobs
-            .push_back(Job { digest, bytes, done });
+        let cancelled = Arc::<AtomicBool>::default();
+        self.begun.push_back(Ticket {
+            digest,
+            compiled,
+            cancelled: Arc::clone(&cancelled),
+        });
+        self.queue.state.lock().jobs.push_back(Job {
+            digest,
+            bytes,
+            done,
+            cancelled,
+        });
         self.queue.changed.notify_one();
     }
 
-    /// What came of a component; if it is being compiled, once that is known. `None` if that has not begun.
+    /// The result for a component. Waits if it is being compiled. `None` if compiling has not begun.
     pub(crate) fn take(&mut self, digest: &Digest) -> Option<Compiled> {
-        let at = self.begun.iter().position(|(begun, _)| begun == digest)?;
-        let (_, compiled) = self.begun.remove(at)?;
+        let at = self.begun.iter().position(|ticket| ticket.digest == *digest)?;
+        let ticket = self.begun.remove(at)?;
         if self.queue.withdraw(digest) {
             return None;
         }
         // None came if this machine could not compile it then, or the compiler has crashed.
-        compiled.recv().ok()
+        ticket.compiled.recv().ok()
     }
 
-    /// Drops what came of a component, or is still to come.
+    /// Drops a component's result, and stops its trial.
     pub(crate) fn forget(&mut self, digest: &Digest) {
-        self.begun.retain(|(begun, _)| begun != digest);
+        self.begun.retain(|ticket| ticket.digest != *digest);
         self.queue.withdraw(digest);
     }
 
@@ -126,13 +147,13 @@ impl Queue {
 
     fn compile(&self, runtime: &Runtime) {
         while let Some(job) = self.next() {
-            match runtime.admit_ahead(&job.bytes, &StaticLimits::of_any_size()) {
+            match runtime.admit_ahead(&job.bytes, &StaticLimits::of_any_size(), &job.cancelled) {
+                _ if job.cancelled.load(Ordering::Relaxed) => {}
                 // It may never be approved, and is compiled then if it is.
                 Err(error) if !error.is_verdict() => tracing::warn!(
                     digest = %job.digest, %error,
                     "a proposed component is not compiled ahead: do not approve it before you know why"
                 ),
-                // Nobody waits for it any more only when it was forgotten.
                 compiled => drop(job.done.send(compiled)),
             }
         }

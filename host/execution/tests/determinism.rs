@@ -192,10 +192,11 @@ fn hostile_calls_end_alike_on_an_idle_and_on_a_loaded_host() {
         let mut fuels = BTreeMap::new();
         for ((call, code), seen) in kinds.iter().zip(&seen) {
             assert_eq!(seen.times, times);
-            // What ends a call ends it each time at the same place. What is accepted may depend on the calls before.
+            // A call that is not accepted ends for the same reason each time. Its charge depends on whether it ran twice.
+            let reasons = BTreeSet::from_iter(seen.ends.iter().map(|(_, reason)| reason));
             let name = format!("{} {}", call.function, String::from_utf8_lossy(&call.argument));
             assert!(
-                *code == ValidationCode::Valid || seen.ends.len() == 1,
+                *code == ValidationCode::Valid || reasons.len() == 1,
                 "{name}: {:?}",
                 seen.ends
             );

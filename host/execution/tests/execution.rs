@@ -294,7 +294,8 @@ fn limits_are_those_of_the_configuration() {
             OutOfFuel,
         ];
         assert_eq!(codes, expected);
-        assert!(block.results.iter().all(|result| result.fuel <= 1_000_000));
+        // The last call has run twice.
+        assert_eq!(block.results.last().unwrap().fuel, 2 * 1_000_000);
     });
 }
 

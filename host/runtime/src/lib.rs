@@ -20,6 +20,7 @@ mod host_state;
 mod limiter;
 mod limits;
 mod linked;
+mod merges;
 mod no_state;
 mod outcome;
 mod profile;

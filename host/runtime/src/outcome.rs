@@ -7,7 +7,7 @@ pub enum Outcome {
     Accepted {
         /// What it returned.
         output: Vec<u8>,
-        /// Fuel used.
+        /// See [`Outcome::fuel`].
         fuel: u64,
     },
     /// The contract refused; its writes are dropped.
@@ -16,14 +16,14 @@ pub enum Outcome {
         kind: RejectionKind,
         /// Why.
         message: String,
-        /// Fuel used.
+        /// See [`Outcome::fuel`].
         fuel: u64,
     },
     /// The contract failed; its writes are dropped.
     Failed {
         /// How.
         kind: Failure,
-        /// Fuel used.
+        /// See [`Outcome::fuel`].
         fuel: u64,
         /// One sentence.
         detail: String,
@@ -31,11 +31,18 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// Fuel used.
+    /// Fuel that the sender is charged. It can exceed the call's limit: see [`crate::Session`].
     pub fn fuel(&self) -> u64 {
         match self {
             Self::Accepted { fuel, .. } | Self::Rejected { fuel, .. } | Self::Failed { fuel, .. } => *fuel,
         }
+    }
+
+    pub(crate) fn plus_fuel(mut self, more: u64) -> Self {
+        let (Self::Accepted { fuel, .. } | Self::Rejected { fuel, .. } | Self::Failed { fuel, .. }) =
+            &mut self;
+        *fuel = fuel.saturating_add(more);
+        self
     }
 }
 

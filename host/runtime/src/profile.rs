@@ -13,13 +13,17 @@ const MAX_WASM_STACK: usize = 16 << 20;
 pub const REQUIRED_STACK_BYTES: usize = MAX_WASM_STACK + (8 << 20);
 
 /// Version of the rules for admitting components and executing blocks. Raise it with every change that can alter a result or the state.
-const ADMISSION: u32 = 11;
+const ADMISSION: u32 = 12;
 
 /// Fuel per byte that a host call copies, and per host call: a byte copied and hashed costs about as much as
 /// an instruction, a call some hundreds.
 pub(crate) const FUEL_PER_BYTE: u64 = 1;
 /// See [`FUEL_PER_BYTE`].
 pub(crate) const FUEL_PER_HOST_CALL: u64 = 500;
+
+/// Memory that an instance gets for free, bytes. Each further byte costs [`FUEL_PER_BYTE`] once, because the system has to map
+/// and clear it. Rust's contracts start with about 1 MiB.
+pub(crate) const FREE_MEMORY_BYTES: usize = 2 << 20;
 
 /// Code is compiled for the plainest processor of the architecture: frames, and with them the depth at which a
 /// recursion ends, must not depend on what this machine's processor can do besides. `None` where wasmtime has no
@@ -40,7 +44,7 @@ const TARGET: Option<&str> = if cfg!(all(
     None
 };
 
-/// What executes chaincode. Peers agree on it; see DESIGN section 3.
+/// What executes chaincode. The actors agree on it, and it is part of the network's configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EngineDescription {
     /// Name and version of the engine.

@@ -8,6 +8,7 @@ use crate::limits::{CallLimits, StaticLimits};
 use crate::profile::config;
 use crate::session::Session;
 use crate::trial::Trial;
+use std::sync::atomic::AtomicBool;
 use wasmtime::Engine;
 use wasmtime::component::Component;
 
@@ -58,13 +59,18 @@ impl Runtime {
     }
 
     /// As [`Self::admit_on_trial`], for a peer that keeps the result until the actors have voted. Compiling may take 256 MiB, and the result
-    /// 16 MiB.
+    /// 16 MiB. Setting `cancelled` ends the trial.
     ///
     /// # Errors
     /// As [`Self::admit`]. A component that takes more is an error but no verdict: once it is approved, [`Self::admit`] compiles it.
-    pub fn admit_ahead(&self, component: &[u8], limits: &StaticLimits) -> Result<Admitted, AdmissionError> {
+    pub fn admit_ahead(
+        &self,
+        component: &[u8],
+        limits: &StaticLimits,
+        cancelled: &AtomicBool,
+    ) -> Result<Admitted, AdmissionError> {
         const MOST: usize = 16 << 20;
-        Trial::AHEAD.compile(component)?;
+        Trial::AHEAD.compile_unless(component, cancelled)?;
         let admitted = self.admit(component, limits)?;
         match admitted.compiled_bytes() {
             ..=MOST => Ok(admitted),

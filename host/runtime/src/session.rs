@@ -1,10 +1,4 @@
 //! A block's calls to one chaincode.
-//!
-//! All run in one instance, for an instance costs more than a call. After a failure the instance is dead and
-//! the next call gets a fresh one. A call that fails or is rejected in an instance that has served another one
-//! before is repeated once in a fresh instance, and that outcome counts: what a neighbour left in memory must not
-//! reject a transaction. What a contract keeps in memory between calls is otherwise its own affair, the same on
-//! every peer.
 
 use crate::access::Access;
 use crate::admitted::Admitted;
@@ -15,21 +9,35 @@ use crate::host_state::{CallContext, HostState};
 use crate::limits::CallLimits;
 use crate::linked::Linked;
 use crate::outcome::{Failure, Outcome, RejectionKind};
+use crate::profile::{FREE_MEMORY_BYTES, FUEL_PER_BYTE};
 use wasmtime::{Engine, Error, Store, Trap};
 
 /// One instance and what belongs to it; `C` are its exports.
 struct Live<S: HostState, C = Contract> {
     store: Store<HostData<S>>,
     contract: C,
-    used: bool,
+    /// Bytes of the instance's memory that are free, or that a call has been charged for.
+    paid_memory: usize,
 }
 
 /// Runs calls, one after the other.
+///
+/// Consecutive calls of one actor share an instance, because an instance costs more than a call. Another actor's call gets a
+/// fresh one, and so does the call after a failure. If a call is not accepted in a shared instance, it runs once more in a fresh
+/// one, and that outcome counts. So what an earlier call has left in memory rejects no transaction.
+///
+/// A call is charged for all the work that it causes:
+/// - for both runs, if it runs twice;
+/// - the whole fuel limit for a run that fails;
+/// - for any other run, its fuel and the instance's memory beyond 2 MiB that no earlier call has paid for. The memory does not
+///   count towards the limit.
 pub struct Session<S: HostState> {
     engine: Engine,
     linked: Linked<S>,
     limits: CallLimits,
     live: Option<Live<S>>,
+    /// The actor whose calls `live` has served.
+    actor: String,
 }
 
 #[derive(Clone, Copy)]
@@ -58,6 +66,7 @@ impl<S: HostState> Session<S> {
             linked,
             limits,
             live: None,
+            actor: String::new(),
         })
     }
 
@@ -136,7 +145,7 @@ impl<S: HostState> Session<S> {
             Ok(mut live) => live.perform(state, (0, access), |store, contract| {
                 contract.call_migrate(store, context, from)
             })?,
-            Err(failed) => (never_started(failed), state),
+            Err((kind, detail)) => (failed(kind, detail, &self.limits), state),
         };
         Ok(settled(ended))
     }
@@ -166,7 +175,7 @@ impl<S: HostState> Session<S> {
                     Vec::new()
                 }))
             })?,
-            Err(failed) => (never_started(failed), state),
+            Err((kind, detail)) => (failed(kind, detail, &self.limits), state),
         };
         let (outcome, state) = settled(ended);
         let prepared = prepared && matches!(outcome, Outcome::Accepted { .. });
@@ -195,13 +204,18 @@ impl<S: HostState> Session<S> {
         function: &str,
         argument: &[u8],
     ) -> Result<(Outcome, S), RuntimeError> {
-        let had_neighbour = self.live.as_ref().is_some_and(|live| live.used);
-        let (outcome, state) = settled(self.attempt(kind, state, context, function, argument)?);
-        if had_neighbour && !matches!(outcome, Outcome::Accepted { .. }) {
+        if self.actor != context.actor {
             self.live = None;
-            return Ok(settled(self.attempt(kind, state, context, function, argument)?));
+            self.actor.clone_from(&context.actor);
         }
-        Ok((outcome, state))
+        let is_shared = self.live.is_some();
+        let (first, state) = settled(self.attempt(kind, state, context, function, argument)?);
+        if !is_shared || matches!(first, Outcome::Accepted { .. }) {
+            return Ok((first, state));
+        }
+        self.live = None;
+        let (second, state) = settled(self.attempt(kind, state, context, function, argument)?);
+        Ok((second.plus_fuel(first.fuel()), state))
     }
 
     /// One attempt in the living instance, or in a fresh one where there is none.
@@ -216,7 +230,7 @@ impl<S: HostState> Session<S> {
         if self.live.is_none() {
             match self.instantiate(|store| self.linked.contract.instantiate(store))? {
                 Ok(live) => self.live = Some(live),
-                Err(failed) => return Ok((never_started(failed), state)),
+                Err((kind, detail)) => return Ok((failed(kind, detail, &self.limits), state)),
             }
         }
         // In its place: it is large to move at every call.
@@ -250,7 +264,7 @@ impl<S: HostState> Session<S> {
             Ok(contract) => Ok(Ok(Live {
                 store,
                 contract,
-                used: false,
+                paid_memory: FREE_MEMORY_BYTES,
             })),
             Err(error) => match failure(&error) {
                 Some(failed) => Ok(Err(failed)),
@@ -274,14 +288,20 @@ impl<S: HostState, C> Live<S, C> {
         self.store.set_fuel(limits.fuel).map_err(engine)?;
         self.store.data_mut().begin(state, argument_len, access);
         let ended = ended(call(&mut self.store, &self.contract))?;
-        self.used = true;
         let left = self.store.get_fuel().map_err(engine)?;
         let data = self.store.data_mut();
         let fuel = limits.fuel.saturating_sub(left).saturating_add(data.host_fuel);
         let Some(state) = data.state.take() else {
             return Err(RuntimeError::Engine("the call's state is gone".to_owned()));
         };
-        Ok((judge(ended, fuel, &limits), state))
+        let new_memory = data.memory.saturating_sub(self.paid_memory);
+        self.paid_memory += new_memory;
+        let outcome = match judge(ended, fuel, &limits) {
+            // How much memory a run has at a stack overflow can differ between builds of the host.
+            failed @ Outcome::Failed { .. } => failed,
+            ended => ended.plus_fuel(FUEL_PER_BYTE * new_memory as u64),
+        };
+        Ok((outcome, state))
     }
 }
 
@@ -293,38 +313,27 @@ fn settled<S: HostState>((outcome, mut state): (Outcome, S)) -> (Outcome, S) {
     (outcome, state)
 }
 
-fn never_started((kind, detail): (Failure, String)) -> Outcome {
+/// A failed run is charged the whole limit. The engine's own count is not exact after a trap, and the next call needs a new instance.
+fn failed(kind: Failure, detail: String, limits: &CallLimits) -> Outcome {
     Outcome::Failed {
         kind,
-        fuel: 0,
+        fuel: limits.fuel,
         detail,
     }
 }
 
 /// Applies the limits that are on the call as a whole.
 fn judge(ended: Ended, fuel: u64, limits: &CallLimits) -> Outcome {
-    let failed = |kind, detail| Outcome::Failed {
-        kind,
-        // Contract and host count apart, so both together can be over.
-        fuel: fuel.min(limits.fuel),
-        detail,
-    };
     match ended {
-        Ended::Stopped(Failure::StackOverflow, detail) => Outcome::Failed {
-            kind: Failure::StackOverflow,
-            // How deep it came depends on the frames of this build of the host, a little.
-            fuel: limits.fuel,
-            detail,
-        },
-        Ended::Stopped(kind, detail) => failed(kind, detail),
+        Ended::Stopped(kind, detail) => failed(kind, detail, limits),
         Ended::Done(_) if fuel > limits.fuel => {
             let detail = "the call and its host calls together used up the call's fuel";
-            failed(Failure::OutOfFuel, detail.to_owned())
+            failed(Failure::OutOfFuel, detail.to_owned(), limits)
         }
         Ended::Done(Ok(output)) if output.len() > limits.output_bytes => {
             let (found, limit) = (output.len(), limits.output_bytes);
             let detail = format!("{found} bytes returned, at most {limit} are allowed");
-            failed(Failure::OutputTooLarge, detail)
+            failed(Failure::OutputTooLarge, detail, limits)
         }
         Ended::Done(Ok(output)) => Outcome::Accepted { output, fuel },
         Ended::Done(Err(rejection)) => {

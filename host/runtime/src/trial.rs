@@ -9,13 +9,20 @@ use crate::admission::AdmissionError;
 use crate::limits::StaticLimits;
 use crate::profile::REQUIRED_STACK_BYTES;
 use crate::runtime::Runtime;
+use nix::sys::prctl::set_pdeathsig;
 use nix::sys::resource::{Resource, setrlimit};
+use nix::sys::signal::Signal;
 use std::io::{Read, Write};
-use std::process::{Command, Stdio, exit};
+use std::process::{Child, Command, Stdio, exit};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
 
 /// First argument of a process that compiles on trial; its bounds follow.
 const ARGUMENT: &str = "--compile-on-trial";
+
+/// How often a running trial checks whether it was cancelled.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Whether this program can be started as such a process.
 static SERVES: AtomicBool = AtomicBool::new(false);
@@ -34,7 +41,7 @@ impl Default for Trial {
     fn default() -> Self {
         Self {
             memory_bytes: 1 << 30,
-            cpu_seconds: 120,
+            cpu_seconds: 60,
         }
     }
 }
@@ -43,15 +50,23 @@ impl Trial {
     /// For a peer that compiles a proposed component before it is approved. The peer takes about as much memory as the trial did.
     pub(crate) const AHEAD: Self = Self {
         memory_bytes: 256 << 20,
-        cpu_seconds: 120,
+        cpu_seconds: 30,
     };
 
-    /// Has another process compile a component. That it is refused is no failure of the trial. Programs that do not begin with
-    /// [`serve_trials`] have none, and compile it themselves.
+    /// Has another process compile a component. The trial also succeeds if that process refuses the component. In a program that
+    /// does not begin with [`serve_trials`], this does nothing.
     ///
     /// # Errors
     /// It cannot be compiled on this machine, or not within these bounds.
     pub fn compile(&self, component: &[u8]) -> Result<(), AdmissionError> {
+        self.compile_unless(component, &AtomicBool::new(false))
+    }
+
+    /// As [`Self::compile`], but kills the process when `cancelled` is set.
+    ///
+    /// # Errors
+    /// As [`Self::compile`]; or it was cancelled.
+    pub fn compile_unless(&self, component: &[u8], cancelled: &AtomicBool) -> Result<(), AdmissionError> {
         if !SERVES.load(Ordering::Relaxed) {
             return Ok(());
         }
@@ -72,13 +87,20 @@ impl Trial {
             .map_err(cannot)?;
         // A process that ends before it has read everything says why by how it ends.
         let _ = child.stdin.take().map(|mut input| input.write_all(component));
-        let ended = child.wait_with_output().map_err(cannot)?;
-        if ended.status.success() {
+        let errors = errors_until_end(&mut child, cancelled);
+        if errors.is_err() {
+            let _ = child.kill();
+        }
+        let status = child.wait().map_err(cannot)?;
+        if status.success() {
             return Ok(());
         }
-        let said = String::from_utf8_lossy(&ended.stderr);
-        let said = said.lines().next().unwrap_or_default();
-        Err(failed(format!("ended with {}: {said}", ended.status)))
+        let errors = errors.map_err(cannot)?;
+        let errors = String::from_utf8_lossy(&errors);
+        // The kernel kills a process without a word when its processor time is used up.
+        let hint = format!("it may take {} s of processor time", self.cpu_seconds);
+        let why = errors.lines().next().unwrap_or(&hint);
+        Err(failed(format!("ended with {status}: {why}")))
     }
 
     /// Bounds this process.
@@ -97,8 +119,25 @@ impl Trial {
     }
 }
 
-/// Lets this program's processes compile on trial: `main` begins with it. A process that was started to do so does it here,
-/// and ends.
+/// Reads a child's standard error until the child ends. Kills the child when `cancelled` is set.
+fn errors_until_end(child: &mut Child, cancelled: &AtomicBool) -> std::io::Result<Vec<u8>> {
+    let (sender, receiver) = channel();
+    let mut errors = child.stderr.take().ok_or(std::io::ErrorKind::BrokenPipe)?;
+    std::thread::Builder::new().spawn(move || {
+        let mut text = Vec::new();
+        let _ = sender.send(errors.read_to_end(&mut text).map(|_| text));
+    })?;
+    loop {
+        match receiver.recv_timeout(CHECK_INTERVAL) {
+            Ok(text) => return text,
+            Err(RecvTimeoutError::Timeout) if cancelled.load(Ordering::Relaxed) => child.kill()?,
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => return Err(std::io::ErrorKind::BrokenPipe.into()),
+        }
+    }
+}
+
+/// Enables trials in this program. Call it first in `main`. In a process that was started for a trial, it compiles and then exits.
 pub fn serve_trials() {
     let mut arguments = std::env::args_os().skip(1);
     if arguments.next().is_none_or(|first| first != ARGUMENT) {
@@ -120,10 +159,11 @@ pub fn serve_trials() {
     exit(0);
 }
 
-/// Compiles what comes on standard input.
+/// Compiles what comes on standard input. The process is killed if its parent ends first.
 fn serve(trial: Trial) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
     trial.bound_this_process().map_err(|error| text(&error))?;
+    set_pdeathsig(Signal::SIGKILL).map_err(|error| text(&error))?;
     let mut component = Vec::new();
     let mut input = std::io::stdin().lock();
     input.read_to_end(&mut component).map_err(|error| text(&error))?;

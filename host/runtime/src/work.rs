@@ -2,10 +2,12 @@
 //!
 //! Where control can come from several places the compiler decides for every value which one holds there. So its time and
 //! memory grow with a function's branches times its values, and with the square of its branches: kilobytes can take hours.
-//! Other instructions have a weight, because some cost far more than others.
+//! Locals that change between branches cost more still: see [`crate::merges`]. Other instructions have a weight, because some
+//! cost far more than others.
 
 use crate::admission::features;
-use wasmparser::{FuncValidator, FunctionBody, Operator, OperatorsReader, WasmModuleResources};
+use crate::merges::Merges;
+use wasmparser::{FuncValidator, FunctionBody, ModuleArity, Operator, OperatorsReader, WasmModuleResources};
 
 // Measured with wasmtime 48, in units of about 100 ns (docs/decisions/0037-what-compiling-may-cost.md).
 /// What each branch costs by itself.
@@ -14,6 +16,10 @@ const BRANCH: u64 = 256;
 const VALUE: u64 = 16;
 /// The optimiser keeps results to use them again, or moves them out of loops. So this much weight counts as one more value.
 const WEIGHT_PER_VALUE: u64 = 16;
+/// One round of the search for constant block parameters looks at so many values in a unit.
+const VALUES_PER_UNIT: u64 = 4;
+/// The register allocator can scan all arguments of jumps once for each value. It scans so many in a unit.
+const ARGUMENTS_PER_UNIT: u64 = 64;
 /// Branches that the compiler makes of an instruction that uses a table: its elements are made when they are first used.
 const OF_TABLE: u64 = 8;
 /// Branches that the compiler makes of an instruction that grows, fills or copies memory: it checks the fuel first.
@@ -35,6 +41,7 @@ pub(crate) struct Work {
     /// The open blocks: whether each is a loop.
     open: Vec<bool>,
     loops: u64,
+    merges: Merges,
 }
 
 impl Work {
@@ -59,9 +66,10 @@ impl Work {
             let (operator, at) = operators.read_with_offset()?;
             function.op(at, &operator)?;
             work.note(&operator);
+            let (takes, gives) = arity(&operator, function);
+            work.merges.note(&operator, (takes, gives))?;
             if matches!(operator, Operator::Call { .. }) {
-                let arity = operator.operator_arity(&*function);
-                work.arguments += arity.map_or(0, |(arguments, _)| u64::from(arguments));
+                work.arguments += takes;
             }
             work.operands = work.operands.max(function.operand_stack_height().into());
         }
@@ -76,7 +84,16 @@ impl Work {
             .branches
             .saturating_mul(BRANCH + self.branches + VALUE * values);
         // The register allocator compares each value with the instructions that run while the value is needed.
-        of_branches.saturating_add(self.weight * values)
+        let of_instructions = self.weight * values;
+        let merges = &self.merges;
+        let of_rounds = merges
+            .rounds
+            .saturating_mul(self.branches.saturating_mul(self.locals + self.operands));
+        let of_jumps = merges.arguments.saturating_mul(merges.parameters + self.weight);
+        of_branches
+            .saturating_add(of_instructions)
+            .saturating_add(of_rounds / VALUES_PER_UNIT)
+            .saturating_add(of_jumps / ARGUMENTS_PER_UNIT)
     }
 
     fn note(&mut self, operator: &Operator<'_>) {
@@ -110,6 +127,19 @@ impl Work {
             _ => 0,
         };
     }
+}
+
+/// How many operands an instruction takes and gives. For one that opens a block, they are the block's parameters and results.
+fn arity(operator: &Operator<'_>, module: &impl ModuleArity) -> (u64, u64) {
+    let arity = match operator {
+        Operator::Block { blockty } | Operator::If { blockty } | Operator::Loop { blockty } => {
+            module.block_type_arity(*blockty)
+        }
+        // Its block is closed by now, and the validator panics if it is asked about the block of a function that has ended.
+        Operator::End => None,
+        other => other.operator_arity(module),
+    };
+    arity.map_or((0, 0), |(takes, gives)| (takes.into(), gives.into()))
 }
 
 /// What an instruction costs the compiler, by the first byte of its encoding. The measurements are in

@@ -108,7 +108,59 @@ fn among_locals(function: &mut Function, count: u32, instructions: &[Instruction
     }
 }
 
-const BOMBS: [Bomb; 24] = [
+/// Gives each of the first locals the value of the next one, and the last of them the value of the first.
+fn rotate(function: &mut Function, locals: u32) {
+    function.instructions().local_get(0);
+    for local in 1..locals {
+        function.instructions().local_get(local).local_set(local - 1);
+    }
+    function.instructions().local_set(locals - 1);
+}
+
+/// The search for constant block parameters needs a round for each local (finding 184).
+const SHIFTING_LOOP: Bomb = bomb("a loop that shifts 1,000 locals", 1_000, |f, n| {
+    f.instructions().loop_(BlockType::Empty).block(BlockType::Empty);
+    repeat(f, n, &[Instruction::LocalGet(0), Instruction::BrIf(0)]);
+    f.instructions().local_get(0).i32_load(PLACE).local_set(0);
+    rotate(f, 1_000);
+    f.instructions().end().local_get(0).br_if(0).end();
+});
+
+/// Each loop feeds the next one, so their rounds add up (finding 184).
+const SHIFTING_LOOPS: Bomb = bomb("loops in a row that shift 120 locals", 122, |f, n| {
+    f.instructions().local_get(0).i32_load(PLACE).local_set(121);
+    for _ in 0..n {
+        f.instructions().local_get(0);
+        for local in 1..=120 {
+            f.instructions().local_tee(local);
+        }
+        f.instructions().drop().loop_(BlockType::Empty);
+        for local in 1..=120 {
+            f.instructions().local_get(local + 1).local_set(local);
+        }
+        f.instructions().local_get(0).br_if(0).end();
+        f.instructions().local_get(1).local_set(121);
+    }
+});
+
+/// Each `end` gets a block parameter for each local (finding 188).
+const NESTED_BLOCKS: Bomb = bomb("nested blocks that shift 256 locals", 256, |f, n| {
+    use Instruction::{Block, BrIf, Call, End, LocalGet};
+    for local in 1..256 {
+        f.instructions()
+            .local_get(local - 1)
+            .i32_load(PLACE)
+            .local_set(local);
+    }
+    repeat(f, n, &[Block(BlockType::Empty), LocalGet(0), BrIf(0)]);
+    rotate(f, 256);
+    repeat(f, n, &[Call(0), End]);
+    for local in 1..256 {
+        f.instructions().local_get(0).local_get(local).i32_store(PLACE);
+    }
+});
+
+const BOMBS: [Bomb; 27] = [
     bomb("square roots", 2, |f, n| {
         f.instructions().local_get(0).local_get(0).f32_load(PLACE);
         repeat(f, n, &[Instruction::F32Sqrt]);
@@ -148,6 +200,9 @@ const BOMBS: [Bomb; 24] = [
                 .i32_store(PLACE);
         }
     }),
+    SHIFTING_LOOP,
+    SHIFTING_LOOPS,
+    NESTED_BLOCKS,
     bomb("back edges, 2,000 locals", 2_000, |f, n| back_edges(f, 2_000, n)),
     bomb("back edges, 200 locals", 200, |f, n| back_edges(f, 200, n)),
     bomb("back edges, 2 locals", 2, |f, n| back_edges(f, 2, n)),
@@ -346,6 +401,14 @@ fn what_would_take_gigabytes_is_refused() {
         matches!(refused, AdmissionError::Limit { what, .. } if what.contains("work for the compiler")),
         "{refused}"
     );
+}
+
+#[test]
+fn shifting_many_locals_between_many_branches_is_refused() {
+    for (bomb, size) in [(SHIFTING_LOOP, 360), (SHIFTING_LOOPS, 175), (NESTED_BLOCKS, 439)] {
+        let refused = check(&holding(&[module(&bomb, size, 1)])).expect_err(bomb.name);
+        assert!(refused.to_string().contains("work for the compiler"), "{refused}");
+    }
 }
 
 #[test]

@@ -32,6 +32,22 @@ fn the_plain_one_works() {
 }
 
 #[test]
+fn a_trap_of_the_processor_is_charged_the_whole_limit() {
+    use Instruction::{Drop, I32Const, I32DivU};
+    deep(|| {
+        let contract = Contract {
+            call: vec![I32Const(1), I32Const(0), I32DivU, Drop],
+            ..Contract::default()
+        };
+        let outcome = Block::new(&admit(&contract.component()), LIMITS).invoke("any", "");
+        assert_eq!(
+            (failure(&outcome), outcome.fuel()),
+            (Failure::Trapped, LIMITS.fuel)
+        );
+    });
+}
+
+#[test]
 fn one_that_never_starts_fails_every_call_and_no_peer() {
     deep(|| {
         let endless = [

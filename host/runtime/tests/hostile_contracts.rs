@@ -27,10 +27,19 @@ fn assert_fails(outcome: &Outcome, expected: Failure, word: &str, call: &str) {
         Outcome::Failed { kind, detail, fuel } => {
             assert_eq!(*kind, expected, "{call}: {detail}");
             assert!(detail.contains(word), "{call}: {detail}");
-            assert!((1..=LIMITS.fuel).contains(fuel), "{call}: {fuel}");
+            assert!([LIMITS.fuel, 2 * LIMITS.fuel].contains(fuel), "{call}: {fuel}");
         }
         other => panic!("{call}: {other:?}"),
     }
+}
+
+/// A call that ran twice ends as it does alone, and is charged for its first run too.
+fn assert_repeated(mut repeated: Outcome, alone: &Outcome) {
+    let (Outcome::Accepted { fuel, .. } | Outcome::Rejected { fuel, .. } | Outcome::Failed { fuel, .. }) =
+        &mut repeated;
+    let first_run = std::mem::replace(fuel, alone.fuel()) - alone.fuel();
+    assert!((1..=LIMITS.fuel).contains(&first_run), "{first_run}: {alone:?}");
+    assert_eq!(repeated, *alone);
 }
 
 #[test]
@@ -54,7 +63,7 @@ fn each_failure_has_its_kind_leaves_nothing_behind_and_harms_no_neighbour() {
 }
 
 #[test]
-fn outcome_and_fuel_are_the_same_in_another_engine_and_after_other_calls() {
+fn the_outcome_is_the_same_in_another_engine_and_after_other_calls() {
     deep(|| {
         let runtime = Runtime::new().unwrap();
         let elsewhere = runtime.admit(component(), &StaticLimits::default()).unwrap();
@@ -65,7 +74,7 @@ fn outcome_and_fuel_are_the_same_in_another_engine_and_after_other_calls() {
             let mut fresh = Block::new(&elsewhere, LIMITS);
             assert_eq!(fresh.invoke(function, argument), alone, "{function} elsewhere");
             assert_eq!(fresh.invoke(function, argument), alone, "{function} again");
-            assert_eq!(used.invoke(function, argument), alone, "{function} after others");
+            assert_repeated(used.invoke(function, argument), &alone);
             used.invoke("taint", "");
         }
     });
@@ -174,7 +183,7 @@ fn what_a_neighbour_left_in_memory_rejects_no_transaction() {
             let alone = Block::hostile().invoke("touchy", manner);
             let mut block = Block::hostile();
             assert!(matches!(block.invoke("taint", ""), Outcome::Accepted { .. }));
-            assert_eq!(block.invoke("touchy", manner), alone, "{manner}");
+            assert_repeated(block.invoke("touchy", manner), &alone);
             assert_eq!(
                 block.state.resets, 1,
                 "{manner}: the first attempt's writes are dropped"
@@ -187,6 +196,33 @@ fn what_a_neighbour_left_in_memory_rejects_no_transaction() {
         block.invoke("taint", "");
         assert_eq!(output(block.invoke("touchy", "say so")), "tainted");
         assert_eq!(output(block.invoke("touchy", "say so")), "tainted");
+    });
+}
+
+#[test]
+fn another_actors_call_changes_neither_the_result_nor_the_charge() {
+    deep(|| {
+        for manner in ["loop", "say so"] {
+            let mut block = Block::hostile();
+            block.context.actor = "mallory".into();
+            output(block.invoke("taint", ""));
+            block.context = context();
+            let alone = Block::hostile().invoke("touchy", manner);
+            assert_eq!(block.invoke("touchy", manner), alone, "{manner}");
+        }
+    });
+}
+
+#[test]
+fn new_memory_is_charged_once_and_does_not_count_towards_the_limit() {
+    deep(|| {
+        let fuel = 1_000_000;
+        let mut block = Block::new(admitted(), CallLimits { fuel, ..LIMITS });
+        let grown = block.invoke("grow", "400");
+        assert!(grown.fuel() > (400 << 16) - (2 << 20), "{grown:?}");
+        output(grown);
+        let next = block.invoke("count", "");
+        assert!(next.fuel() < fuel, "{next:?}");
     });
 }
 

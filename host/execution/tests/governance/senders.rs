@@ -191,3 +191,22 @@ fn a_key_has_a_holder_only_after_it_has_signed() {
         assert!(holder(&stage, &members.peer).is_some());
     });
 }
+
+#[test]
+fn both_runs_of_a_repeated_call_count_towards_the_quota() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let bytes_used = |calls| {
+            let mut stage = Stage::new(&members);
+            let batch = stage.orderer.batch(calls);
+            let key = StateKey::quota(batch.sender());
+            stage.block(vec![batch]);
+            // The record begins with the bytes used (docs/format/README.md).
+            u64::from_le_bytes(*stage.peers[0].state(&key).unwrap().first_chunk().unwrap())
+        };
+        let two_loops = 2 * Limits::default().fuel_per_call / 1000;
+        assert!(bytes_used(vec![hostile("loop", ""), count()]) < two_loops);
+        // After another call, the loop runs a second time in a fresh instance.
+        assert!(bytes_used(vec![count(), hostile("loop", "")]) >= two_loops);
+    });
+}

@@ -70,6 +70,8 @@ pub fn context() -> CallContext {
 pub struct Block {
     pub session: Session<MemoryState>,
     pub state: MemoryState,
+    /// The context of the next `invoke`.
+    pub context: CallContext,
 }
 
 impl Block {
@@ -78,6 +80,7 @@ impl Block {
         Self {
             session,
             state: MemoryState::default(),
+            context: context(),
         }
     }
 
@@ -89,7 +92,7 @@ impl Block {
     pub fn invoke(&mut self, function: &str, argument: impl AsRef<[u8]>) -> Outcome {
         let argument = argument.as_ref();
         let state = self.state.begin(argument);
-        let called = self.session.invoke(state, &context(), function, argument);
+        let called = self.session.invoke(state, &self.context, function, argument);
         self.end(called.unwrap())
     }
 
