@@ -366,3 +366,33 @@ fn a_reader_that_goes_away_is_no_error() {
     assert_eq!(output.status.code(), Some(0), "{}", err(&output));
     assert_eq!(err(&output), "");
 }
+
+#[test]
+fn certificates_come_from_the_authority_in_use_and_not_from_a_retired_one() {
+    let directory = tempfile::tempdir().unwrap();
+    let (root, home) = (directory.path(), "net/actors/provider");
+    let e2l = |line: &str| run(root, &Vec::from_iter(line.split(' ')));
+    let works = |line: &str| {
+        let output = e2l(line);
+        assert!(output.status.success(), "{line}: {}", err(&output));
+    };
+    let der = |file: &str| e2l_identity::read_certificate(&root.join(file)).unwrap();
+    works("network init net");
+    works(&format!("--network net cert authority --out {home}/ca-2"));
+    let (admin, new) = (format!("{home}/admin/admin.pem"), format!("{home}/ca-2/ca.pem"));
+    let renew = format!("--network net cert renew {admin}");
+    works(&format!("{renew} {new} --authority {home}/ca-2"));
+
+    works(&renew);
+    works("--network net cert issue --role client --name reader --out reader");
+    for file in [admin.as_str(), "reader/client.pem"] {
+        let certificate = e2l_ledger::Certificate::parse(&der(file)).unwrap();
+        assert!(certificate.is_issued_by(&der(&new)), "{file}");
+    }
+
+    // The new authority is kept offline now. Only the retired one is left.
+    std::fs::rename(root.join(home).join("ca-2"), root.join("safe")).unwrap();
+    let before = der(&admin);
+    fails(&e2l(&renew), 2, &["--authority DIR"]);
+    assert_eq!(der(&admin), before);
+}

@@ -222,6 +222,11 @@ impl Certificate {
         self.check_issuer(in_force)
     }
 
+    /// Whether this authority has issued it. `authority` is the DER of its certificate. This does not say that the network trusts it.
+    pub fn is_issued_by(&self, authority: &[u8]) -> bool {
+        is_issued(self, &[authority.to_vec()])
+    }
+
     fn check_network(&self, in_force: &InForce) -> Result<(), CertificateError> {
         if self.network() == in_force.network {
             return Ok(());

@@ -1,5 +1,6 @@
 //! `e2l cert`: authorities, and certificates from them.
 
+mod issuer;
 mod renew;
 
 pub use renew::RenewArgs;
@@ -24,9 +25,9 @@ use time::OffsetDateTime;
 pub enum CertCommand {
     /// Issue a certificate and key with the actor's certificate authority (needs its key, ca/ca.key)
     Issue(IssueArgs),
-    /// Give members new certificates with new keys, in the place of those they have
+    /// Replace members' certificates and keys with new ones
     ///
-    /// A daemon that runs on them takes the new ones within seconds, without a pause. The old ones hold until they
+    /// A running daemon takes the new ones within seconds, without a pause. The old certificates stay valid until they
     /// expire, or until their keys are revoked.
     Renew(RenewArgs),
     /// Make a new certificate authority for the actor
@@ -73,7 +74,7 @@ pub struct IssueArgs {
     /// Directory for certificate, key (mode 0600), genesis, and collector.toml or profile.toml; files that are there are never overwritten
     #[arg(long, value_name = "DIR")]
     pub out: PathBuf,
-    /// Directory of the authority that issues it: ca.pem and ca.key [default: actors/NAME/ca of the network; needed with --profile]
+    /// Directory of the authority that issues it: ca.pem and ca.key [default: the one in actors/NAME that has issued the admin's certificate; needed with --profile]
     #[arg(long, value_name = "DIR")]
     pub authority: Option<PathBuf>,
 }
@@ -185,23 +186,6 @@ fn network(settings: &Settings) -> CliResult<&NetworkDir> {
     }
 }
 
-/// The authority in a directory, else the one that the actor has in the network's directory.
-fn authority_of(settings: &Settings, actor: &str, directory: Option<&Path>) -> CliResult<Authority> {
-    let directory = match directory {
-        Some(directory) => directory.to_owned(),
-        None => {
-            let network = network(settings)?;
-            network.actor_dir(network.actor(Some(actor))?).join("ca")
-        }
-    };
-    Authority::load(actor, &directory).map_err(|error| {
-        CliError::usage(
-            error,
-            "run this where the actor keeps its ca.key; keep that key off other machines",
-        )
-    })
-}
-
 fn make_authority(args: &AuthorityArgs, settings: &Settings) -> CliResult<()> {
     let actor = network(settings)?.actor(settings.actor.as_deref())?;
     let validity = Validity::days(OffsetDateTime::now_utc(), args.days);
@@ -220,7 +204,11 @@ fn make_authority(args: &AuthorityArgs, settings: &Settings) -> CliResult<()> {
 
 fn issue(args: &IssueArgs, settings: &Settings) -> CliResult<()> {
     let home = Home::of(settings)?;
-    let authority = authority_of(settings, &home.actor, args.authority.as_deref())?;
+    let admin = match &settings.place {
+        Place::Network(network) => renew::read(&network.identity_files(&home.actor, Role::Admin).0).ok(),
+        Place::Profile(_) => None,
+    };
+    let authority = issuer::authority(settings, &home.actor, args.authority.as_deref(), admin.as_ref())?;
     let role = args.role.role();
     let member = Member {
         actor: home.actor.clone(),

@@ -60,7 +60,7 @@ pub enum PeerCommand {
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Say that the actor's own peer is found elsewhere; needs no other actor's approval
+    /// Announce a new address of the actor's own peer; needs no other actor's approval
     Move {
         /// Where it listens now, host:port
         #[arg(value_name = "ADDRESS", value_parser = peer_address)]
@@ -109,8 +109,14 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
             propose(session, Change::ReplacePeer { actor, peer }, Vec::new(), life).await
         }
         PeerCommand::Move { address, life } => {
+            let next = format!(
+                "next: make your peer reachable at {address}, and check it with `e2l peer status --all`. Then add the \
+                 address to `contacts` in each collector.toml, so that your collectors depend on no other actor"
+            );
             let (actor, address) = (own_actor(session), address.clone());
-            propose(session, Change::MovePeer { actor, address }, Vec::new(), life).await
+            propose(session, Change::MovePeer { actor, address }, Vec::new(), life).await?;
+            session.note(&next);
+            Ok(())
         }
     }
 }

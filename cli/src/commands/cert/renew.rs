@@ -1,6 +1,6 @@
 //! `e2l cert renew`.
 
-use super::{MadeTable, authority_of};
+use super::{MadeTable, issuer};
 use crate::error::{CliError, CliResult};
 use crate::settings::Settings;
 use e2l_identity::{Authority, Validity, addresses_in, read_certificate};
@@ -11,29 +11,37 @@ use time::OffsetDateTime;
 /// Certificates that get a successor.
 #[derive(Debug, Clone, clap::Args)]
 pub struct RenewArgs {
-    /// Certificates (PEM files), each with its key beside it under the same name, ending in `.key`
+    /// Certificates (PEM files), each with its key beside it under the same name, ending in `.key`. Files named ca.pem are skipped
     #[arg(required = true, value_name = "CERTIFICATE")]
     pub certificates: Vec<PathBuf>,
     /// How long they hold, days [default: as long as the old ones did]
     #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(i64).range(1..=3650))]
     pub days: Option<i64>,
-    /// Directory of the authority that issues them: ca.pem and ca.key [default: actors/NAME/ca of the network]
+    /// Directory of the authority that issues them: ca.pem and ca.key [default: the one in actors/NAME that has issued the old certificate]
     #[arg(long, value_name = "DIR")]
     pub authority: Option<PathBuf>,
 }
 
 /// Renews each certificate with a new key, in its place.
 pub(super) fn run(args: &RenewArgs, settings: &Settings) -> CliResult<()> {
-    // All are read before one is replaced.
-    let old: Vec<(&PathBuf, Certificate)> = args
-        .certificates
-        .iter()
-        .map(|path| Ok((path, read(path)?)))
-        .collect::<CliResult<_>>()?;
+    // A pattern such as `actors/NAME/*/*.pem` also matches the authorities.
+    let members = args.certificates.iter().filter(|path| !path.ends_with("ca.pem"));
+    // Load everything before the first file is replaced.
+    let mut old = Vec::new();
+    for path in members {
+        let certificate = read(path)?;
+        let (actor, named) = (&certificate.member().actor, args.authority.as_deref());
+        let authority = issuer::authority(settings, actor, named, Some(&certificate))?;
+        old.push((path, certificate, authority));
+    }
+    if old.is_empty() {
+        return Err(CliError::usage(
+            "ca.pem is the certificate of an authority, which cannot be renewed",
+            "name a member's certificate, or make a new authority with `e2l cert authority`",
+        ));
+    }
     let mut table = MadeTable::default();
-    for (path, certificate) in old {
-        let actor = &certificate.member().actor;
-        let authority = authority_of(settings, actor, args.authority.as_deref())?;
+    for (path, certificate, authority) in old {
         let days = args.days.unwrap_or_else(|| days_of(&certificate));
         renew(path, &certificate, &authority, days)?;
         table.push(
@@ -58,7 +66,7 @@ fn days_of(certificate: &Certificate) -> i64 {
 /// Reads a member's certificate.
 ///
 /// # Errors
-/// It is none.
+/// The file cannot be read, or is not a member's certificate.
 pub(super) fn read(path: &Path) -> CliResult<Certificate> {
     let next = "name a member's certificate file (PEM)";
     if path.extension().is_some_and(|ending| ending == "key") {

@@ -32,7 +32,7 @@ pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForc
         (format!("authority to compare with what {actor} tells you:"), new),
         (format!("authority that {actor} keeps:"), kept),
         (
-            format!("authority that {actor} LOSES, with all its members:"),
+            format!("authority that {actor} LOSES (its certificates stop working):"),
             lost,
         ),
     ] {
@@ -41,6 +41,15 @@ pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForc
         }
     }
     lines
+}
+
+/// Shows the proposer the digests of an actor's new authorities. The approvers will ask for them.
+pub(super) fn note_new(session: &Session, actor: &str, authorities: &[Vec<u8>], config: &InForce) {
+    let known = config.actor(actor).map_or(&[][..], |actor| &actor.authorities);
+    for der in authorities.iter().filter(|der| !known.contains(der)) {
+        session.note("tell the other actors this digest of the new authority, for comparison:");
+        session.note(&authority_digest(der).to_string());
+    }
 }
 
 /// Checks that a new actor gets only one authority. A second one could be the proposer's, and the new actor would not notice.

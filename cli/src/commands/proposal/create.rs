@@ -1,6 +1,6 @@
 //! `e2l proposal create`.
 
-use super::authorities::{check_newcomer, read_certificate};
+use super::authorities::{self, check_newcomer, read_certificate};
 use super::decide::conclude;
 use super::holders::Holders;
 use super::readable::sole_change;
@@ -164,7 +164,8 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
             let authorities = files
                 .iter()
                 .map(|file| read_certificate(file))
-                .collect::<CliResult<_>>()?;
+                .collect::<CliResult<Vec<_>>>()?;
+            authorities::note_new(session, of, &authorities, &config);
             let actor = of.clone();
             (Change::Authorities { actor, authorities }, life)
         }
