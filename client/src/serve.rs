@@ -1,7 +1,6 @@
 //! The serving side's settings, the counterpart of those in `channel`.
 
 use crate::bounded::serve_call;
-use crate::caller::Caller;
 use crate::connection::TlsConnection;
 use crate::http2::{LARGE_WINDOW, MAX_KEPT_STREAMS, MAX_STREAMS, keep_alive};
 use crate::incoming::TlsIncoming;
@@ -12,12 +11,15 @@ use crate::wire::peering_server::{Peering, PeeringServer};
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::future::join_all;
+use h2::RecvStream;
+use h2::server::SendResponse;
 use std::collections::hash_map::{Entry, HashMap};
 use std::future::poll_fn;
 use std::io;
 use std::pin::pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tonic::service::Routes;
@@ -156,9 +158,12 @@ async fn serve_connection(
     let mut connection = handshake.await?;
     let mut pings = pin!(keep_alive(connection.ping_pong()));
     let mut is_stopping = false;
+    let start = |request, respond| {
+        tokio::spawn(serve_call(routes.clone(), caller.clone(), request, respond));
+    };
     loop {
         tokio::select! {
-            end = poll_fn(|cx| poll_calls(&mut connection, cx, &routes, &caller)) => return end,
+            end = poll_fn(|cx| poll_calls(&mut connection, cx, &start)) => return end,
             _ = stopping.wait_for(|stopping| *stopping), if !is_stopping => {
                 is_stopping = true;
                 connection.graceful_shutdown();
@@ -168,14 +173,13 @@ async fn serve_connection(
     }
 }
 
-/// Starts a task for every call that has arrived. Ready when the connection has ended.
+/// Starts every call that has arrived. Ready when the connection has ended.
 ///
 /// It must not yield while calls wait. Their frames would stay in `h2`, where they count against nothing.
 fn poll_calls(
-    connection: &mut h2::server::Connection<TlsConnection, Bytes>,
+    connection: &mut h2::server::Connection<impl AsyncRead + AsyncWrite + Unpin, Bytes>,
     cx: &mut Context<'_>,
-    routes: &Routes,
-    caller: &Caller,
+    start: &impl Fn(http::Request<RecvStream>, SendResponse<Bytes>),
 ) -> Poll<Result<(), h2::Error>> {
     loop {
         let next = connection.poll_accept(cx)?;
@@ -186,6 +190,30 @@ fn poll_calls(
         let Some((request, respond)) = ready!(next) else {
             return Poll::Ready(Ok(()));
         };
-        tokio::spawn(serve_call(routes.clone(), caller.clone(), request, respond));
+        start(request, respond);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::cell::Cell;
+    use tokio::io::AsyncWriteExt;
+
+    #[tokio::test]
+    async fn all_calls_that_have_arrived_are_started_before_the_task_yields() {
+        let (mut caller, socket) = tokio::io::duplex(1 << 16);
+        let mut bytes = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0".to_vec();
+        for stream in (1..200).step_by(2) {
+            // A HEADERS frame with `POST http /`.
+            bytes.extend([0, 0, 3, 1, 4, 0, 0, 0, stream, 0x83, 0x86, 0x84]);
+        }
+        caller.write_all(&bytes).await.unwrap();
+        let mut connection = h2::server::handshake(socket).await.unwrap();
+        let started = Cell::new(0);
+        let start = |_, _| started.set(started.get() + 1);
+        let polled = poll_fn(|cx| Poll::Ready(poll_calls(&mut connection, cx, &start))).await;
+        assert!(polled.is_pending(), "{polled:?}");
+        assert_eq!(started.get(), 100);
     }
 }
