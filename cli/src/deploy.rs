@@ -257,7 +257,7 @@ pub fn write_profile(
     };
     write_toml(
         &directory.join("profile.toml"),
-        &format!("A {role} of {actor}: e2l ... --profile profile.toml"),
+        &format!("Profile of {actor}'s {role}: e2l ... --profile profile.toml"),
         &profile,
     )?;
     Ok(profile)

@@ -377,22 +377,43 @@ fn certificates_come_from_the_authority_in_use_and_not_from_a_retired_one() {
         assert!(output.status.success(), "{line}: {}", err(&output));
     };
     let der = |file: &str| e2l_identity::read_certificate(&root.join(file)).unwrap();
-    works("network init net");
+    works("network init net --actors provider,developer,user");
     works(&format!("--network net cert authority --out {home}/ca-2"));
     let (admin, new) = (format!("{home}/admin/admin.pem"), format!("{home}/ca-2/ca.pem"));
     let renew = format!("--network net cert renew {admin}");
-    works(&format!("{renew} {new} --authority {home}/ca-2"));
+    let changed = e2l(&format!("{renew} {new} --authority {home}/ca-2"));
+    assert!(
+        err(&changed).contains("from another authority"),
+        "{}",
+        err(&changed)
+    );
 
+    let before = der(&admin);
+    let issue = "--network net cert issue --role client --name reader --out reader";
+    let both_refuse = |why: &str| {
+        for line in [renew.as_str(), issue] {
+            fails(&e2l(line), 2, &[why, "--authority DIR"]);
+        }
+    };
+    both_refuse("2 authorities");
+    // The new authority is kept offline now. Only the retired one is left.
+    let (place, safe) = (root.join(home).join("ca-2"), root.join("safe"));
+    std::fs::rename(&place, &safe).unwrap();
+    both_refuse("may be retired");
+    let foreign = e2l(&format!("{renew} --authority net/actors/user/ca"));
+    fails(&foreign, 2, &["not made for `provider`"]);
+    let copy = format!("{home}/admin/admin.old");
+    std::fs::copy(root.join(&admin), root.join(&copy)).unwrap();
+    let of_copy = e2l(&format!("--network net cert renew {copy} --authority safe"));
+    fails(&of_copy, 2, &["would replace the key"]);
+    assert_eq!(der(&admin), before);
+
+    std::fs::rename(&safe, &place).unwrap();
+    std::fs::remove_dir_all(root.join(home).join("ca")).unwrap();
     works(&renew);
-    works("--network net cert issue --role client --name reader --out reader");
+    works(issue);
     for file in [admin.as_str(), "reader/client.pem"] {
         let certificate = e2l_ledger::Certificate::parse(&der(file)).unwrap();
         assert!(certificate.is_issued_by(&der(&new)), "{file}");
     }
-
-    // The new authority is kept offline now. Only the retired one is left.
-    std::fs::rename(root.join(home).join("ca-2"), root.join("safe")).unwrap();
-    let before = der(&admin);
-    fails(&e2l(&renew), 2, &["--authority DIR"]);
-    assert_eq!(der(&admin), before);
 }

@@ -23,7 +23,7 @@ use time::OffsetDateTime;
 /// What to do with certificates.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum CertCommand {
-    /// Issue a certificate and key with the actor's certificate authority (needs its key, ca/ca.key)
+    /// Issue a certificate and key with the actor's certificate authority (needs its ca.key)
     Issue(IssueArgs),
     /// Replace members' certificates and keys with new ones
     ///
@@ -74,7 +74,7 @@ pub struct IssueArgs {
     /// Directory for certificate, key (mode 0600), genesis, and collector.toml or profile.toml; files that are there are never overwritten
     #[arg(long, value_name = "DIR")]
     pub out: PathBuf,
-    /// Directory of the authority that issues it: ca.pem and ca.key [default: the one in actors/NAME that has issued the admin's certificate; needed with --profile]
+    /// Directory of the authority that issues it: ca.pem and ca.key [default: the only one in actors/NAME; needed with --profile]
     #[arg(long, value_name = "DIR")]
     pub authority: Option<PathBuf>,
 }
@@ -141,7 +141,7 @@ impl MadeTable {
         let mut table = Table::new([
             Column::new("MEMBER"),
             Column::new("CERTIFICATE"),
-            Column::new("KEY"),
+            Column::new("KEY").optional(1),
             Column::new("DAYS").right(),
         ]);
         for made in &self.0 {
@@ -217,10 +217,11 @@ fn issue(args: &IssueArgs, settings: &Settings) -> CliResult<()> {
     };
     let validity = Validity::days(OffsetDateTime::now_utc(), args.days);
     let stem = role.as_str();
-    authority
-        .issue(&home.network, &member, validity, &[])
-        .and_then(|issued| issued.write(&args.out, stem))
-        .map_err(|error| refuse(error, &args.out))?;
+    let refused = |error| refuse(error, &args.out);
+    let issued = authority.issue(&home.network, &member, validity, &[]);
+    let issued = issued.map_err(refused)?;
+    issuer::check(&issued, &authority, &home.actor)?;
+    issued.write(&args.out, stem).map_err(refused)?;
     add_context(&args.out, &home, role)?;
     let mut table = MadeTable::default();
     let file = |ending: &str| args.out.join(format!("{stem}.{ending}"));

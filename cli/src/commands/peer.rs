@@ -62,7 +62,7 @@ pub enum PeerCommand {
     },
     /// Announce a new address of the actor's own peer; needs no other actor's approval
     Move {
-        /// Where it listens now, host:port
+        /// The address at which the other peers call it from now on, host:port
         #[arg(value_name = "ADDRESS", value_parser = peer_address)]
         address: String,
         #[command(flatten)]
@@ -110,8 +110,8 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
         }
         PeerCommand::Move { address, life } => {
             let next = format!(
-                "next: make your peer reachable at {address}, and check it with `e2l peer status --all`. Then add the \
-                 address to `contacts` in each collector.toml, so that your collectors depend on no other actor"
+                "next: if your peer does not listen at {address} yet, set `listen` in its peer.toml and restart it. Check \
+                 it with `e2l peer status --all`. Then add the address to `contacts` in each collector.toml, so that your collectors depend on no other actor"
             );
             let (actor, address) = (own_actor(session), address.clone());
             propose(session, Change::MovePeer { actor, address }, Vec::new(), life).await?;

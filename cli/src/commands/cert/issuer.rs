@@ -1,19 +1,19 @@
 //! Chooses the certificate authority that signs.
 //!
-//! An actor that has changed its authority still has the retired one on disk. These commands run offline and cannot ask the
-//! network which one it trusts. So they use the authority that has issued a certificate which the actor uses now.
+//! An actor that has changed its authority may still have the retired one on disk. These commands run offline and cannot ask the
+//! network which one it trusts. So they choose one themselves only if there is no doubt.
 
 use super::network;
 use crate::error::{CliError, CliResult};
 use crate::settings::Settings;
-use e2l_identity::{Authority, read_certificate};
+use e2l_identity::{Authority, Issued, read_certificate};
 use e2l_ledger::Certificate;
 use std::path::{Path, PathBuf};
 
-/// Loads the authority in `directory`. Without one, it loads the authority in the actor's directory that has issued `in_use`.
+/// Loads the authority in `directory`. Without one, it loads the actor's only authority, which must have issued `in_use`.
 ///
 /// # Errors
-/// No such authority is here, or its key cannot be read.
+/// The choice is in doubt, or its key cannot be read.
 pub(super) fn authority(
     settings: &Settings,
     actor: &str,
@@ -21,11 +21,17 @@ pub(super) fn authority(
     in_use: Option<&Certificate>,
 ) -> CliResult<Authority> {
     let directory = match directory {
+        Some(file) if file.is_file() => {
+            return Err(CliError::usage(
+                format!("--authority: {} is a file", file.display()),
+                "name the directory that holds ca.pem and ca.key",
+            ));
+        }
         Some(directory) => directory.to_owned(),
         None => {
             let network = network(settings)?;
             let home = network.actor_dir(network.actor(Some(actor))?);
-            in_use.map_or(Ok(home.join("ca")), |in_use| issuer_of(in_use, &home))?
+            sole_authority(&home, in_use)?
         }
     };
     Authority::load(actor, &directory).map_err(|error| {
@@ -36,22 +42,46 @@ pub(super) fn authority(
     })
 }
 
-/// The subdirectory of `home` whose ca.pem has issued a certificate. One that also has the key comes first.
-fn issuer_of(certificate: &Certificate, home: &Path) -> CliResult<PathBuf> {
+/// Checks that a new certificate verifies against its authority. It does not if the authority belongs to another actor.
+///
+/// # Errors
+/// It does not verify.
+pub(super) fn check(issued: &Issued, authority: &Authority, actor: &str) -> CliResult<()> {
+    let certificate = Certificate::parse(&issued.certificate_der);
+    if certificate.is_ok_and(|certificate| certificate.is_issued_by(authority.certificate_der())) {
+        return Ok(());
+    }
+    Err(CliError::usage(
+        format!("that authority was not made for `{actor}` by `e2l`; nothing was written"),
+        format!("name the directory of an authority of `{actor}`: --authority DIR"),
+    ))
+}
+
+/// The only subdirectory of `home` that has a ca.pem.
+fn sole_authority(home: &Path, in_use: Option<&Certificate>) -> CliResult<PathBuf> {
     let entries = std::fs::read_dir(home).map_err(|error| CliError::file("read", home, &error))?;
-    let directories = entries.filter_map(|entry| Some(entry.ok()?.path()));
-    let issuers = directories.filter(|directory| {
-        read_certificate(&directory.join("ca.pem")).is_ok_and(|der| certificate.is_issued_by(&der))
-    });
-    let found = issuers.max_by_key(|directory| directory.join("ca.key").is_file());
-    found.ok_or_else(|| {
+    let mut found = Vec::from_iter(entries.filter_map(|entry| Some(entry.ok()?.path())));
+    found.retain(|directory| directory.join("ca.pem").is_file());
+    let doubt = |why: String| {
         CliError::usage(
-            format!(
-                "no authority in {} has issued the certificate of {}; nothing was written",
-                home.display(),
-                certificate.member()
-            ),
+            format!("{why}; nothing was written"),
             "name the directory of an authority that the network trusts: --authority DIR",
         )
-    })
+    };
+    let [directory] = found.as_slice() else {
+        return Err(doubt(format!(
+            "{} holds {} authorities",
+            home.display(),
+            found.len()
+        )));
+    };
+    let der = read_certificate(&directory.join("ca.pem")).map_err(|error| doubt(error.to_string()))?;
+    match in_use {
+        Some(certificate) if !certificate.is_issued_by(&der) => Err(doubt(format!(
+            "{} has not issued the certificate of {}, so it may be retired",
+            directory.display(),
+            certificate.member()
+        ))),
+        _ => Ok(directory.clone()),
+    }
 }

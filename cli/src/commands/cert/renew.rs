@@ -2,9 +2,11 @@
 
 use super::{MadeTable, issuer};
 use crate::error::{CliError, CliResult};
+use crate::output::{Style, Terminal, wrapped};
+use crate::say;
 use crate::settings::Settings;
-use e2l_identity::{Authority, Validity, addresses_in, read_certificate};
-use e2l_ledger::Certificate;
+use e2l_identity::{Issued, Validity, addresses_in, read_certificate};
+use e2l_ledger::{Certificate, Member};
 use std::path::{Path, PathBuf};
 use time::OffsetDateTime;
 
@@ -17,41 +19,81 @@ pub struct RenewArgs {
     /// How long they hold, days [default: as long as the old ones did]
     #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(i64).range(1..=3650))]
     pub days: Option<i64>,
-    /// Directory of the authority that issues them: ca.pem and ca.key [default: the one in actors/NAME that has issued the old certificate]
+    /// Directory of the authority that issues them: ca.pem and ca.key [default: the only one in actors/NAME]
     #[arg(long, value_name = "DIR")]
     pub authority: Option<PathBuf>,
 }
 
-/// Renews each certificate with a new key, in its place.
+/// Shown when the issuer changes. This command runs offline, so it cannot check that itself.
+const NEW_ISSUER: &str = "the new certificates are from another authority than the old ones. They work only if the network \
+    trusts that authority. If it does not, run this command again with the right --authority before you restart a daemon";
+
+/// A new certificate that is not written yet.
+struct Renewal<'a> {
+    path: &'a Path,
+    member: Member,
+    days: i64,
+    issued: Issued,
+    changes_issuer: bool,
+}
+
+/// Replaces each certificate and its key. All are issued before the first file is replaced.
 pub(super) fn run(args: &RenewArgs, settings: &Settings) -> CliResult<()> {
     // A pattern such as `actors/NAME/*/*.pem` also matches the authorities.
     let members = args.certificates.iter().filter(|path| !path.ends_with("ca.pem"));
-    // Load everything before the first file is replaced.
-    let mut old = Vec::new();
-    for path in members {
-        let certificate = read(path)?;
-        let (actor, named) = (&certificate.member().actor, args.authority.as_deref());
-        let authority = issuer::authority(settings, actor, named, Some(&certificate))?;
-        old.push((path, certificate, authority));
-    }
-    if old.is_empty() {
+    let renewals = members.map(|path| issue(path, args, settings));
+    let renewals = renewals.collect::<CliResult<Vec<_>>>()?;
+    if renewals.is_empty() {
         return Err(CliError::usage(
             "ca.pem is the certificate of an authority, which cannot be renewed",
             "name a member's certificate, or make a new authority with `e2l cert authority`",
         ));
     }
     let mut table = MadeTable::default();
-    for (path, certificate, authority) in old {
-        let days = args.days.unwrap_or_else(|| days_of(&certificate));
-        renew(path, &certificate, &authority, days)?;
-        table.push(
-            certificate.member(),
-            path.clone(),
-            path.with_extension("key"),
-            days,
-        );
+    for renewal in &renewals {
+        let (path, key) = (renewal.path, renewal.path.with_extension("key"));
+        let replaced = renewal.issued.replace(path, &key);
+        replaced.map_err(|error| super::refuse(error, path))?;
+        table.push(&renewal.member, path.to_owned(), key, renewal.days);
     }
-    table.print(settings.format)
+    table.print(settings.format)?;
+    if renewals.iter().any(|renewal| renewal.changes_issuer) {
+        let terminal = Terminal::stderr();
+        let text = wrapped(NEW_ISSUER, terminal.width.unwrap_or(usize::MAX), "  ");
+        say!("{}", terminal.paint(Style::Warn, &text));
+    }
+    Ok(())
+}
+
+/// Issues the successor of the certificate in a file.
+fn issue<'a>(path: &'a Path, args: &RenewArgs, settings: &Settings) -> CliResult<Renewal<'a>> {
+    let old = read(path)?;
+    let sibling = path.with_extension("pem");
+    if sibling != path && sibling.exists() {
+        return Err(CliError::usage(
+            format!(
+                "renewing {} would replace the key of {}",
+                path.display(),
+                sibling.display()
+            ),
+            "name the .pem file",
+        ));
+    }
+    let member = old.member().clone();
+    let authority = issuer::authority(settings, &member.actor, args.authority.as_deref(), Some(&old))?;
+    let days = args.days.unwrap_or_else(|| days_of(&old));
+    let validity = Validity::days(OffsetDateTime::now_utc(), days);
+    let issued = authority
+        .issue(old.network(), &member, validity, &addresses_in(old.der()))
+        .map_err(|error| super::refuse(error, path))?;
+    issuer::check(&issued, &authority, &member.actor)?;
+    Ok(Renewal {
+        path,
+        member,
+        days,
+        issued,
+        changes_issuer: !old.is_issued_by(authority.certificate_der()),
+    })
 }
 
 /// How long a certificate holds in all, whole days.
@@ -74,12 +116,4 @@ pub(super) fn read(path: &Path) -> CliResult<Certificate> {
     }
     let der = read_certificate(path).map_err(|error| CliError::usage(error, next))?;
     Certificate::parse(&der).map_err(|error| CliError::usage(format!("{}: {error}", path.display()), next))
-}
-
-fn renew(path: &Path, old: &Certificate, authority: &Authority, days: i64) -> CliResult<()> {
-    let validity = Validity::days(OffsetDateTime::now_utc(), days);
-    authority
-        .issue(old.network(), old.member(), validity, &addresses_in(old.der()))
-        .and_then(|issued| issued.replace(path, &path.with_extension("key")))
-        .map_err(|error| super::refuse(error, path))
 }

@@ -43,12 +43,17 @@ pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForc
     lines
 }
 
-/// Shows the proposer the digests of an actor's new authorities. The approvers will ask for them.
-pub(super) fn note_new(session: &Session, actor: &str, authorities: &[Vec<u8>], config: &InForce) {
+/// Shows the proposer the digests of an actor's new authorities, which the approvers will ask for. Warns if the actor loses one.
+pub(super) fn note_changes(session: &Session, actor: &str, authorities: &[Vec<u8>], config: &InForce) {
     let known = config.actor(actor).map_or(&[][..], |actor| &actor.authorities);
     for der in authorities.iter().filter(|der| !known.contains(der)) {
         session.note("tell the other actors this digest of the new authority, for comparison:");
         session.note(&authority_digest(der).to_string());
+    }
+    if known.iter().any(|der| !authorities.contains(der)) {
+        session.note(&format!(
+            "{actor} loses an authority, and all certificates from it stop working. Renew them before this is approved"
+        ));
     }
 }
 

@@ -165,7 +165,7 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
                 .iter()
                 .map(|file| read_certificate(file))
                 .collect::<CliResult<Vec<_>>>()?;
-            authorities::note_new(session, of, &authorities, &config);
+            authorities::note_changes(session, of, &authorities, &config);
             let actor = of.clone();
             (Change::Authorities { actor, authorities }, life)
         }
