@@ -49,6 +49,7 @@ impl OutputShares {
     pub(crate) fn reason(&mut self, actor: &str, mut text: String) -> Vec<u8> {
         if self.take(actor, text.len()).is_err() {
             text.truncate(text.floor_char_boundary(FREE));
+            text.shrink_to_fit();
         }
         text.into_bytes()
     }

@@ -42,6 +42,9 @@ impl SharedArgument {
     }
 }
 
+/// An argument of so many bytes is cheap to unpack.
+const SMALL_ARGUMENT: usize = 8 << 10;
+
 /// Bytes that were appended to a log; an argument that goes to two logs is copied for neither.
 #[derive(Clone)]
 pub enum Value {
@@ -65,6 +68,10 @@ impl Value {
         match self {
             Self::Own(bytes) => LogValue::Inline(bytes.to_vec()),
             Self::Argument(argument, range) if *range == (0..argument.bytes().len()) => LogValue::Whole,
+            // Reading a reference unpacks the whole argument. So a small part of a large argument is stored as a copy.
+            Self::Argument(argument, range) if argument.bytes().len() > SMALL_ARGUMENT + 2 * range.len() => {
+                LogValue::Inline(self.to_vec())
+            }
             // A range within an argument, whose length is below 4 GiB.
             Self::Argument(_, range) => LogValue::Range {
                 offset: range.start as u32,

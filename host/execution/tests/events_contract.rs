@@ -774,3 +774,24 @@ fn the_largest_first_event_of_a_container_takes_half_the_fuel_at_most() {
         }
     });
 }
+
+#[test]
+fn an_id_in_a_list_is_read_without_its_large_event() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut peer = Peer::new(&members);
+        let orderer = Orderer::new(&members);
+        let (small, mut large) = (event("small", 1), event("large", 2));
+        large.attributes.insert("note".into(), "x".repeat(200_000));
+        let calls = [&small, &large].map(create_event).into();
+        let batch = orderer.batch_by(&members.collector, 1, Digest::ZERO, calls);
+        peer.apply(&orderer.propose(&peer, vec![Envelope::Batch(batch)]));
+        for (event, is_copied) in [(small, false), (large, true)] {
+            let (id, list) = (event.actor_id.as_str(), recorded(&event.actor_id));
+            assert_eq!(entries(&peer, &list), [id]);
+            let log = StateKey::log("eventdb", &list);
+            let stored = peer.store.view().log_references(&log, 0, 1).unwrap();
+            assert_eq!(stored[0].ends_with(id.as_bytes()), is_copied);
+        }
+    });
+}

@@ -53,3 +53,18 @@ fn a_call_whose_output_does_not_fit_writes_nothing() {
         assert_eq!(LogHead::decode(&head).unwrap().length, FITTING as u64);
     });
 }
+
+#[test]
+fn a_result_keeps_no_memory_for_the_part_of_a_rejection_that_was_cut_off() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut peer = Peer::new(&members);
+        let mut orderer = Orderer::new(&members);
+        let batch = orderer.batch(vec![hostile("reject-at-length", "200000"); FITTING + 5]);
+        let block = peer.apply(&orderer.propose(&peer, vec![batch]));
+        for result in &block.results {
+            assert_eq!(result.code, ValidationCode::ContractRejected);
+            assert!(result.output.capacity() <= 2 * result.output.len());
+        }
+    });
+}

@@ -18,9 +18,6 @@ const ALLOWED: [&str; 4] = [
     "event2ledger:ledger/types@1.0.0",
 ];
 
-/// Most arguments of all direct calls together.
-const MAX_ARGUMENTS: u64 = 2_000_000;
-
 /// Why a component is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum AdmissionError {
@@ -98,7 +95,6 @@ struct Counts {
     code_bytes: u64,
     work: u64,
     weight: u64,
-    arguments: u64,
 }
 
 /// Checks all that can be known of a component without compiling it: some milliseconds, where compiling takes tens to
@@ -161,7 +157,7 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
         }
         if let ValidPayload::Func(function, body) = validator.payload(&payload).map_err(invalid)? {
             let mut function = function.into_validator(Default::default());
-            let work = Work::of(&mut function, &body).map_err(invalid)?;
+            let work = Work::of(&mut function, &body)?;
             count_work(&work, &mut counts, limits)?;
         }
         if let (Payload::ComponentTypeSection(_), Some(types)) = (&payload, validator.types(0)) {
@@ -183,8 +179,6 @@ fn count_work(work: &Work, counts: &mut Counts, limits: &StaticLimits) -> Result
         work.total(),
         limits.function_work,
     )?;
-    counts.arguments += work.arguments;
-    limit("arguments in all calls", counts.arguments, MAX_ARGUMENTS)?;
     counts.work += work.total();
     limit("units of work for the compiler", counts.work, limits.work)?;
     counts.weight += work.weight;

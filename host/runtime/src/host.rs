@@ -6,7 +6,7 @@ use crate::bindings::event2ledger::ledger::{logs, network, state, types};
 use crate::host_state::{HostError, HostState, LogRecord};
 use crate::limits::CallLimits;
 use crate::outcome::Failure;
-use crate::profile::{FUEL_PER_BYTE, FUEL_PER_HOST_CALL};
+use crate::profile::{FUEL_PER_BYTE, FUEL_PER_HOST_CALL, FUEL_PER_SCAN};
 use wasmtime::{Error, Result};
 
 /// Longest key, bytes.
@@ -48,6 +48,8 @@ pub(crate) struct HostData<S> {
     pub host_fuel: u64,
     /// Bytes of all the instance's memories.
     pub memory: usize,
+    /// Elements of all the instance's tables.
+    pub table_elements: usize,
 }
 
 impl<S: HostState> HostData<S> {
@@ -61,6 +63,7 @@ impl<S: HostState> HostData<S> {
             write_bytes: 0,
             host_fuel: 0,
             memory: 0,
+            table_elements: 0,
         }
     }
 
@@ -154,6 +157,7 @@ impl<S: HostState> state::Host for HostData<S> {
     }
 
     fn scan(&mut self, start: Vec<u8>, end: Vec<u8>, limit: u32) -> Result<Vec<KeyValue>> {
+        self.host_fuel += FUEL_PER_SCAN;
         self.key(&start)?;
         self.key(&end)?;
         let mut found = Vec::new();

@@ -6,8 +6,8 @@ use crate::host_state::{HostError, HostState};
 use crate::outcome::Failure;
 use wasmtime::{Error, ResourceLimiter, Result};
 
-/// Most elements of a table.
-const MAX_TABLE: usize = 100_000;
+/// Most elements of all tables of an instance.
+const MAX_TABLE_ELEMENTS: usize = 100_000;
 /// What the engine says of growth that no memory of its type can have, the only one that it refuses without
 /// asking here first.
 const BEYOND_TYPE: &str = "memory growth exceeds memory type's limits";
@@ -42,13 +42,18 @@ impl<S: HostState> ResourceLimiter for HostData<S> {
         Err(Error::new(Broken(HostError(error.into()))))
     }
 
-    fn table_growing(&mut self, _current: usize, desired: usize, maximum: Option<usize>) -> Result<bool> {
-        if desired > MAX_TABLE {
-            return stop(
-                Failure::OutOfMemory,
-                format!("more than {MAX_TABLE} elements of a table"),
-            );
+    fn table_growing(&mut self, current: usize, desired: usize, maximum: Option<usize>) -> Result<bool> {
+        let elements = self
+            .table_elements
+            .saturating_add(desired.saturating_sub(current));
+        if elements > MAX_TABLE_ELEMENTS {
+            let detail = format!("more than {MAX_TABLE_ELEMENTS} elements in tables");
+            return stop(Failure::OutOfMemory, detail);
         }
-        Ok(maximum.is_none_or(|maximum| desired <= maximum))
+        if maximum.is_some_and(|maximum| desired > maximum) {
+            return Ok(false);
+        }
+        self.table_elements = elements;
+        Ok(true)
     }
 }

@@ -7,7 +7,9 @@ const ENGINE: &str = "wasmtime 48.0.8";
 
 /// Native stack that compiled code may use, bytes. Fixed, because the depth at which a recursion ends is part
 /// of a transaction's result; it depends on the processor architecture too, so the profile names that.
-const MAX_WASM_STACK: usize = 16 << 20;
+///
+/// Keep it small. The engine checks no fuel after a call returns, so all frames on the stack can finish unchecked.
+const MAX_WASM_STACK: usize = 512 << 10;
 
 /// Stack that a thread needs to run contracts, bytes: what compiled code may use, and room for the host.
 pub const REQUIRED_STACK_BYTES: usize = MAX_WASM_STACK + (8 << 20);
@@ -20,6 +22,11 @@ const ADMISSION: u32 = 12;
 pub(crate) const FUEL_PER_BYTE: u64 = 1;
 /// See [`FUEL_PER_BYTE`].
 pub(crate) const FUEL_PER_HOST_CALL: u64 = 500;
+
+/// Fuel per `scan`, for the database's iterator.
+pub(crate) const FUEL_PER_SCAN: u64 = 15_000;
+/// Fuel for the fresh instance in which a call is repeated. Making one takes about 80 microseconds.
+pub(crate) const FUEL_PER_REPETITION: u64 = 500_000;
 
 /// Memory that an instance gets for free, bytes. Each further byte costs [`FUEL_PER_BYTE`] once, because the system has to map
 /// and clear it. Rust's contracts start with about 1 MiB.

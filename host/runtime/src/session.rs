@@ -9,7 +9,7 @@ use crate::host_state::{CallContext, HostState};
 use crate::limits::CallLimits;
 use crate::linked::Linked;
 use crate::outcome::{Failure, Outcome, RejectionKind};
-use crate::profile::{FREE_MEMORY_BYTES, FUEL_PER_BYTE};
+use crate::profile::{FREE_MEMORY_BYTES, FUEL_PER_BYTE, FUEL_PER_REPETITION};
 use wasmtime::{Engine, Error, Store, Trap};
 
 /// One instance and what belongs to it; `C` are its exports.
@@ -27,7 +27,7 @@ struct Live<S: HostState, C = Contract> {
 /// one, and that outcome counts. So what an earlier call has left in memory rejects no transaction.
 ///
 /// A call is charged for all the work that it causes:
-/// - for both runs, if it runs twice;
+/// - for both runs and the fresh instance, if it runs twice;
 /// - the whole fuel limit for a run that fails;
 /// - for any other run, its fuel and the instance's memory beyond 2 MiB that no earlier call has paid for. The memory does not
 ///   count towards the limit.
@@ -215,7 +215,7 @@ impl<S: HostState> Session<S> {
         }
         self.live = None;
         let (second, state) = settled(self.attempt(kind, state, context, function, argument)?);
-        Ok((second.plus_fuel(first.fuel()), state))
+        Ok((second.plus_fuel(first.fuel() + FUEL_PER_REPETITION), state))
     }
 
     /// One attempt in the living instance, or in a fresh one where there is none.
@@ -284,13 +284,15 @@ impl<S: HostState, C> Live<S, C> {
     ) -> Result<(Outcome, S), RuntimeError> {
         let engine = |error: Error| RuntimeError::Engine(error.to_string());
         let limits = self.store.data().limits;
+        // The engine's count stops at zero. With one unit more than the limit, a call that has overrun it can be recognised.
+        let given = limits.fuel.saturating_add(1);
         // Set after instantiation, so that how memory is set up costs nothing.
-        self.store.set_fuel(limits.fuel).map_err(engine)?;
+        self.store.set_fuel(given).map_err(engine)?;
         self.store.data_mut().begin(state, argument_len, access);
         let ended = ended(call(&mut self.store, &self.contract))?;
         let left = self.store.get_fuel().map_err(engine)?;
         let data = self.store.data_mut();
-        let fuel = limits.fuel.saturating_sub(left).saturating_add(data.host_fuel);
+        let fuel = given.saturating_sub(left).saturating_add(data.host_fuel);
         let Some(state) = data.state.take() else {
             return Err(RuntimeError::Engine("the call's state is gone".to_owned()));
         };
@@ -337,8 +339,9 @@ fn judge(ended: Ended, fuel: u64, limits: &CallLimits) -> Outcome {
         }
         Ended::Done(Ok(output)) => Outcome::Accepted { output, fuel },
         Ended::Done(Err(rejection)) => {
-            let mut message = rejection.message;
-            truncate(&mut message, limits.output_bytes);
+            // Make a copy. A truncated string would keep its whole buffer, which can have megabytes.
+            let end = rejection.message.floor_char_boundary(limits.output_bytes);
+            let message = rejection.message[..end].to_owned();
             let kind = match rejection.kind {
                 types::RejectionKind::Refused => RejectionKind::Refused,
                 types::RejectionKind::Witness => RejectionKind::Witness,
@@ -378,15 +381,4 @@ fn failure(error: &Error) -> Option<(Failure, String)> {
         _ => Failure::Trapped,
     };
     Some((kind, trap.to_string()))
-}
-
-/// Cuts a text to at most `limit` bytes, between characters.
-fn truncate(text: &mut String, limit: usize) {
-    if text.len() > limit {
-        let end = (0..=limit)
-            .rev()
-            .find(|end| text.is_char_boundary(*end))
-            .unwrap_or(0);
-        text.truncate(end);
-    }
 }

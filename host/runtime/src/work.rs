@@ -5,7 +5,7 @@
 //! Locals that change between branches cost more still: see [`crate::merges`]. Other instructions have a weight, because some
 //! cost far more than others.
 
-use crate::admission::features;
+use crate::admission::{AdmissionError, features, invalid, limit};
 use crate::merges::Merges;
 use wasmparser::{FuncValidator, FunctionBody, ModuleArity, Operator, OperatorsReader, WasmModuleResources};
 
@@ -25,6 +25,9 @@ const OF_TABLE: u64 = 8;
 /// Branches that the compiler makes of an instruction that grows, fills or copies memory: it checks the fuel first.
 const OF_BULK_MEMORY: u64 = 2;
 
+/// Most parameters of a block. The validator checks them for each byte of a `br_table` that names a loop.
+const MAX_BLOCK_PARAMETERS: u64 = 4;
+
 /// Counts of one function.
 #[derive(Default)]
 pub(crate) struct Work {
@@ -32,8 +35,8 @@ pub(crate) struct Work {
     branches: u64,
     /// Most operands on the stack at a time.
     pub operands: u64,
-    /// Arguments of all its direct calls. The validator checks each, and a call takes two bytes.
-    pub arguments: u64,
+    /// Arguments of all its calls.
+    arguments: u64,
     /// Sum of the [weights](weight) of its instructions.
     pub weight: u64,
     /// Parameters and locals.
@@ -48,33 +51,51 @@ impl Work {
     /// Validates a function and counts.
     ///
     /// # Errors
-    /// It is not valid.
+    /// It is not valid, or validating it would take too long for its size.
     pub fn of<T: WasmModuleResources>(
         function: &mut FuncValidator<T>,
         body: &FunctionBody<'_>,
-    ) -> wasmparser::Result<Self> {
+    ) -> Result<Self, AdmissionError> {
         let mut reader = body.get_binary_reader();
         reader.set_features(features());
-        function.read_locals(&mut reader)?;
+        function.read_locals(&mut reader).map_err(invalid)?;
         let mut operators = OperatorsReader::new(reader);
         let mut work = Self {
             locals: function.len_locals().into(),
             ..Self::default()
         };
         while !operators.eof() {
-            work.weight += weight(operators.get_binary_reader().read_u8()?);
-            let (operator, at) = operators.read_with_offset()?;
-            function.op(at, &operator)?;
-            work.note(&operator);
+            work.weight += weight(operators.get_binary_reader().read_u8().map_err(invalid)?);
+            let (operator, at) = operators.read_with_offset().map_err(invalid)?;
+            function.op(at, &operator).map_err(invalid)?;
             let (takes, gives) = arity(&operator, function);
-            work.merges.note(&operator, (takes, gives))?;
-            if matches!(operator, Operator::Call { .. }) {
-                work.arguments += takes;
-            }
+            work.bound_validation(&operator, takes, body.range().len() as u64)?;
+            work.note(&operator);
+            work.merges.note(&operator, (takes, gives)).map_err(invalid)?;
             work.operands = work.operands.max(function.operand_stack_height().into());
         }
-        operators.finish()?;
+        operators.finish().map_err(invalid)?;
         Ok(work)
+    }
+
+    /// Keeps the validator's time in proportion to the function's `bytes`, which are all that a proposer's quota pays for.
+    /// In unreachable code, one byte could otherwise make the validator check 64 operands.
+    fn bound_validation(
+        &mut self,
+        operator: &Operator<'_>,
+        takes: u64,
+        bytes: u64,
+    ) -> Result<(), AdmissionError> {
+        match operator {
+            Operator::Block { .. } | Operator::If { .. } | Operator::Loop { .. } => {
+                limit("parameters of a block", takes, MAX_BLOCK_PARAMETERS)
+            }
+            Operator::Call { .. } | Operator::CallIndirect { .. } => {
+                self.arguments += takes;
+                limit("arguments in the calls of one function", self.arguments, bytes)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// The function's work.

@@ -292,6 +292,18 @@ const BOMBS: [Bomb; 27] = [
     },
 ];
 
+fn table() -> TableSection {
+    let mut tables = TableSection::new();
+    tables.table(TableType {
+        element_type: RefType::FUNCREF,
+        table64: false,
+        minimum: 10,
+        maximum: None,
+        shared: false,
+    });
+    tables
+}
+
 /// A module whose function 0 does nothing, 1 traps and has results; and so many copies of this one.
 fn module(bomb: &Bomb, size: u32, copies: u32) -> Module {
     let mut types = TypeSection::new();
@@ -312,20 +324,13 @@ fn module(bomb: &Bomb, size: u32, copies: u32) -> Module {
     for _ in 0..copies {
         add(0, bomb.locals, &|function| (bomb.write)(function, size));
     }
-    let (mut tables, mut memories) = (TableSection::new(), MemorySection::new());
-    tables.table(TableType {
-        element_type: RefType::FUNCREF,
-        table64: false,
-        minimum: 10,
-        maximum: None,
-        shared: false,
-    });
+    let mut memories = MemorySection::new();
     memories.memory(memory(1));
     let mut module = Module::new();
     module
         .section(&types)
         .section(&functions)
-        .section(&tables)
+        .section(&table())
         .section(&memories)
         .section(&code);
     module
@@ -595,24 +600,35 @@ fn long_names_and_many_uses_of_a_type_are_refused() {
 
 #[test]
 fn calls_with_many_arguments_are_bounded_also_where_nothing_reaches_them() {
-    let (mut types, mut functions, mut code) =
-        (TypeSection::new(), FunctionSection::new(), CodeSection::new());
-    types.ty().function([ValType::I32; 64], []);
-    let mut body = Function::new([]);
-    body.instruction(&Instruction::Unreachable);
-    repeat(&mut body, 1_000, &[Instruction::Call(0)]);
-    body.instruction(&Instruction::End);
-    for _ in 0..40 {
+    use Instruction::{Call, CallIndirect, End, Loop};
+    let indirect = CallIndirect {
+        type_index: 0,
+        table_index: 0,
+    };
+    for (instructions, limit) in [
+        (vec![Call(0); 100], "arguments in the calls"),
+        (vec![indirect; 100], "arguments in the calls"),
+        (
+            vec![Loop(BlockType::FunctionType(0)), Instruction::Br(0), End],
+            "parameters of a block",
+        ),
+    ] {
+        let (mut types, mut functions, mut code) =
+            (TypeSection::new(), FunctionSection::new(), CodeSection::new());
+        types.ty().function([ValType::I32; 64], []);
+        let mut body = Function::new([]);
+        body.instruction(&Instruction::Unreachable);
+        repeat(&mut body, 1, &instructions);
+        body.instruction(&End);
         functions.function(0);
         code.function(&body);
+        let mut module = Module::new();
+        module
+            .section(&types)
+            .section(&functions)
+            .section(&table())
+            .section(&code);
+        let refused = check(&holding(&[module])).unwrap_err();
+        assert!(refused.to_string().contains(limit), "{refused}");
     }
-    let (mut module, mut component) = (Module::new(), wasm_encoder::Component::new());
-    component.section(&wasm_encoder::ModuleSection(
-        module.section(&types).section(&functions).section(&code),
-    ));
-    let refused = check(&component.finish()).unwrap_err();
-    assert!(
-        refused.to_string().contains("arguments in all calls"),
-        "{refused}"
-    );
 }

@@ -3,7 +3,10 @@
 use crate::common::crafted::{Contract, memory, memory_module, with};
 use crate::common::{Block, LIMITS, deep, failure, output};
 use e2l_runtime::{Admitted, CallLimits, Failure, Outcome, Runtime, RuntimeError, StaticLimits};
-use wasm_encoder::{BlockType, InstanceSection, Instruction, ModuleArg, ModuleSection};
+use wasm_encoder::{
+    BlockType, InstanceSection, Instruction, Module, ModuleArg, ModuleSection, RefType, TableSection,
+    TableType,
+};
 
 fn admit(component: &[u8]) -> Admitted {
     let admitted = Runtime::new().unwrap().admit(component, &StaticLimits::default());
@@ -44,6 +47,49 @@ fn a_trap_of_the_processor_is_charged_the_whole_limit() {
             (failure(&outcome), outcome.fuel()),
             (Failure::Trapped, LIMITS.fuel)
         );
+    });
+}
+
+#[test]
+fn a_call_that_overruns_its_fuel_where_the_engine_checks_none_fails() {
+    use Instruction::{Drop, I32Const};
+    deep(|| {
+        let contract = Contract {
+            call: vec![[I32Const(1), Drop]; 5_000].concat(),
+            ..Contract::default()
+        };
+        let limits = CallLimits {
+            fuel: 1_000,
+            ..LIMITS
+        };
+        fails(&admit(&contract.component()), Failure::OutOfFuel, limits);
+    });
+}
+
+#[test]
+fn the_tables_of_all_instances_count_together() {
+    deep(|| {
+        let mut tables = TableSection::new();
+        tables.table(TableType {
+            element_type: RefType::FUNCREF,
+            table64: false,
+            minimum: 60_000,
+            maximum: None,
+            shared: false,
+        });
+        let mut module = Module::new();
+        module.section(&tables);
+        let component = with(&Contract::default().component(), &ModuleSection(&module));
+        let mut instances = InstanceSection::new();
+        for _ in 0..2 {
+            instances.instantiate(1, Vec::<(&str, ModuleArg)>::new());
+        }
+        let detail = fails(
+            &admit(&with(&component, &instances)),
+            Failure::OutOfMemory,
+            LIMITS,
+        );
+        assert!(detail.contains("tables"), "{detail}");
     });
 }
 

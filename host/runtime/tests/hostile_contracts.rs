@@ -3,6 +3,9 @@
 use crate::common::{Block, LIMITS, admitted, component, context, deep, failure, output};
 use e2l_runtime::{CallLimits, Failure, Outcome, Runtime, RuntimeError, StaticLimits};
 
+/// Fuel for the fresh instance of a repeated call (docs/format/README.md).
+const REPETITION: u64 = 500_000;
+
 /// Every way to fail: function, argument, how it ends, and a word of the explanation.
 const FAILURES: [(&str, &str, Failure, &str); 14] = [
     ("loop", "", Failure::OutOfFuel, "fuel"),
@@ -27,7 +30,10 @@ fn assert_fails(outcome: &Outcome, expected: Failure, word: &str, call: &str) {
         Outcome::Failed { kind, detail, fuel } => {
             assert_eq!(*kind, expected, "{call}: {detail}");
             assert!(detail.contains(word), "{call}: {detail}");
-            assert!([LIMITS.fuel, 2 * LIMITS.fuel].contains(fuel), "{call}: {fuel}");
+            assert!(
+                [LIMITS.fuel, 2 * LIMITS.fuel + REPETITION].contains(fuel),
+                "{call}: {fuel}"
+            );
         }
         other => panic!("{call}: {other:?}"),
     }
@@ -37,7 +43,7 @@ fn assert_fails(outcome: &Outcome, expected: Failure, word: &str, call: &str) {
 fn assert_repeated(mut repeated: Outcome, alone: &Outcome) {
     let (Outcome::Accepted { fuel, .. } | Outcome::Rejected { fuel, .. } | Outcome::Failed { fuel, .. }) =
         &mut repeated;
-    let first_run = std::mem::replace(fuel, alone.fuel()) - alone.fuel();
+    let first_run = std::mem::replace(fuel, alone.fuel()) - alone.fuel() - REPETITION;
     assert!((1..=LIMITS.fuel).contains(&first_run), "{first_run}: {alone:?}");
     assert_eq!(repeated, *alone);
 }
@@ -146,8 +152,11 @@ fn instructions_and_host_calls_spend_from_one_purse() {
 fn where_a_recursion_ends_does_not_show() {
     deep(|| {
         // The depth depends a little on the frames of the host's own code, which other builds have otherwise.
-        let outcome = Block::hostile().invoke("recurse", "10000000");
-        assert_eq!(outcome.fuel(), LIMITS.fuel);
+        let outcome = Block::hostile().invoke("recurse", "100000");
+        assert_eq!(
+            (failure(&outcome), outcome.fuel()),
+            (Failure::StackOverflow, LIMITS.fuel)
+        );
     });
 }
 
@@ -224,6 +233,11 @@ fn new_memory_is_charged_once_and_does_not_count_towards_the_limit() {
         let next = block.invoke("count", "");
         assert!(next.fuel() < fuel, "{next:?}");
     });
+}
+
+#[test]
+fn a_scan_that_finds_nothing_pays_for_its_iterator() {
+    deep(|| assert!(Block::hostile().query("scan", "1").fuel() > 15_000));
 }
 
 #[test]

@@ -201,8 +201,9 @@ fn both_runs_of_a_repeated_call_count_towards_the_quota() {
             let batch = stage.orderer.batch(calls);
             let key = StateKey::quota(batch.sender());
             stage.block(vec![batch]);
-            // The record begins with the bytes used (docs/format/README.md).
-            u64::from_le_bytes(*stage.peers[0].state(&key).unwrap().first_chunk().unwrap())
+            // The bytes used follow the record's version (docs/format/README.md).
+            let record = stage.peers[0].state(&key).unwrap();
+            u64::from_le_bytes(*record[1..].first_chunk().unwrap())
         };
         let two_loops = 2 * Limits::default().fuel_per_call / 1000;
         assert!(bytes_used(vec![hostile("loop", ""), count()]) < two_loops);
