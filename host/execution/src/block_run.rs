@@ -9,6 +9,7 @@ use crate::host::CallHost;
 use crate::output_shares::OutputShares;
 use crate::overlay::{MapChange, Overlay, SharedArgument, Writes};
 use crate::signatures::SignatureCache;
+use crate::write_shares::WriteShares;
 use e2l_ledger::governance::{CALLS_PER_BLOCK, GOVERNANCE};
 use e2l_ledger::{
     Call, Canonical, Certificate, Digest, Envelope, Header, InForce, Inspection, LogHead, Member,
@@ -36,6 +37,7 @@ pub(crate) struct BlockRun<'a> {
     pub(crate) overlay: Option<Box<Overlay>>,
     results: Vec<TransactionResult>,
     outputs: OutputShares,
+    written: WriteShares,
     /// Entries that the calls of the current envelope have written.
     writes: u64,
     /// The peer that has proposed the block.
@@ -71,6 +73,7 @@ impl<'a> BlockRun<'a> {
             overlay: Some(Box::new(overlay)),
             results: Vec::new(),
             outputs: OutputShares::new(config.actors.len()),
+            written: WriteShares::default(),
             writes: 0,
             leader: proposal.leader.clone(),
             refused_bytes: 0,
@@ -476,16 +479,21 @@ impl<'a> BlockRun<'a> {
         };
         let host = CallHost::new(overlay, name, calls.provenance.clone(), argument);
         let (outcome, host) = session.invoke(host, &calls.context, &call.function, &call.argument)?;
-        self.overlay = Some(host.into_overlay());
-        if let Outcome::Accepted { output, fuel } = &outcome
-            && let Err(detail) = self.outputs.take(&calls.provenance.sender.actor, output.len())
-        {
-            // The call's writes are dropped, so the contract must not remember them either.
-            session.begin_anew();
-            let (kind, fuel) = (Failure::OutputTooLarge, *fuel);
-            return Ok(Some(Outcome::Failed { kind, fuel, detail }));
-        }
-        Ok(Some(outcome))
+        let written = self.overlay.insert(host.into_overlay()).bytes_of_call();
+        let Outcome::Accepted { output, fuel } = &outcome else {
+            return Ok(Some(outcome));
+        };
+        let (actor, fuel) = (&calls.provenance.sender.actor, *fuel);
+        let (kind, detail) = if let Err(detail) = self.outputs.take(actor, output.len()) {
+            (Failure::OutputTooLarge, detail)
+        } else if let Err(detail) = self.written.take(actor, written, call.argument.len()) {
+            (Failure::WriteLimit, detail)
+        } else {
+            return Ok(Some(outcome));
+        };
+        // The call's writes are dropped, so the contract must not remember them either.
+        session.begin_anew();
+        Ok(Some(Outcome::Failed { kind, fuel, detail }))
     }
 
     /// What the block writes and changes in the state map, the heads of its logs, and its results.

@@ -21,6 +21,7 @@ mod query_host;
 mod signatures;
 mod state_history;
 mod trial;
+mod write_shares;
 
 pub use chaincodes::Components;
 pub use error::ExecutionError;

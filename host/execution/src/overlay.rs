@@ -55,28 +55,31 @@ pub enum Value {
 }
 
 impl Value {
-    fn to_vec(&self) -> Vec<u8> {
+    fn bytes(&self) -> &[u8] {
         match self {
-            Self::Own(bytes) => bytes.to_vec(),
-            Self::Argument(argument, range) => {
-                argument.bytes().get(range.clone()).unwrap_or_default().to_vec()
-            }
+            Self::Own(bytes) => bytes,
+            Self::Argument(argument, range) => argument.bytes().get(range.clone()).unwrap_or_default(),
+        }
+    }
+
+    /// Whether the store keeps the bytes themselves. If not, it keeps a reference to the argument.
+    fn is_copied(&self) -> bool {
+        match self {
+            Self::Own(_) => true,
+            // Reading a reference unpacks the whole argument, which is too slow for a small part of a large one.
+            Self::Argument(argument, range) => argument.bytes().len() > SMALL_ARGUMENT + 2 * range.len(),
         }
     }
 
     fn stored(&self) -> LogValue {
         match self {
-            Self::Own(bytes) => LogValue::Inline(bytes.to_vec()),
             Self::Argument(argument, range) if *range == (0..argument.bytes().len()) => LogValue::Whole,
-            // Reading a reference unpacks the whole argument. So a small part of a large argument is stored as a copy.
-            Self::Argument(argument, range) if argument.bytes().len() > SMALL_ARGUMENT + 2 * range.len() => {
-                LogValue::Inline(self.to_vec())
-            }
             // A range within an argument, whose length is below 4 GiB.
-            Self::Argument(_, range) => LogValue::Range {
+            Self::Argument(_, range) if !self.is_copied() => LogValue::Range {
                 offset: range.start as u32,
                 length: range.len() as u32,
             },
+            _ => LogValue::Inline(self.bytes().to_vec()),
         }
     }
 }
@@ -312,7 +315,7 @@ impl Overlay {
             found.push(LogEntry {
                 position,
                 provenance: provenance.clone(),
-                value: value.to_vec(),
+                value: value.bytes().to_vec(),
             });
         }
         Ok(found)
@@ -321,6 +324,17 @@ impl Overlay {
     /// Values that the current call has written or removed, and entries that it has appended.
     pub fn writes_of_call(&self) -> u64 {
         (self.call.written.len() + self.call.appends.len()) as u64
+    }
+
+    /// Bytes of the keys and values that the current call has written. A reference to its argument counts only the log's name.
+    pub fn bytes_of_call(&self) -> usize {
+        let values = self.call.written.iter();
+        let values = values.map(|(key, value)| key.local().len() + value.as_ref().map_or(0, Vec::len));
+        let entries = self.call.appends.iter().map(|PendingAppend { log, value, .. }| {
+            let copied = if value.is_copied() { value.bytes().len() } else { 0 };
+            self.logs[*log].key.local().len() + copied
+        });
+        values.chain(entries).sum()
     }
 
     /// Drops what the current call has written.

@@ -1,4 +1,4 @@
-//! A block fits into a message, whatever its calls return.
+//! A block fits into a message and into memory, whatever its calls return or write.
 
 use crate::common::members::Members;
 use crate::common::peer::{Orderer, Peer, apply_alike};
@@ -66,5 +66,31 @@ fn a_result_keeps_no_memory_for_the_part_of_a_rejection_that_was_cut_off() {
             assert_eq!(result.code, ValidationCode::ContractRejected);
             assert!(result.output.capacity() <= 2 * result.output.len());
         }
+    });
+}
+
+#[test]
+fn an_actor_gets_only_its_share_of_a_blocks_writes() {
+    use ValidationCode::{Valid, WriteLimit};
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut peer = Peer::new(&members);
+        let mut orderer = Orderer::new(&members);
+        let large = hostile("many-bytes", "1000000");
+        let mut calls = vec![large.clone(); 20];
+        calls.push(hostile("many-bytes", "32000"));
+        let envelopes = vec![
+            orderer.batch(calls),
+            orderer.request_by(&members.others[0], 1, 100, large.clone()),
+        ];
+        let block = peer.apply(&orderer.propose(&peer, envelopes));
+        let codes = Vec::from_iter(block.results.iter().map(|result| result.code));
+        assert_eq!(codes[..17], [Valid; 17]);
+        assert_eq!(codes[17..20], [WriteLimit; 3]);
+        assert_eq!(codes[20..], [Valid; 2], "small writes, and another actor's");
+
+        let again = orderer.batch(vec![large]);
+        let block = peer.apply(&orderer.propose(&peer, vec![again]));
+        assert_eq!(block.results[0].code, Valid);
     });
 }

@@ -93,6 +93,17 @@ impl<S: HostState> HostData<S> {
         Ok(())
     }
 
+    /// Charges one more element of a list for the contract, and adds its bytes to `total`. Ends the call as soon as the list
+    /// cannot fit into the contract's memory.
+    fn collect(&mut self, total: &mut usize, bytes: usize) -> Result<()> {
+        *total += bytes;
+        if *total > self.limits.memory_bytes {
+            let detail = format!("a list of more than {} bytes was read", self.limits.memory_bytes);
+            return stop(Failure::OutOfMemory, detail);
+        }
+        self.charge(bytes)
+    }
+
     fn key(&mut self, key: &[u8]) -> Result<()> {
         if key.len() > MAX_KEY {
             let detail = format!("a key has {} bytes, at most {MAX_KEY} are allowed", key.len());
@@ -160,7 +171,7 @@ impl<S: HostState> state::Host for HostData<S> {
         self.host_fuel += FUEL_PER_SCAN;
         self.key(&start)?;
         self.key(&end)?;
-        let mut found = Vec::new();
+        let (mut found, mut bytes) = (Vec::new(), 0);
         let mut next = start;
         // In strides, each paid for before the next is read, so that a scan cannot outrun its fuel.
         while (found.len() as u64) < u64::from(limit) {
@@ -171,7 +182,7 @@ impl<S: HostState> state::Host for HostData<S> {
                 next = [last.as_slice(), &[0]].concat();
             }
             for (key, value) in pairs {
-                self.charge(key.len() + value.len())?;
+                self.collect(&mut bytes, key.len() + value.len())?;
                 found.push(KeyValue { key, value });
             }
             if complete {
@@ -210,14 +221,14 @@ impl<S: HostState> logs::Host for HostData<S> {
 
     fn read(&mut self, log: Vec<u8>, start: u64, limit: u32) -> Result<Vec<LogEntry>> {
         self.key(&log)?;
-        let mut found = Vec::new();
+        let (mut found, mut bytes) = (Vec::new(), 0);
         while (found.len() as u64) < u64::from(limit) {
             let wanted = STRIDE.min(limit as usize - found.len());
             let from = start.saturating_add(found.len() as u64);
             let records = host(self.state()?.log_read(&log, from, wanted))?;
             let complete = records.len() < wanted;
             for record in records {
-                self.charge(record.value.len() + 128)?;
+                self.collect(&mut bytes, record.value.len() + 128)?;
                 found.push(entry(record));
             }
             if complete {

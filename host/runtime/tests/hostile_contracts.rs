@@ -241,6 +241,16 @@ fn a_scan_that_finds_nothing_pays_for_its_iterator() {
 }
 
 #[test]
+fn a_scan_ends_as_soon_as_its_result_cannot_fit_into_the_contracts_memory() {
+    deep(|| {
+        let mut block = Block::hostile();
+        let values = (0..40).map(|number| (format!("fill/{number}").into_bytes(), vec![1; 1 << 20]));
+        block.state.values.extend(values);
+        assert_fails(&block.query("scan", "40"), Failure::OutOfMemory, "a list", "scan");
+    });
+}
+
+#[test]
 fn a_contract_sees_one_nan() {
     deep(|| {
         let seen = output(Block::hostile().invoke("nan", ""));

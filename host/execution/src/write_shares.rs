@@ -1,0 +1,36 @@
+//! Limits what the contracts' calls of one block write together.
+//!
+//! A block's writes stay in memory, in several copies, until it is stored. `write_bytes_per_call` alone does not bound that: a
+//! thousand short calls could write 1 MiB each. Every actor has its own share, so one actor's writes do not use up another's.
+
+use std::collections::HashMap;
+
+/// Bytes that every call may write, besides as many as its argument has. The events contract needs less.
+const FREE: usize = 32 << 10;
+/// Bytes that one actor's calls may write beyond that, in one block. This is the highest `write_bytes_per_call`, so any one call fits.
+const SHARE: usize = 16 << 20;
+
+/// How much of its share each actor has used in this block, bytes.
+#[derive(Default)]
+pub(crate) struct WriteShares(HashMap<String, usize>);
+
+impl WriteShares {
+    /// Counts the bytes that a call of this actor has written, if they fit.
+    ///
+    /// # Errors
+    /// They do not fit, and nothing is counted. The text is for the call's result.
+    pub(crate) fn take(&mut self, actor: &str, bytes: usize, argument_bytes: usize) -> Result<(), String> {
+        let beyond = bytes.saturating_sub(FREE + argument_bytes);
+        if beyond == 0 {
+            return Ok(());
+        }
+        let used = self.0.entry(actor.to_owned()).or_default();
+        if *used + beyond > SHARE {
+            return Err(format!(
+                "{bytes} bytes written, and this actor's share of this block is used up: call again later"
+            ));
+        }
+        *used += beyond;
+        Ok(())
+    }
+}
