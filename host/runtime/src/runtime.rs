@@ -40,7 +40,8 @@ impl Runtime {
     /// Why it is refused.
     pub fn admit(&self, component: &[u8], limits: &StaticLimits) -> Result<Admitted, AdmissionError> {
         check(component, limits)?;
-        let compiled = Component::from_binary(&self.engine, component).map_err(not_compiled)?;
+        let compiled = Component::from_binary(&self.engine, component);
+        let compiled = compiled.map_err(|error| not_compiled(&self.engine, component, &error))?;
         Admitted::new(self.engine.clone(), compiled)
     }
 
@@ -93,13 +94,26 @@ impl Runtime {
     }
 }
 
-/// The compiler itself opens and maps no files: where the system is among the causes, there was no memory for its code.
-fn not_compiled(error: wasmtime::Error) -> AdmissionError {
-    let text = format!("{error:#}");
-    let of_system = error.chain().any(|cause| cause.is::<std::io::Error>());
-    if of_system || error.is::<wasmtime::OutOfMemory>() {
-        AdmissionError::Host(text)
-    } else {
-        AdmissionError::Compile(text)
+/// Decides whether the component or this machine is at fault. A wrong verdict would fork the ledger, and the error's type does not tell.
+///
+/// So this compiles once more, without loading the code. That step asks nothing of the system, and fails alike on every machine.
+fn not_compiled(engine: &Engine, component: &[u8], error: &wasmtime::Error) -> AdmissionError {
+    match engine.precompile_component(component) {
+        Err(again) if !again.is::<wasmtime::OutOfMemory>() => AdmissionError::Compile(format!("{again:#}")),
+        _ => AdmissionError::Host(format!("{error:#}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_error_of_the_compiler_itself_is_a_verdict() {
+        let engine = Runtime::new().unwrap().engine;
+        let error = wasmtime::Error::msg("mmap failed to allocate 0x3bd000 bytes");
+        let empty_component = b"\0asm\x0d\0\x01\0";
+        assert!(!not_compiled(&engine, empty_component, &error).is_verdict());
+        assert!(not_compiled(&engine, b"no component", &error).is_verdict());
     }
 }

@@ -355,6 +355,8 @@ fn judge(ended: Ended, fuel: u64, limits: &CallLimits) -> Outcome {
 fn ended(called: wasmtime::Result<Answer>) -> Result<Ended, RuntimeError> {
     match called {
         Ok(answer) => Ok(Ended::Done(answer)),
+        // This machine is short of memory. Other peers are not, so it must not become the call's result.
+        Err(error) if error.is::<wasmtime::OutOfMemory>() => Err(RuntimeError::Engine(error.to_string())),
         Err(error) => match error.downcast::<Broken>() {
             Ok(Broken(error)) => Err(RuntimeError::Host(error)),
             Err(error) => match failure(&error) {
