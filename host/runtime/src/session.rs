@@ -384,3 +384,14 @@ fn failure(error: &Error) -> Option<(Failure, String)> {
     };
     Some((kind, trap.to_string()))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_allocation_of_the_engine_is_no_outcome() {
+        let error = Error::from(wasmtime::OutOfMemory::new(1 << 20));
+        assert!(matches!(ended(Err(error)), Err(RuntimeError::Engine(_))));
+    }
+}
