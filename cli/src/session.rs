@@ -259,13 +259,7 @@ impl Session {
 
     /// Says something to people, on standard error.
     pub fn note(&self, text: &str) {
-        let terminal = Terminal::stderr();
-        let text = wrapped(
-            &sanitise_message(text),
-            terminal.width.unwrap_or(usize::MAX),
-            "  ",
-        );
-        say!("{}", terminal.paint(Style::Dim, &text));
+        say_wrapped(Style::Dim, text);
     }
 }
 
@@ -332,6 +326,17 @@ impl Material {
             }
         }
     }
+}
+
+/// Writes a note to standard error, wrapped to the terminal's width.
+pub(crate) fn say_wrapped(style: Style, text: &str) {
+    let terminal = Terminal::stderr();
+    let text = wrapped(
+        &sanitise_message(text),
+        terminal.width.unwrap_or(usize::MAX),
+        "  ",
+    );
+    say!("{}", terminal.paint(style, &text));
 }
 
 /// Says when the caller's own certificate should be replaced: nobody else would.

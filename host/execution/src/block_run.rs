@@ -73,7 +73,7 @@ impl<'a> BlockRun<'a> {
             overlay: Some(Box::new(overlay)),
             results: Vec::new(),
             outputs: OutputShares::new(config.actors.len()),
-            written: WriteShares::default(),
+            written: WriteShares::new(),
             writes: 0,
             leader: proposal.leader.clone(),
             refused_bytes: 0,

@@ -4,7 +4,7 @@
 //! calls could return 64 KiB each. Every actor has an equal share, so one actor's outputs do not use up another's.
 //! A leader can still put so many calls of one actor into a block that they exceed its share.
 
-use std::collections::HashMap;
+use crate::shares::Shares;
 
 /// Bytes that every call may return, whatever is left of its actor's share.
 const FREE: usize = 128;
@@ -12,18 +12,12 @@ const FREE: usize = 128;
 const SHARED: usize = 8 << 20;
 
 /// What each actor's calls have returned in this block.
-pub(crate) struct OutputShares {
-    share: usize,
-    used: HashMap<String, usize>,
-}
+pub(crate) struct OutputShares(Shares);
 
 impl OutputShares {
     /// For a new block of a network with this many actors.
     pub(crate) fn new(actors: usize) -> Self {
-        Self {
-            share: SHARED / actors.max(1),
-            used: HashMap::new(),
-        }
+        Self(Shares::new(SHARED / actors.max(1)))
     }
 
     /// Counts the output of a call of this actor, if it fits.
@@ -31,18 +25,10 @@ impl OutputShares {
     /// # Errors
     /// It does not fit, and nothing is counted. The text is for the call's result, and has at most [`FREE`] bytes.
     pub(crate) fn take(&mut self, actor: &str, bytes: usize) -> Result<(), String> {
-        if bytes <= FREE {
-            return Ok(());
-        }
-        let used = self.used.entry(actor.to_owned()).or_default();
-        if *used + (bytes - FREE) > self.share {
-            let left = FREE + self.share - *used;
-            return Err(format!(
-                "{bytes} bytes returned, and this actor has {left} left in this block: call again later"
-            ));
-        }
-        *used += bytes - FREE;
-        Ok(())
+        self.0.take(actor, bytes.saturating_sub(FREE)).map_err(|left| {
+            let left = FREE + left;
+            format!("{bytes} bytes returned, and this actor has {left} left in this block: call again later")
+        })
     }
 
     /// The reason why a call was rejected or has failed. If it does not fit, it is cut to [`FREE`] bytes.

@@ -3,7 +3,7 @@
 //! A block's writes stay in memory, in several copies, until it is stored. `write_bytes_per_call` alone does not bound that: a
 //! thousand short calls could write 1 MiB each. Every actor has its own share, so one actor's writes do not use up another's.
 
-use std::collections::HashMap;
+use crate::shares::Shares;
 
 /// Bytes that every call may write, besides as many as its argument has. The events contract needs less.
 const FREE: usize = 32 << 10;
@@ -11,26 +11,24 @@ const FREE: usize = 32 << 10;
 const SHARE: usize = 16 << 20;
 
 /// How much of its share each actor has used in this block, bytes.
-#[derive(Default)]
-pub(crate) struct WriteShares(HashMap<String, usize>);
+pub(crate) struct WriteShares(Shares);
 
 impl WriteShares {
+    /// For a new block.
+    pub(crate) fn new() -> Self {
+        Self(Shares::new(SHARE))
+    }
+
     /// Counts the bytes that a call of this actor has written, if they fit.
     ///
     /// # Errors
     /// They do not fit, and nothing is counted. The text is for the call's result.
     pub(crate) fn take(&mut self, actor: &str, bytes: usize, argument_bytes: usize) -> Result<(), String> {
         let beyond = bytes.saturating_sub(FREE + argument_bytes);
-        if beyond == 0 {
-            return Ok(());
-        }
-        let used = self.0.entry(actor.to_owned()).or_default();
-        if *used + beyond > SHARE {
-            return Err(format!(
+        self.0.take(actor, beyond).map_err(|_| {
+            format!(
                 "{bytes} bytes written, and this actor's share of this block is used up: call again later"
-            ));
-        }
-        *used += beyond;
-        Ok(())
+            )
+        })
     }
 }

@@ -200,6 +200,9 @@ fn hostile_calls_end_alike_on_an_idle_and_on_a_loaded_host() {
                 "{name}: {:?}",
                 seen.ends
             );
+            // A failed call has one charge if it ran once, and another if it ran twice.
+            let has_failed = !matches!(code, ValidationCode::Valid | ValidationCode::ContractRejected);
+            assert!(!has_failed || seen.ends.len() <= 2, "{name}: {:?}", seen.ends);
             fuels.insert(name, seen.ends.iter().map(|(fuel, _)| *fuel).max());
         }
         println!(

@@ -295,7 +295,9 @@ fn limits_are_those_of_the_configuration() {
         ];
         assert_eq!(codes, expected);
         // The last call has run twice.
-        assert_eq!(block.results.last().unwrap().fuel, 2 * 1_000_000 + 500_000);
+        let twice = 2 * 1_000_000 + 500_000;
+        assert_eq!(block.results.last().unwrap().fuel, twice);
+        assert!(block.results.iter().all(|result| result.fuel <= twice));
     });
 }
 

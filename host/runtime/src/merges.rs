@@ -14,6 +14,8 @@ pub(crate) struct Merges {
     pub arguments: u64,
     /// Rounds that the search for constant parameters can need. Each copy of a local in a loop can add one.
     pub rounds: u64,
+    /// How many of the open blocks are loops.
+    pub open_loops: u64,
     /// The open blocks, the innermost last. The function's body is not among them, because no local is needed after its end.
     open: Vec<Block>,
     /// Whether the operand on top of the stack is a new value. If not, it may be a block parameter.
@@ -63,6 +65,7 @@ impl Merges {
     }
 
     fn begin(&mut self, is_loop: bool, jumps: u64, operands: u64) {
+        self.open_loops += u64::from(is_loop);
         self.open.push(Block {
             is_loop,
             jumps,
@@ -88,6 +91,7 @@ impl Merges {
 
     fn end(&mut self) {
         let Some(block) = self.open.pop() else { return };
+        self.open_loops -= u64::from(block.is_loop);
         if let Some(outer) = self.open.last_mut() {
             outer.assigned.add(&block.assigned);
             outer.copied.add(&block.copied);

@@ -26,7 +26,7 @@ struct Live<S: HostState, C = Contract> {
 /// fresh one, and so does the call after a failure. If a call is not accepted in a shared instance, it runs once more in a fresh
 /// one, and that outcome counts. So what an earlier call has left in memory rejects no transaction.
 ///
-/// A call is charged for all the work that it causes:
+/// A call is charged:
 /// - for both runs and the fresh instance, if it runs twice;
 /// - the whole fuel limit for a run that fails;
 /// - for any other run, its fuel and the instance's memory beyond 2 MiB that no earlier call has paid for. The memory does not

@@ -41,9 +41,6 @@ pub(crate) struct Work {
     pub weight: u64,
     /// Parameters and locals.
     locals: u64,
-    /// The open blocks: whether each is a loop.
-    open: Vec<bool>,
-    loops: u64,
     merges: Merges,
 }
 
@@ -70,8 +67,8 @@ impl Work {
             function.op(at, &operator).map_err(invalid)?;
             let (takes, gives) = arity(&operator, function);
             work.bound_validation(&operator, takes, body.range().len() as u64)?;
-            work.note(&operator);
             work.merges.note(&operator, (takes, gives)).map_err(invalid)?;
+            work.note(&operator);
             work.operands = work.operands.max(function.operand_stack_height().into());
         }
         operators.finish().map_err(invalid)?;
@@ -117,21 +114,11 @@ impl Work {
             .saturating_add(of_jumps / ARGUMENTS_PER_UNIT)
     }
 
+    /// Counts the branches of an instruction that `merges` has already seen.
     fn note(&mut self, operator: &Operator<'_>) {
         self.branches += match operator {
-            Operator::Loop { .. } => {
-                self.open.push(true);
-                self.loops += 1;
-                1 + self.loops
-            }
-            Operator::Block { .. } | Operator::If { .. } => {
-                self.open.push(false);
-                1
-            }
-            Operator::End => {
-                self.loops -= u64::from(self.open.pop() == Some(true));
-                0
-            }
+            Operator::Loop { .. } => 1 + self.merges.open_loops,
+            Operator::Block { .. } | Operator::If { .. } => 1,
             Operator::BrTable { targets } => u64::from(targets.len()) + 1,
             Operator::Else | Operator::Br { .. } | Operator::BrIf { .. } | Operator::Return => 1,
             Operator::CallIndirect { .. }

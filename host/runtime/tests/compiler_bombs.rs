@@ -11,7 +11,7 @@ mod common;
 #[path = "fuzzed_admission/process.rs"]
 mod process;
 
-use common::crafted::{holding, memory};
+use common::crafted::{holding, memory, table};
 use common::deep;
 use e2l_runtime::{AdmissionError, Runtime, StaticLimits, check_component};
 use nix::sys::resource::{UsageWho, getrusage};
@@ -19,7 +19,7 @@ use nix::sys::time::TimeValLike;
 use wasm_encoder::{
     BlockType, CodeSection, ConstExpr, DataSection, ElementSection, Elements, Function, FunctionSection,
     GlobalSection, GlobalType, HeapType, ImportSection, Instruction, MemArg, MemorySection, Module, RefType,
-    TableSection, TableType, TypeSection, ValType,
+    TypeSection, ValType,
 };
 
 /// Most memory that compiling one component may take.
@@ -292,18 +292,6 @@ const BOMBS: [Bomb; 27] = [
     },
 ];
 
-fn table() -> TableSection {
-    let mut tables = TableSection::new();
-    tables.table(TableType {
-        element_type: RefType::FUNCREF,
-        table64: false,
-        minimum: 10,
-        maximum: None,
-        shared: false,
-    });
-    tables
-}
-
 /// A module whose function 0 does nothing, 1 traps and has results; and so many copies of this one.
 fn module(bomb: &Bomb, size: u32, copies: u32) -> Module {
     let mut types = TypeSection::new();
@@ -330,7 +318,7 @@ fn module(bomb: &Bomb, size: u32, copies: u32) -> Module {
     module
         .section(&types)
         .section(&functions)
-        .section(&table())
+        .section(&table(10))
         .section(&memories)
         .section(&code);
     module
@@ -626,7 +614,7 @@ fn calls_with_many_arguments_are_bounded_also_where_nothing_reaches_them() {
         module
             .section(&types)
             .section(&functions)
-            .section(&table())
+            .section(&table(10))
             .section(&code);
         let refused = check(&holding(&[module])).unwrap_err();
         assert!(refused.to_string().contains(limit), "{refused}");

@@ -1,12 +1,9 @@
 //! Contracts that were admitted and still lie: about themselves, their results, or what they need to start.
 
-use crate::common::crafted::{Contract, memory, memory_module, with};
+use crate::common::crafted::{Contract, memory, memory_module, table, with};
 use crate::common::{Block, LIMITS, deep, failure, output};
 use e2l_runtime::{Admitted, CallLimits, Failure, Outcome, Runtime, RuntimeError, StaticLimits};
-use wasm_encoder::{
-    BlockType, InstanceSection, Instruction, Module, ModuleArg, ModuleSection, RefType, TableSection,
-    TableType,
-};
+use wasm_encoder::{BlockType, InstanceSection, Instruction, Module, ModuleArg, ModuleSection};
 
 fn admit(component: &[u8]) -> Admitted {
     let admitted = Runtime::new().unwrap().admit(component, &StaticLimits::default());
@@ -69,16 +66,8 @@ fn a_call_that_overruns_its_fuel_where_the_engine_checks_none_fails() {
 #[test]
 fn the_tables_of_all_instances_count_together() {
     deep(|| {
-        let mut tables = TableSection::new();
-        tables.table(TableType {
-            element_type: RefType::FUNCREF,
-            table64: false,
-            minimum: 60_000,
-            maximum: None,
-            shared: false,
-        });
         let mut module = Module::new();
-        module.section(&tables);
+        module.section(&table(60_000));
         let component = with(&Contract::default().component(), &ModuleSection(&module));
         let mut instances = InstanceSection::new();
         for _ in 0..2 {

@@ -113,15 +113,15 @@ fn what_can_is_admitted() {
 
 fn large_compiled_code_is_not_kept_ahead() {
     let (runtime, limits) = (Runtime::new().unwrap(), StaticLimits::default());
-    let wanted = AtomicBool::new(false);
-    assert!(runtime.admit_ahead(component(), &limits, &wanted).is_ok());
+    let cancelled = AtomicBool::new(false);
+    assert!(runtime.admit_ahead(component(), &limits, &cancelled).is_ok());
     // This one compiles in little memory. Its code and its data together are too large.
     let large = Contract {
         pages: 256,
         data: vec![(0, vec![1; 16_500_000])],
         ..vector_contract(2_000)
     };
-    let admitted = runtime.admit_ahead(&large.component(), &StaticLimits::of_any_size(), &wanted);
+    let admitted = runtime.admit_ahead(&large.component(), &StaticLimits::of_any_size(), &cancelled);
     let error = admitted.map(|_| ()).unwrap_err();
     assert!(
         !error.is_verdict() && error.to_string().contains("its compiled code has"),

@@ -2,8 +2,8 @@
 
 use super::{MadeTable, issuer};
 use crate::error::{CliError, CliResult};
-use crate::output::{Style, Terminal, wrapped};
-use crate::say;
+use crate::output::Style;
+use crate::session::say_wrapped;
 use crate::settings::Settings;
 use e2l_identity::{Issued, Validity, addresses_in, read_certificate};
 use e2l_ledger::{Certificate, Member};
@@ -58,9 +58,7 @@ pub(super) fn run(args: &RenewArgs, settings: &Settings) -> CliResult<()> {
     }
     table.print(settings.format)?;
     if renewals.iter().any(|renewal| renewal.changes_issuer) {
-        let terminal = Terminal::stderr();
-        let text = wrapped(NEW_ISSUER, terminal.width.unwrap_or(usize::MAX), "  ");
-        say!("{}", terminal.paint(Style::Warn, &text));
+        say_wrapped(Style::Warn, NEW_ISSUER);
     }
     Ok(())
 }

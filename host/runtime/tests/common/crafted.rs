@@ -35,6 +35,19 @@ pub fn memory(pages: u64) -> MemoryType {
     }
 }
 
+/// A section with one table of functions.
+pub fn table(elements: u64) -> TableSection {
+    let mut tables = TableSection::new();
+    tables.table(TableType {
+        element_type: RefType::FUNCREF,
+        table64: false,
+        minimum: elements,
+        maximum: None,
+        shared: false,
+    });
+    tables
+}
+
 /// A module with one memory.
 pub fn memory_module(memory: MemoryType) -> Module {
     let mut memories = MemorySection::new();
@@ -157,16 +170,7 @@ impl Contract {
         types.ty().function([], []);
         functions.function(start);
         code.function(&function(&[], &self.start));
-        let mut tables = TableSection::new();
-        if let Some(elements) = self.table {
-            tables.table(TableType {
-                element_type: RefType::FUNCREF,
-                table64: false,
-                minimum: elements,
-                maximum: None,
-                shared: false,
-            });
-        }
+        let tables = self.table.map(table).unwrap_or_default();
         let mut memories = MemorySection::new();
         memories.memory(memory(self.pages));
         let mut data = DataSection::new();
