@@ -290,11 +290,18 @@ class Record:
     def is_open(self, height):
         return self.outcome == OPEN and height <= self.proposal.expires
 
+    def is_rejected(self):
+        return self.outcome.startswith(b"\2")
+
+    def is_preparing(self):
+        return self.outcome.startswith(b"\5")
+
     def vote(self, caller, approves, epoch, alone):
         """Takes an actor's decision, in place of an earlier one; returns the verdict. `alone` says whether an actor may still decide on its
         own peer alone."""
-        require(self.outcome in (OPEN, EXPIRED), CLOSED)
-        require(caller.height <= self.proposal.expires, PROPOSAL_EXPIRED)
+        if approves or not self.is_preparing():
+            require(self.outcome in (OPEN, EXPIRED), CLOSED)
+            require(caller.height <= self.proposal.expires, PROPOSAL_EXPIRED)
         require(caller.actor in epoch.voters or caller.actor in self.proposal.consenting(), ROLE)
         earlier = self.votes.get(caller.actor)
         signed = caller.member_bytes + caller.certificate + caller.transaction + struct.pack("<Q", caller.height)
@@ -363,6 +370,8 @@ class Preparation:
     def __init__(self, proposal, approver, transaction):
         self.proposal, self.approver, self.transaction = proposal, approver, transaction
         self.contract, self.phase, self.steps = 0, CLEAR, 0
+        # What its steps have written. The state has these numbers under a key of their own.
+        self.writes, self.bytes = 0, 0
 
     def encode(self):
         return (self.proposal + self.approver + self.transaction
@@ -619,6 +628,8 @@ class Governance:
         queue += [key for key, what in became if what == "preparing"]
         found = [(before, became)]
         for key in queue[:1] if known else queue:
+            if self.records[key].is_rejected():
+                continue
             try:
                 after = self.records[key].proposal.apply((before or epoch).config, height + 1)
                 found.append((after, [*became, (key, "prepared")]))
@@ -666,6 +677,18 @@ class Governance:
             if what in ("active", "preparing"):
                 self.put_record(record)
         self.approved, self.ready = [], []
+
+    def count_step(self, written, limits):
+        """Adds the keys and values of a step to the totals of the running preparation; returns whether they are within the limits."""
+        first = self.queue[0]
+        first.writes += len(written)
+        first.bytes += sum(len(key) + len(value or b"") for key, value in written.items())
+        self.put(state_key(0, b"prepared", b""), b"\1" + struct.pack("<QQ", first.writes, first.bytes))
+        return first.writes <= limits["migration_writes"] and first.bytes <= limits["migration_write_bytes"]
+
+    def end_preparation(self):
+        self.queue.pop(0)
+        self.put(state_key(0, b"prepared", b""), None)
 
     def put_queue(self):
         self.put(state_key(0, b"preparations", b""), encode_preparations(self.queue) if self.queue else None)

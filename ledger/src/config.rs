@@ -216,9 +216,9 @@ limits! {
     component_max_bytes: 4_194_304, 1024..=16_711_680;
     /// Fuel of a migration, which runs once when a contract is replaced.
     migration_fuel: 20_000_000_000, 100_000..=1_000_000_000_000;
-    /// Most writes of a migration.
+    /// Most writes of one block's migrations, and of a whole preparation.
     migration_writes: 1_000_000, 1..=100_000_000;
-    /// Most bytes written by a migration.
+    /// Most bytes written by one block's migrations, and by a whole preparation.
     migration_write_bytes: 268_435_456, 1024..=4_294_967_295;
     /// How long batches of the collectors' last component are taken after another came into force, milliseconds of
     /// block time.

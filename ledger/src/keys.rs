@@ -70,6 +70,11 @@ impl StateKey {
         Self::scoped(KeyPrefix::System, "preparations", &[])
     }
 
+    /// How much the running preparation has [written](crate::governance::Written). The key is removed when it ends.
+    pub fn prepared() -> Self {
+        Self::scoped(KeyPrefix::System, "prepared", &[])
+    }
+
     /// A chaincode component that the actors have been asked to deploy, by its digest.
     pub fn component(digest: &Digest) -> Self {
         Self::scoped(KeyPrefix::System, "component", digest.as_bytes())

@@ -235,6 +235,9 @@ class Audit:
         prepared = self.prepared_by(record.proposal)
         if prepared is None:
             return self.unknown("what is prepared")
+        if record.is_rejected():
+            self.undo(first, prepared, config)
+            return self.governance.put_queue()
         try:
             governance.may_prepare(record.proposal, config, self.height, prepared)
             finished = self.prepare(first, prepared, config, caller)
@@ -249,9 +252,24 @@ class Audit:
             self.migrate(first.proposal, config, caller, b"")
             self.governance.note_former(record.proposal, config, self.height)
             record.outcome = b"\1" + struct.pack("<Q", self.height + 1)
-            queue.pop(0)
+            self.governance.end_preparation()
         self.governance.put_record(record)
         self.governance.put_queue()
+
+    def undo(self, first, prepared, config):
+        """Takes one step of removing what a rejected preparation has written."""
+        if first.phase != governance.UNDO:
+            first.contract, first.phase = len(prepared) - 1, governance.UNDO
+            return
+        name, version = prepared[first.contract]["name"], prepared[first.contract]["version"]
+        active, most = governance.named(config["chaincodes"], name), governance.KEYS_PER_CLEARING
+        is_active = active and active["version"] == version
+        if not is_active and self.space(name).clear(version.encode() + b"/", most) == most:
+            return
+        if first.contract:
+            first.contract -= 1
+        else:
+            self.governance.end_preparation()
 
     def prepare(self, first, prepared, config, caller):
         """Clears, or calls the contracts' `prepare`; whether all of them are prepared now."""
@@ -271,6 +289,7 @@ class Audit:
             space, replaced = self.space(definition["name"]), governance.named(config["chaincodes"], definition["name"])
             space.begin(caller, b"", prefix)
             done = self.contract(definition).prepare(space, replaced["version"] if replaced else "")
+            governance.require(self.governance.count_step(space.written, self.limits), ENGINE_FAILURES[0])
             space.keep()
             if not done:
                 return False
@@ -604,6 +623,10 @@ class Audit:
         # What is no contract peers find by compiling it. Then it is refused, and all the rest must be right all the same.
         if governance.NOT_A_COMPONENT <= code <= governance.NOT_A_CONTRACT:
             hold(function == "propose" and fuel == 0, f"transaction {index}: it brings no component")
+            return
+        # Without the state, it is not known whether a preparation has ended.
+        record = self.governance.records.get(argument[1:]) if function == "reject" else None
+        if self.unknown_from and code == governance.CLOSED and record and record.is_preparing():
             return
         caller = governance.Caller(sender, identity, self.height, certificate, self.time, expires)
         before = len(self.governance.approved)

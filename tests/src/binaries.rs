@@ -34,6 +34,14 @@ pub fn next_component() -> &'static Path {
     &BUILT.get_or_init(|| Component::built("chaincode/eventdb-v2")).1
 }
 
+/// A contract whose preparation never ends.
+pub fn endless_component() -> &'static Path {
+    static BUILT: OnceLock<Component> = OnceLock::new();
+    &BUILT
+        .get_or_init(|| Component::built("tests/contracts/endless"))
+        .1
+}
+
 /// What collectors record by, as this repository has it, built once for all test programs.
 pub fn collector_component() -> &'static Path {
     static BUILT: OnceLock<Component> = OnceLock::new();

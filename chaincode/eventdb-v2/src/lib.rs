@@ -3,6 +3,7 @@
 //! step, before this version becomes active. What version 1 did is its own code still.
 
 mod create_event;
+mod fields;
 mod index;
 mod listing;
 mod prepare;

@@ -9,7 +9,7 @@ use e2l_event::logs::DAYS;
 /// Most entries that one step reads: 4 to 7 ms at each peer, reckoned from one migration of 35,000 (0.5 to 0.9 s).
 const ENTRIES: u32 = 256;
 /// A step ends when it has read this many bytes: events are far from equal in size.
-const BYTES: usize = 1 << 20;
+const BYTES: usize = 512 << 10;
 /// Entries read at once. The largest of them together leave most of the memory and of the fuel.
 const PAGE: u32 = 16;
 /// Days read at once.
@@ -70,6 +70,9 @@ impl Step {
                 self.entries += 1;
                 self.bytes += entry.value.len();
                 *next += 1;
+                if self.bytes >= BYTES {
+                    break;
+                }
             }
         }
         Ok(true)

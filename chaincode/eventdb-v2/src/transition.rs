@@ -1,9 +1,10 @@
 //! The index of `runningContainers`: one key per start and end of a service's container.
 
 use crate::event2ledger::ledger::{logs, state};
+use crate::fields::Fields;
 use crate::{CallContext, Rejection, reject};
+use e2l_event::Day;
 use e2l_event::logs::of_day;
-use e2l_event::{Day, Event};
 
 /// Label with the name of a container's service. Whoever starts a container can write it.
 const SERVICE: &str = "com.docker.swarm.service.name";
@@ -35,18 +36,17 @@ pub struct Transition {
 impl Transition {
     /// What an event says that this collector has recorded; `None` if it is about something else.
     pub fn of((actor, collector): (&str, &str), event: &[u8]) -> Result<Option<Self>, Rejection> {
-        let Some((_, became)) = KINDS.iter().find(|(begin, _)| event.starts_with(begin)) else {
+        let kind = KINDS.iter().find_map(|(begin, became)| Some((event.strip_prefix(*begin)?, *became)));
+        let Some((rest, became)) = kind else {
             return Ok(None);
         };
-        let mut event = Event::decode(event).map_err(|error| reject(error.to_string()))?;
-        let service = event.attributes.remove(SERVICE);
-        let service = service.filter(|service| service.len() <= MAX_SERVICE);
+        let fields = Fields::read(rest, SERVICE).ok_or_else(|| reject("the event is malformed"))?;
+        let service = fields.label.filter(|service| service.len() <= MAX_SERVICE);
         Ok(service.map(|service| Self {
-            service,
-            container: format!("{actor}/{collector}/{}", event.actor_id),
-            // Never negative: `createEvent` refuses that.
-            time_nano: event.time_nano as u64,
-            became: *became,
+            service: String::from_utf8_lossy(service).into_owned(),
+            container: format!("{actor}/{collector}/{}", String::from_utf8_lossy(fields.id)),
+            time_nano: fields.time_nano,
+            became,
         }))
     }
 

@@ -65,7 +65,7 @@ impl BlockRun<'_> {
     /// Whether this configuration is in force, or was at any earlier height.
     fn was_in_force(&mut self, config: &NetworkConfig) -> Result<bool, ExecutionError> {
         let overlay = self.overlay();
-        let earlier = overlay.scan(&StateKey::config_from(0), &StateKey::configs_end(), usize::MAX)?;
+        let earlier = overlay.scan(&(StateKey::config_from(0)..StateKey::configs_end()), usize::MAX)?;
         let bytes = config.encode();
         Ok(earlier.iter().any(|(_, earlier)| *earlier == bytes)
             || overlay.genesis_config_root()? == Some(config.root()))
@@ -146,6 +146,7 @@ impl BlockRun<'_> {
                 return Ok(Err(refused));
             }
         }
+        self.migrated = self.overlay().written_by_call().plus(self.migrated);
         self.note_former_actors(before, &next);
         self.overlay().keep_call(&approved.caller);
         Ok(Ok(next))
@@ -176,7 +177,7 @@ impl BlockRun<'_> {
         let Some(overlay) = self.overlay.take_if(|_| admitted.migrates()) else {
             return Ok(Ok(()));
         };
-        let limits = crate::host::migration_limits(limits);
+        let limits = crate::host::migration_limits(limits, self.migrated.plus(overlay.written_by_call()));
         let mut session = self.chaincodes.runtime.session(&admitted, limits)?;
         let caller = &approved.caller;
         let argument = approved.argument.clone();

@@ -4,13 +4,12 @@ use crate::activation::Approved;
 use crate::chaincodes::Chaincodes;
 use crate::error::ExecutionError;
 use crate::governance::{Called, Governance};
-use crate::head_cache::HeadCache;
 use crate::host::CallHost;
 use crate::output_shares::OutputShares;
-use crate::overlay::{MapChange, Overlay, SharedArgument, Writes};
+use crate::overlay::{Caches, MapChange, Overlay, SharedArgument, Writes};
 use crate::signatures::SignatureCache;
 use crate::write_shares::WriteShares;
-use e2l_ledger::governance::{CALLS_PER_BLOCK, GOVERNANCE};
+use e2l_ledger::governance::{CALLS_PER_BLOCK, GOVERNANCE, Written};
 use e2l_ledger::{
     Call, Canonical, Certificate, Digest, Envelope, Header, InForce, Inspection, LogHead, Member,
     ProposalHeader, Provenance, QuotaUse, Refused, Role, SenderHead, StateKey, TransactionResult,
@@ -48,6 +47,8 @@ pub(crate) struct BlockRun<'a> {
     admin_calls: HashMap<String, usize>,
     /// Proposals whose policy this block has met, in order.
     pub(crate) approved: Vec<Approved>,
+    /// What the migrations of this block have written together.
+    pub(crate) migrated: Written,
     /// Actors whose peers have said in this block that they are ready to vote.
     pub(crate) ready: Vec<String>,
 }
@@ -79,6 +80,7 @@ impl<'a> BlockRun<'a> {
             refused_bytes: 0,
             admin_calls: HashMap::new(),
             approved: Vec::new(),
+            migrated: Written::default(),
             ready: Vec::new(),
         }
     }
@@ -496,12 +498,12 @@ impl<'a> BlockRun<'a> {
         Ok(Some(Outcome::Failed { kind, fuel, detail }))
     }
 
-    /// What the block writes and changes in the state map, the heads of its logs, and its results.
-    pub(crate) fn finish(self) -> (Writes, Vec<MapChange>, HeadCache, Vec<TransactionResult>) {
+    /// What the block writes and changes in the state map, the caches for the next block, and its results.
+    pub(crate) fn finish(self) -> (Writes, Vec<MapChange>, Caches, Vec<TransactionResult>) {
         let finished = self.overlay.map(|overlay| overlay.finish());
-        let (writes, changes, heads) =
+        let (writes, changes, caches) =
             finished.unwrap_or_else(|| unreachable!("a session gives the overlay back or the block fails"));
-        (writes, changes, heads, self.results)
+        (writes, changes, caches, self.results)
     }
 }
 

@@ -3,8 +3,7 @@
 use crate::block_run::BlockRun;
 use crate::chaincodes::{Chaincodes, Components};
 use crate::error::ExecutionError;
-use crate::head_cache::HeadCache;
-use crate::overlay::{Overlay, Writes};
+use crate::overlay::{Caches, Overlay, Writes};
 use crate::query::QueryRunner;
 use crate::signatures::SignatureCache;
 use crate::state_history::StateHistory;
@@ -36,7 +35,7 @@ pub struct Executor {
     chaincodes: Chaincodes,
     signatures: Arc<SignatureCache>,
     state: StateHistory,
-    heads: HeadCache,
+    caches: Caches,
 }
 
 impl Executor {
@@ -66,7 +65,7 @@ impl Executor {
             chaincodes: Chaincodes::new(runtime, components),
             signatures,
             state: StateHistory::new(map, tip.height),
-            heads: HeadCache::default(),
+            caches: Caches::default(),
         })
     }
 
@@ -203,7 +202,7 @@ impl Executor {
             Overlay::new(
                 base,
                 self.state.newest(),
-                std::mem::take(&mut self.heads),
+                std::mem::take(&mut self.caches),
                 label_keys(config),
             ),
         );
@@ -218,13 +217,19 @@ impl Executor {
         }
         run.charge_leader()?;
         let next_config = run.put_in_force()?;
-        let (writes, changes, heads, results) = run.finish();
+        let (writes, changes, caches, results) = run.finish();
         let config_root = config.root();
         let next_config_root = next_config.as_ref().map_or(config_root, |next| next.root());
         if let Some(next) = &next_config {
             self.chaincodes.retain(next);
         }
-        self.heads = heads;
+        // After a change of the contracts, the scan index may hold keys that nothing scans any more.
+        if next_config
+            .as_ref()
+            .is_none_or(|next| next.chaincodes == config.chaincodes)
+        {
+            self.caches = caches;
+        }
         let state_root = self.state.update(proposal.header.height, changes);
         let header = Header {
             network: previous.network,

@@ -3,6 +3,7 @@
 use crate::key_space::KeySpace;
 use crate::overlay::{Overlay, SharedArgument, Value};
 use crate::query_host::record;
+use e2l_ledger::governance::Written;
 use e2l_ledger::{Digest, Domain, Limits, Provenance};
 use e2l_runtime::{CallLimits, HostError, HostState, LogRecord, StaticLimits};
 use e2l_store::StoreError;
@@ -33,12 +34,12 @@ pub(crate) fn call_limits(limits: &Limits) -> CallLimits {
     }
 }
 
-/// The limits of a migration.
-pub(crate) fn migration_limits(limits: &Limits) -> CallLimits {
+/// The limits of a migration. A block's writes stay in memory until it is stored, so its `earlier` migrations count too.
+pub(crate) fn migration_limits(limits: &Limits, earlier: Written) -> CallLimits {
     CallLimits {
         fuel: limits.migration_fuel,
-        writes: u32::try_from(limits.migration_writes).unwrap_or(u32::MAX),
-        write_bytes: size(limits.migration_write_bytes),
+        writes: u32::try_from(limits.migration_writes.saturating_sub(earlier.writes)).unwrap_or(u32::MAX),
+        write_bytes: size(limits.migration_write_bytes.saturating_sub(earlier.bytes)),
         ..call_limits(limits)
     }
 }
@@ -121,10 +122,9 @@ impl HostState for CallHost {
 
     fn scan(&mut self, start: &[u8], end: &[u8], limit: usize) -> Result<Vec<(Vec<u8>, Vec<u8>)>, HostError> {
         let (start, end) = self.keys.range(start, end);
-        if start >= end {
-            return Ok(Vec::new());
-        }
-        let found = self.overlay.scan(&start, &end, limit).map_err(failed)?;
+        // Index all keys of the contract at once. Otherwise each new range would be read from the database.
+        self.overlay.index(&self.keys.all()).map_err(failed)?;
+        let found = self.overlay.scan(&(start..end), limit).map_err(failed)?;
         Ok(found
             .into_iter()
             .map(|(key, value)| (key.local().to_vec(), value))

@@ -1,6 +1,7 @@
 //! A chaincode's own part of the state.
 
 use e2l_ledger::StateKey;
+use std::ops::Range;
 use std::sync::Arc;
 
 /// The state keys of what one chaincode calls its keys and logs.
@@ -23,12 +24,17 @@ impl KeySpace {
         StateKey::log(&self.chaincode, log)
     }
 
-    /// The first of the keys that begin with a prefix that ends in a slash, and the first after them.
-    pub(crate) fn below(&self, prefix: &str) -> (StateKey, StateKey) {
+    /// All keys of the key-value state.
+    pub(crate) fn all(&self) -> Range<StateKey> {
+        self.key(&[])..StateKey::values_end(&self.chaincode)
+    }
+
+    /// The keys that begin with `prefix`, which must end in a slash.
+    pub(crate) fn below(&self, prefix: &str) -> Range<StateKey> {
         let name = prefix.strip_suffix('/').unwrap_or(prefix);
         // The next character after the slash.
         let end = format!("{name}0");
-        (self.key(prefix.as_bytes()), self.key(end.as_bytes()))
+        self.key(prefix.as_bytes())..self.key(end.as_bytes())
     }
 
     /// The first key of a scan and the first after it; an empty `end` means all from `start` on. They may be in

@@ -18,6 +18,7 @@ mod preparation;
 mod proposal_check;
 mod query;
 mod query_host;
+mod scan_index;
 mod shares;
 mod signatures;
 mod state_history;

@@ -1,88 +1,17 @@
 //! What a block writes, on top of the state below it, with a savepoint per call.
 
+mod value;
+
+pub use value::{SharedArgument, Value};
+
 use crate::head_cache::HeadCache;
-use e2l_ledger::{Canonical, Digest, Domain, Envelope, LogEntry, LogHead, Provenance, StateKey, StateMap};
-use e2l_store::{LogItem, LogNode, LogRun, LogValue, StoreError, View};
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use crate::scan_index::ScanIndex;
+use e2l_ledger::governance::Written;
+use e2l_ledger::{Canonical, Digest, Domain, LogEntry, LogHead, Provenance, StateKey, StateMap};
+use e2l_store::{LogItem, LogNode, LogRun, StoreError, View};
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
-
-/// A call's argument, shared with the envelope that brought it.
-#[derive(Clone)]
-pub struct SharedArgument {
-    envelope: Option<Arc<Envelope>>,
-    index: usize,
-}
-
-impl SharedArgument {
-    /// The argument of an envelope's call.
-    pub fn new(envelope: Arc<Envelope>, index: usize) -> Self {
-        Self {
-            envelope: Some(envelope),
-            index,
-        }
-    }
-
-    /// Where no call is executed: no bytes.
-    pub fn none() -> Self {
-        Self {
-            envelope: None,
-            index: 0,
-        }
-    }
-
-    /// The bytes; none where there is no such call.
-    pub fn bytes(&self) -> &[u8] {
-        let call = match self.envelope.as_deref() {
-            Some(Envelope::Batch(batch)) => batch.calls.get(self.index),
-            Some(Envelope::Request(request)) => Some(&request.call),
-            None => None,
-        };
-        call.map(|call| call.argument.as_slice()).unwrap_or_default()
-    }
-}
-
-/// An argument of so many bytes is cheap to unpack.
-const SMALL_ARGUMENT: usize = 8 << 10;
-
-/// Bytes that were appended to a log; an argument that goes to two logs is copied for neither.
-#[derive(Clone)]
-pub enum Value {
-    /// Bytes of their own.
-    Own(Arc<[u8]>),
-    /// Part of the call's argument, within it.
-    Argument(SharedArgument, Range<usize>),
-}
-
-impl Value {
-    fn bytes(&self) -> &[u8] {
-        match self {
-            Self::Own(bytes) => bytes,
-            Self::Argument(argument, range) => argument.bytes().get(range.clone()).unwrap_or_default(),
-        }
-    }
-
-    /// Whether the store keeps the bytes themselves. If not, it keeps a reference to the argument.
-    fn is_copied(&self) -> bool {
-        match self {
-            Self::Own(_) => true,
-            // Reading a reference unpacks the whole argument, which is too slow for a small part of a large one.
-            Self::Argument(argument, range) => argument.bytes().len() > SMALL_ARGUMENT + 2 * range.len(),
-        }
-    }
-
-    fn stored(&self) -> LogValue {
-        match self {
-            Self::Argument(argument, range) if *range == (0..argument.bytes().len()) => LogValue::Whole,
-            // A range within an argument, whose length is below 4 GiB.
-            Self::Argument(_, range) if !self.is_copied() => LogValue::Range {
-                offset: range.start as u32,
-                length: range.len() as u32,
-            },
-            _ => LogValue::Inline(self.bytes().to_vec()),
-        }
-    }
-}
 
 /// A value appended within the block, before the store knows it.
 struct Appended {
@@ -99,7 +28,25 @@ struct BlockLog {
     stored: u64,
     head: LogHead,
     entries: Vec<Appended>,
+    /// The current call's entries, as indexes into [`CallWrites::appends`].
+    pending: Vec<usize>,
     nodes: Vec<LogNode>,
+}
+
+impl BlockLog {
+    /// Number of entries, including those of the current call.
+    fn length(&self) -> u64 {
+        self.head.length + self.pending.len() as u64
+    }
+}
+
+/// What one block hands on to the next. It only saves time: results are the same with empty caches.
+#[derive(Default)]
+pub struct Caches {
+    /// Heads of logs as of the newest finished block.
+    heads: HeadCache,
+    /// Follows every write, also those of the current call.
+    keys: ScanIndex,
 }
 
 /// The state of a block in execution.
@@ -107,8 +54,7 @@ pub struct Overlay {
     base: Arc<View>,
     /// The state map as of the base. It is in memory, so a key that does not exist costs no search through the database's files.
     map: Arc<StateMap>,
-    /// Heads of logs as of the base.
-    heads: HeadCache,
+    caches: Caches,
     /// What the actors have agreed on for the block: keys of the labels by which containers are to be found.
     pub label_keys: Arc<[String]>,
     written: BTreeMap<StateKey, Option<Vec<u8>>>,
@@ -145,12 +91,12 @@ pub struct Writes {
 }
 
 impl Overlay {
-    /// Nothing written yet. `heads` are heads of logs as of the base, for those that are known.
-    pub fn new(base: Arc<View>, map: Arc<StateMap>, heads: HeadCache, label_keys: Arc<[String]>) -> Self {
+    /// Nothing written yet. `caches` must be empty, or come from the block that made `base`.
+    pub fn new(base: Arc<View>, map: Arc<StateMap>, caches: Caches, label_keys: Arc<[String]>) -> Self {
         Self {
             base,
             map,
-            heads,
+            caches,
             label_keys,
             written: BTreeMap::new(),
             places: HashMap::default(),
@@ -191,44 +137,61 @@ impl Overlay {
 
     /// Writes or removes a value in the current call.
     pub fn set(&mut self, key: StateKey, value: Option<Vec<u8>>) {
+        self.caches.keys.update(&key, value.is_some());
         self.call.written.insert(key, value);
     }
 
     /// Writes one of the ledger's own records, between calls.
     pub fn put_system(&mut self, key: StateKey, value: Vec<u8>) {
+        self.caches.keys.update(&key, true);
         self.written.insert(key, Some(value));
     }
 
     /// Removes one of the ledger's own records, between calls.
     pub fn remove_system(&mut self, key: StateKey) {
+        self.caches.keys.update(&key, false);
         self.written.insert(key, None);
     }
 
-    /// Pairs with `start <= key < end` in key order, at most `limit`, as the current call sees them.
+    /// Makes sure that the [scan index](ScanIndex) covers a range. The first time, this reads all keys of the range.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn index(&mut self, range: &Range<StateKey>) -> Result<(), StoreError> {
+        let index = &mut self.caches.keys;
+        if range.is_empty() || index.covers(range) {
+            return Ok(());
+        }
+        index.cover(range.clone(), self.base.keys(&range.start, &range.end)?);
+        for layer in [&self.written, &self.call.written] {
+            for (key, value) in layer.range(&range.start..&range.end) {
+                index.update(key, value.is_some());
+            }
+        }
+        Ok(())
+    }
+
+    /// The first `limit` keys of a range, as the current call sees them. The range is [indexed](Self::index) afterwards.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn keys(&mut self, range: &Range<StateKey>, limit: usize) -> Result<Vec<StateKey>, StoreError> {
+        self.index(range)?;
+        Ok(self.caches.keys.keys(range).take(limit).cloned().collect())
+    }
+
+    /// As [`Self::keys`], with the values.
     ///
     /// # Errors
     /// The store cannot be read.
     pub fn scan(
-        &self,
-        start: &StateKey,
-        end: &StateKey,
+        &mut self,
+        range: &Range<StateKey>,
         limit: usize,
     ) -> Result<Vec<(StateKey, Vec<u8>)>, StoreError> {
-        let mut call = self.call.written.range(start..end).peekable();
-        let mut block = self.written.range(start..end).peekable();
-        let mut below = Below::new(&self.base, start, end, limit);
         let mut found = Vec::new();
-        while found.len() < limit {
-            let of_call = call.peek().map(|(key, _)| *key);
-            let of_block = block.peek().map(|(key, _)| *key);
-            let nearest = [of_call, of_block, below.peek()?].into_iter().flatten().min();
-            let Some(key) = nearest.cloned() else { break };
-            // What was written later hides what was there before; `None` hides it and is nothing.
-            let of_call = call.next_if(|(next, _)| **next == key).map(|(_, value)| value);
-            let of_block = block.next_if(|(next, _)| **next == key).map(|(_, value)| value);
-            let of_below = below.next_if(&key);
-            let value = of_call.or(of_block).cloned().unwrap_or(of_below);
-            found.extend(value.map(|value| (key, value)));
+        for key in self.keys(range, limit)? {
+            found.extend(self.get(&key)?.map(|value| (key, value)));
         }
         Ok(found)
     }
@@ -239,7 +202,8 @@ impl Overlay {
     /// The store cannot be read.
     pub fn append(&mut self, log: StateKey, value: Value, digest: Digest) -> Result<u64, StoreError> {
         let log = self.open_log(log)?;
-        let position = self.logs[log].head.length + self.pending(log);
+        let position = self.logs[log].length();
+        self.logs[log].pending.push(self.call.appends.len());
         self.call.appends.push(PendingAppend { log, value, digest });
         Ok(position)
     }
@@ -249,7 +213,7 @@ impl Overlay {
         if let Some(place) = self.places.get(&key) {
             return Ok(*place);
         }
-        let (hash, head) = match self.heads.get(&key) {
+        let (hash, head) = match self.caches.heads.get(&key) {
             Some(known) => known,
             None => match key.hash() {
                 hash if self.map.get(&hash).is_some() => (hash, self.base.log_head(&key)?),
@@ -262,17 +226,12 @@ impl Overlay {
             stored: head.length,
             head,
             entries: Vec::new(),
+            pending: Vec::new(),
             nodes: Vec::new(),
         });
         let place = self.logs.len() - 1;
         self.places.insert(key, place);
         Ok(place)
-    }
-
-    /// Entries that the current call has appended to a log.
-    fn pending(&self, log: usize) -> u64 {
-        let appends = self.call.appends.iter();
-        appends.filter(|append| append.log == log).count() as u64
     }
 
     /// Number of entries of a log, as the current call sees it.
@@ -281,7 +240,7 @@ impl Overlay {
     /// The store cannot be read.
     pub fn length(&self, log: &StateKey) -> Result<u64, StoreError> {
         match self.places.get(log) {
-            Some(place) => Ok(self.logs[*place].head.length + self.pending(*place)),
+            Some(place) => Ok(self.logs[*place].length()),
             None => Ok(self.base.log_head(log)?.length),
         }
     }
@@ -302,15 +261,23 @@ impl Overlay {
         let Some(place) = self.places.get(log) else {
             return Ok(found);
         };
-        let BlockLog { stored, entries, .. } = &self.logs[*place];
-        // Straight to the first one wanted: a long block must not cost at every read.
-        let skipped = start.saturating_sub(*stored).min(entries.len() as u64);
-        let block = entries.get(skipped as usize..).unwrap_or_default();
-        let block = block.iter().map(|entry| (&entry.provenance, &entry.value));
-        let pending = self.call.appends.iter().filter(|append| append.log == *place);
-        let pending = pending.map(|append| (provenance, &append.value));
-        let written = (stored + skipped..).zip(block.chain(pending));
-        let wanted = written.filter(|(position, _)| *position >= start);
+        let BlockLog {
+            stored,
+            entries,
+            pending,
+            ..
+        } = &self.logs[*place];
+        // Go straight to the first wanted entry, so that a read is not slower in a long block or call.
+        let first = start.max(*stored);
+        let skipped = usize::try_from(first - stored).unwrap_or(usize::MAX);
+        let block = entries.get(skipped..).unwrap_or_default().iter();
+        let block = block.map(|entry| (&entry.provenance, &entry.value));
+        let pending = pending
+            .get(skipped.saturating_sub(entries.len())..)
+            .unwrap_or_default()
+            .iter();
+        let pending = pending.map(|append| (provenance, &self.call.appends[*append].value));
+        let wanted = (first..=u64::MAX).zip(block.chain(pending));
         for (position, (provenance, value)) in wanted.take(limit.saturating_sub(found.len())) {
             found.push(LogEntry {
                 position,
@@ -337,10 +304,29 @@ impl Overlay {
         values.chain(entries).sum()
     }
 
+    /// [`Self::writes_of_call`] and [`Self::bytes_of_call`] together.
+    pub fn written_by_call(&self) -> Written {
+        Written {
+            writes: self.writes_of_call(),
+            bytes: self.bytes_of_call() as u64,
+        }
+    }
+
     /// Drops what the current call has written.
     pub fn reset_call(&mut self) {
-        self.call.written.clear();
-        self.call.appends.clear();
+        for key in std::mem::take(&mut self.call.written).into_keys() {
+            if self.caches.keys.tracks(&key) {
+                let exists = self.has(&key);
+                self.caches.keys.update(&key, exists);
+            }
+        }
+        for append in self.call.appends.drain(..) {
+            self.logs[append.log].pending.clear();
+        }
+        // Forget the logs that only this call has opened. No share of the block pays for their names.
+        while let Some(log) = self.logs.pop_if(|log| log.entries.is_empty()) {
+            self.places.remove(&log.key);
+        }
     }
 
     /// Keeps what the current call has written and begins the next.
@@ -355,6 +341,7 @@ impl Overlay {
             };
             known = Some((digest, entry));
             let log = &mut self.logs[log];
+            log.pending.clear();
             let (position, nodes) = (log.head.length, &mut log.nodes);
             log.head.append_with(entry, |level, root| {
                 nodes.extend(LogNode::kept(level, position, root));
@@ -366,8 +353,8 @@ impl Overlay {
         }
     }
 
-    /// What the block writes, what that changes in the state map, and the heads of logs after it.
-    pub fn finish(mut self) -> (Writes, Vec<MapChange>, HeadCache) {
+    /// What the block writes, what that changes in the state map, and the caches for the next block.
+    pub fn finish(mut self) -> (Writes, Vec<MapChange>, Caches) {
         let mut state: Vec<_> = self.written.into_iter().collect();
         let value = |value: &Vec<u8>| Domain::Value.hash(value);
         let changes = state.iter();
@@ -379,7 +366,7 @@ impl Overlay {
             let head = log.head.encode();
             changes.push((log.hash, Some(value(&head))));
             state.push((log.key.clone(), Some(head)));
-            self.heads.put(log.key, log.hash, log.head);
+            self.caches.heads.put(log.key, log.hash, log.head);
             let items = log.entries.iter().map(|entry| LogItem {
                 index: entry.provenance.index,
                 value: entry.value.stored(),
@@ -391,49 +378,32 @@ impl Overlay {
                 log: log.hash,
             });
         }
-        (Writes { state, logs }, changes, self.heads)
+        (Writes { state, logs }, changes, self.caches)
     }
 }
 
-/// Pairs of the state below the block in key order, read as many at a time as are wanted in all.
-struct Below<'a> {
-    base: &'a View,
-    next: StateKey,
-    end: &'a StateKey,
-    stride: usize,
-    read: VecDeque<(StateKey, Vec<u8>)>,
-    complete: bool,
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use e2l_store::{LedgerStore, StoreOptions};
 
-impl<'a> Below<'a> {
-    fn new(base: &'a View, start: &StateKey, end: &'a StateKey, stride: usize) -> Self {
-        Self {
-            base,
-            next: start.clone(),
-            end,
-            stride,
-            read: VecDeque::new(),
-            complete: false,
+    #[test]
+    fn a_dropped_call_leaves_no_log_in_memory() {
+        let directory = tempfile::tempdir().unwrap();
+        let store = LedgerStore::open(directory.path(), &StoreOptions::default()).unwrap();
+        let mut overlay = Overlay::new(
+            Arc::new(store.view()),
+            Arc::default(),
+            Default::default(),
+            Arc::default(),
+        );
+        for name in [b"a", b"b", b"a"] {
+            let log = StateKey::log("any", name);
+            overlay
+                .append(log, Value::Own(Arc::default()), Digest::ZERO)
+                .unwrap();
         }
-    }
-
-    fn peek(&mut self) -> Result<Option<&StateKey>, StoreError> {
-        if self.read.is_empty() && !self.complete {
-            let found = self.base.scan(&self.next, self.end, self.stride)?;
-            self.complete = found.len() < self.stride;
-            if let Some((last, _)) = found.last() {
-                self.next = StateKey::from_bytes([last.as_bytes(), &[0]].concat());
-            }
-            self.read = found.into();
-        }
-        Ok(self.read.front().map(|(key, _)| key))
-    }
-
-    fn next_if(&mut self, key: &StateKey) -> Option<Vec<u8>> {
-        let (front, _) = self.read.front()?;
-        if front != key {
-            return None;
-        }
-        self.read.pop_front().map(|(_, value)| value)
+        overlay.reset_call();
+        assert!(overlay.logs.is_empty() && overlay.places.is_empty());
     }
 }

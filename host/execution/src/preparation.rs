@@ -11,10 +11,11 @@ use crate::key_space::KeySpace;
 use crate::overlay::SharedArgument;
 use e2l_ledger::governance::{
     GovernanceProposal, KEYS_PER_CLEARING, Preparation, PreparationPhase, Preparations, ProposalRecord,
-    ProposalStatus, check_prepared_version, prepared_prefix,
+    ProposalStatus, Written, check_prepared_version, prepared_prefix,
 };
 use e2l_ledger::{
-    COLLECTOR, Canonical, ChaincodeDefinition, Digest, InForce, Provenance, Refused, StateKey, ValidationCode,
+    COLLECTOR, Canonical, ChaincodeDefinition, Digest, InForce, Limits, Provenance, Refused, StateKey,
+    ValidationCode,
 };
 use std::sync::Arc;
 
@@ -104,6 +105,7 @@ impl BlockRun<'_> {
         let goes_on = self.take_step(first, &mut record, changed)?;
         if !goes_on {
             preparations.queue.remove(0);
+            self.overlay().remove_system(StateKey::prepared());
         }
         self.put_record(&id, &record);
         self.put_preparations(&preparations);
@@ -121,6 +123,10 @@ impl BlockRun<'_> {
         let now = changed.clone().unwrap_or_else(|| self.config.clone());
         if preparation.phase == PreparationPhase::Undo {
             return self.undo(preparation, &prepared, &now);
+        }
+        if matches!(record.outcome, ProposalStatus::Rejected { .. }) {
+            begin_undo(preparation, &prepared);
+            return Ok(true);
         }
         let judged = match may_prepare(&now, &record.proposal, &prepared) {
             Ok(()) => self.prepare(preparation, &prepared, &now)?,
@@ -141,8 +147,7 @@ impl BlockRun<'_> {
             }
             Err(refused) => record.outcome = self.failed(refused),
         }
-        preparation.phase = PreparationPhase::Undo;
-        preparation.contract = prepared.len().saturating_sub(1) as u32;
+        begin_undo(preparation, &prepared);
         Ok(!matches!(record.outcome, ProposalStatus::Active { .. }))
     }
 
@@ -211,12 +216,22 @@ impl BlockRun<'_> {
         let prefix = prepared_prefix(&definition.version);
         let (outcome, done, host) = session.prepare(host, &context(&caller), from, &prefix)?;
         self.overlay = Some(host.into_overlay());
-        let refused = refusal(outcome, "preparation", definition);
+        let total = self.written_so_far()?.plus(self.overlay().written_by_call());
+        let refused =
+            refusal(outcome, "preparation", definition).and_then(|()| check_total(total, limits, definition));
         if refused.is_ok() {
             self.overlay().keep_call(&caller);
+            self.overlay().put_system(StateKey::prepared(), total.encode());
         }
         self.overlay().reset_call();
         Ok(refused.map(|()| done))
+    }
+
+    /// What the earlier steps of the running preparation have written.
+    fn written_so_far(&mut self) -> Result<Written, ExecutionError> {
+        let bytes = self.overlay().get(&StateKey::prepared())?;
+        let decoded = bytes.map(|bytes| Written::decode(&bytes)).transpose()?;
+        Ok(decoded.unwrap_or_default())
     }
 
     /// Removes what a failed preparation has written, the last contract's first. Keys under the name of a version that has
@@ -245,10 +260,10 @@ impl BlockRun<'_> {
     /// Removes keys that begin with a version's name, as many as one step may; returns how many.
     fn clear(&mut self, definition: &ChaincodeDefinition) -> Result<usize, ExecutionError> {
         let keys = KeySpace::new(definition.name.as_str().into());
-        let (start, end) = keys.below(&prepared_prefix(&definition.version));
-        let found = self.overlay().scan(&start, &end, KEYS_PER_CLEARING)?;
+        let range = keys.below(&prepared_prefix(&definition.version));
+        let found = self.overlay().keys(&range, KEYS_PER_CLEARING)?;
         let removed = found.len();
-        for (key, _) in found {
+        for key in found {
             self.overlay().remove_system(key);
         }
         Ok(removed)
@@ -264,6 +279,28 @@ impl BlockRun<'_> {
             block_time_nano: self.time_nano,
         }
     }
+}
+
+/// Lets the next steps remove what the preparation has written.
+fn begin_undo(preparation: &mut Preparation, prepared: &[ChaincodeDefinition]) {
+    preparation.phase = PreparationPhase::Undo;
+    preparation.contract = prepared.len().saturating_sub(1) as u32;
+}
+
+/// No quota pays for a preparation, so all its steps together may write only as much as a migration.
+fn check_total(total: Written, limits: &Limits, definition: &ChaincodeDefinition) -> Result<(), Refused> {
+    let (name, limit) = if total.writes > limits.migration_writes {
+        ("migration_writes", limits.migration_writes)
+    } else if total.bytes > limits.migration_write_bytes {
+        ("migration_write_bytes", limits.migration_write_bytes)
+    } else {
+        return Ok(());
+    };
+    let reason = format!(
+        "the preparation of chaincode `{}`: its steps together exceed `{name}` ({limit}). Raise that limit, then propose it again",
+        definition.name
+    );
+    Err(refuse(ValidationCode::WriteLimit, reason))
 }
 
 /// The contract that a preparation clears or undoes; `None` behind the last.

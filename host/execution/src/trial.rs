@@ -1,4 +1,4 @@
-//! A change of limits is tried before it comes into force: each contract is called once under them, with the largest event that a
+//! A change of limits is tried before it comes into force: each contract is called under them, with the largest event that a
 //! collector may send. A configuration in which contracts fail for want of fuel, memory or writes would keep every event off the
 //! ledger. What a call needs is the same on every peer, and so is the answer.
 
@@ -15,12 +15,14 @@ use e2l_ledger::{
     ChaincodeDefinition, Digest, InForce, Limits, Member, NetworkConfig, Provenance, Refused, Role,
     ValidationCode,
 };
-use e2l_runtime::{Failure, Outcome};
+use e2l_runtime::{CallLimits, Failure, Outcome};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// What collectors call.
 const FUNCTION: &str = "createEvent";
+/// The actions that are tried. A contract may do more for some of them, as `eventdb-v2` does.
+const ACTIONS: [&str; 3] = ["create", "start", "die"];
 /// Bytes of a batch with one event beyond that event's encoding (`SignedBatch::size`), and room for the contract's name.
 const BATCH_BYTES: u64 = 1024;
 /// Attributes by which the events contract files a container, besides those that the actors have agreed on.
@@ -32,6 +34,33 @@ const FILED: [&str; 4] = [
 ];
 /// Bytes of the lengths around an attribute's name and value.
 const AROUND: usize = 8;
+
+/// How much of its fuel and written bytes a trial must leave unused. Other events of the same length cost up to a quarter more than the trial's.
+#[derive(Clone, Copy)]
+enum Margin {
+    None,
+    Quarter,
+}
+
+impl Margin {
+    fn within(self, limits: CallLimits) -> CallLimits {
+        match self {
+            Self::None => limits,
+            Self::Quarter => CallLimits {
+                fuel: limits.fuel - limits.fuel / 4,
+                write_bytes: limits.write_bytes - limits.write_bytes / 4,
+                ..limits
+            },
+        }
+    }
+
+    fn words(self) -> &'static str {
+        match self {
+            Self::None => "",
+            Self::Quarter => " with a quarter of the limit to spare",
+        }
+    }
+}
 
 impl BlockRun<'_> {
     /// Tries the contracts of a configuration that is to follow `before`. Refused where one fails for want of a limit, unless it
@@ -54,17 +83,19 @@ impl BlockRun<'_> {
             if known != Some(definition) && self.component_of(definition)?.migrates() {
                 continue;
             }
-            let Some(lacking) = self.lacks(approved, definition, next)? else {
-                continue;
-            };
-            let lacked = match known {
-                Some(known) => self.lacks(approved, known, before)?.is_some(),
-                None => false,
-            };
-            if !lacked {
+            for margin in [Margin::None, Margin::Quarter] {
+                let Some(lacking) = self.lacks(approved, definition, next, margin)? else {
+                    continue;
+                };
+                if let Some(known) = known
+                    && self.lacks(approved, known, before, margin)?.is_some()
+                {
+                    break;
+                }
                 let reason = format!(
-                    "chaincode `{}` could not take the largest event that a collector may send: {lacking}",
-                    definition.name
+                    "chaincode `{}` could not take the largest event that a collector may send{}: {lacking}",
+                    definition.name,
+                    margin.words()
                 );
                 return Ok(Err(refuse(ValidationCode::BadConfiguration, reason)));
             }
@@ -72,20 +103,35 @@ impl BlockRun<'_> {
         Ok(Ok(()))
     }
 
-    /// Which limit of a configuration is too low for a contract; `None` if none is. Nothing is written.
+    /// Which limit of a configuration is too low for a contract, if any. Nothing is written.
     fn lacks(
         &mut self,
         approved: &Approved,
         definition: &ChaincodeDefinition,
         config: &InForce,
+        margin: Margin,
+    ) -> Result<Option<String>, ExecutionError> {
+        let caller = collector_of(&approved.caller);
+        let limits = margin.within(call_limits(&config.limits));
+        for action in ACTIONS {
+            let event = largest_event(config, &caller, action);
+            if let Some(lacking) = self.try_event(definition, (config, limits), &caller, &event)? {
+                return Ok(Some(lacking));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Calls a contract with one event, and drops its writes. Returns the limit that was too low, if any.
+    fn try_event(
+        &mut self,
+        definition: &ChaincodeDefinition,
+        (config, limits): (&InForce, CallLimits),
+        caller: &Provenance,
+        event: &Event,
     ) -> Result<Option<String>, ExecutionError> {
         let admitted = self.component_of(definition)?;
-        let mut session = self
-            .chaincodes
-            .runtime
-            .session(&admitted, call_limits(&config.limits))?;
-        let caller = collector_of(&approved.caller);
-        let argument = largest_event(config, &caller).encode();
+        let mut session = self.chaincodes.runtime.session(&admitted, limits)?;
         let Some(mut overlay) = self.overlay.take() else {
             return Ok(None);
         };
@@ -94,7 +140,7 @@ impl BlockRun<'_> {
         // What it appends of its argument is not looked at.
         let whole = (SharedArgument::none(), Digest::ZERO);
         let host = CallHost::new(overlay, name, caller.clone(), whole);
-        let (outcome, host) = session.invoke(host, &context(&caller), FUNCTION, &argument)?;
+        let (outcome, host) = session.invoke(host, &context(caller), FUNCTION, &event.encode())?;
         let mut overlay = host.into_overlay();
         overlay.reset_call();
         overlay.label_keys = labels;
@@ -135,12 +181,12 @@ fn collector_of(caller: &Provenance) -> Provenance {
 }
 
 /// The first event of a container, that is filed wherever one can be, and has as many attributes as find room.
-fn largest_event(config: &NetworkConfig, caller: &Provenance) -> Event {
+fn largest_event(config: &NetworkConfig, caller: &Provenance, action: &str) -> Event {
     let filed = FILED.into_iter().chain(config.labels.iter().map(String::as_str));
     let filed = filed.map(|name| (name.to_owned(), "x".repeat(MAX_INDEXED)));
     let mut event = Event {
         kind: EventKind::Container,
-        action: "create".to_owned(),
+        action: action.to_owned(),
         // The trial's collector has recorded nothing, so any id is new.
         actor_id: caller.transaction.to_string(),
         attributes: BTreeMap::new(),

@@ -1,5 +1,7 @@
 //! Contracts that prepare themselves: one step per block, alike on every peer, and nothing is left of one that fails.
 
+mod bounds;
+
 use crate::common::members::Members;
 use crate::common::peer::Peer;
 use crate::common::stage::{Stage, approve, component, deploy};
@@ -133,7 +135,7 @@ fn a_version_is_prepared_step_by_step_while_the_one_before_goes_on() {
         assert_eq!(status(&stage, &id), ProposalStatus::Preparing { since, steps: 1 });
         assert_eq!(
             stage.record(&id).status_at(since),
-            format!("preparing since height {since}, 1 steps done")
+            format!("preparing since height {since}, 1 step done")
         );
         assert!(may_be_empty(&stage));
         empty(&mut stage);

@@ -2,8 +2,9 @@
 
 use crate::common::members::Members;
 use crate::common::peer::{Orderer, Peer, outcomes};
-use crate::common::{deep, hostile};
+use crate::common::{deep, deep_with_deadline, hostile};
 use e2l_ledger::{Call, Limits, ValidationCode};
+use std::collections::BTreeSet;
 
 /// A network of one peer.
 struct Ledger<'a> {
@@ -64,6 +65,58 @@ fn a_scan_sees_all_layers() {
         for limit in LIMITS {
             let found = ledger.peer.query("hostile", "scan", &limit.to_string()).unwrap();
             assert_eq!(keys(&found), expected[..limit.min(expected.len())], "{limit}");
+        }
+    });
+}
+
+#[test]
+fn a_scan_does_not_walk_over_deleted_keys() {
+    deep_with_deadline(|| {
+        let members = Members::new(Limits::default());
+        let mut ledger = Ledger::new(&members);
+        let fill = || (0..200).map(|part| hostile("fill", &format!("{} {}", part * 250, (part + 1) * 250)));
+        let scans = || (0..100).map(|_| hostile("scan-often", "2000"));
+        ledger.block(fill().collect());
+        // The keys are deleted in the same block, and then in the database.
+        for calls in [fill().chain(scans()).collect(), scans().collect()] {
+            assert!(ledger.block(calls).iter().all(String::is_empty));
+            ledger.peer.restart();
+        }
+    });
+}
+
+#[test]
+fn scans_match_a_model_through_rejections_and_restarts() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let Ledger {
+            mut peer,
+            mut orderer,
+        } = Ledger::new(&members);
+        let mut random = fastrand::Rng::with_seed(193);
+        let mut model = BTreeSet::new();
+        for _ in 0..30 {
+            let (mut calls, mut expected) = (Vec::new(), Vec::new());
+            for _ in 0..5 {
+                let from = random.u64(..100);
+                let to = from + random.u64(..40);
+                let function = ["fill", "fill-and-scan", "fill-scan-and-reject"][random.usize(..3)];
+                calls.push(hostile(function, &format!("{from} {to}")));
+                let seen = &model ^ &(from..to).collect();
+                expected.push(Vec::from_iter(
+                    seen.iter().copied().filter(|_| function != "fill"),
+                ));
+                if function != "fill-scan-and-reject" {
+                    model = seen;
+                }
+            }
+            let batch = orderer.batch(calls);
+            let block = peer.apply(&orderer.propose(&peer, vec![batch]));
+            let found = outcomes(&block).into_iter().map(|(_, output)| keys(&output));
+            assert_eq!(Vec::from_iter(found), expected);
+            if random.u8(..3) == 0 {
+                peer.restart();
+            }
         }
     });
 }

@@ -33,6 +33,8 @@ impl Declarations {
             Payload::ExportSection(section) => self.exports += u64::from(section.count()),
             Payload::ElementSection(section) => self.element_bytes += section.range().len() as u64,
             Payload::GlobalSection(section) => self.global_bytes += section.range().len() as u64,
+            // No call pays for a start function, and some of its errors look like faults of this machine.
+            Payload::StartSection { .. } => limit("start functions", 1, 0)?,
             Payload::CustomSection(_) => self.custom_sections += 1,
             Payload::DataSection(section) => {
                 self.data_segments += u64::from(section.count());

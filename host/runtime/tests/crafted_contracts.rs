@@ -3,7 +3,7 @@
 use crate::common::crafted::{Contract, memory, memory_module, table, with};
 use crate::common::{Block, LIMITS, deep, failure, output};
 use e2l_runtime::{Admitted, CallLimits, Failure, Outcome, Runtime, RuntimeError, StaticLimits};
-use wasm_encoder::{BlockType, InstanceSection, Instruction, Module, ModuleArg, ModuleSection};
+use wasm_encoder::{InstanceSection, Instruction, Module, ModuleArg, ModuleSection};
 
 fn admit(component: &[u8]) -> Admitted {
     let admitted = Runtime::new().unwrap().admit(component, &StaticLimits::default());
@@ -83,31 +83,16 @@ fn the_tables_of_all_instances_count_together() {
 }
 
 #[test]
-fn one_that_never_starts_fails_every_call_and_no_peer() {
-    deep(|| {
-        let endless = [
-            Instruction::Loop(BlockType::Empty),
-            Instruction::Br(0),
-            Instruction::End,
-        ];
-        for (start, kind) in [
-            (endless.as_slice(), Failure::OutOfFuel),
-            (&[Instruction::Unreachable], Failure::Trapped),
-            (&[Instruction::Call(4)], Failure::StackOverflow),
-        ] {
-            let start = start.to_vec();
-            let contract = admit(
-                &Contract {
-                    start,
-                    ..Contract::default()
-                }
-                .component(),
-            );
-            fails(&contract, kind, LIMITS);
-            let error = contract.describe().unwrap_err();
-            assert!(matches!(error, RuntimeError::Describe(_)), "{error}");
-        }
-    });
+fn a_start_function_is_refused() {
+    let contract = Contract {
+        starts: true,
+        ..Contract::default()
+    };
+    let error = e2l_runtime::check_contract(&contract.component(), &StaticLimits::default()).unwrap_err();
+    assert!(
+        error.is_verdict() && error.to_string().contains("start functions"),
+        "{error}"
+    );
 }
 
 #[test]

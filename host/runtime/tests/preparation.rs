@@ -360,3 +360,19 @@ fn only_a_contract_that_prepares_itself_is_asked() {
         assert!(matches!(error, RuntimeError::NoPreparation), "{error}");
     });
 }
+
+#[test]
+fn events_with_thousands_of_labels_do_not_make_a_step_fail() {
+    deep(|| {
+        let mut starts = Vec::from_iter(events(200).into_iter().filter(is_transition).take(20));
+        for event in &mut starts {
+            let labels = (0..20_000).map(|number| (format!("{number:05x}"), String::new()));
+            event.attributes.extend(labels);
+        }
+        let mut old = Block::new(version_1(), STEP);
+        create(&mut old, &starts);
+        let (state, ..) = prepared(old.state, "1.0.0");
+        let indexed = state.values.keys().filter(|key| key.starts_with(OWN.as_bytes()));
+        assert_eq!(indexed.count(), starts.len());
+    });
+}

@@ -144,7 +144,7 @@ fn vector_contract(instructions: usize) -> Contract {
     body.extend(vec![Instruction::I8x16Popcnt; instructions]);
     body.push(Instruction::V128Store(place));
     Contract {
-        start: body.clone(),
+        extra: body.clone(),
         call: body,
         ..Contract::default()
     }

@@ -249,9 +249,11 @@ impl LedgerStore {
         batch.delete_range_cf(column, log_key(&prefix, 0), log_key(&prefix, head.length));
         let mut record = Vec::new();
         for (first, height, items) in runs {
-            record.clear();
-            log_run::write(height, &items, &mut record);
-            batch.put_cf(column, log_key(&prefix, first), &record);
+            for (first, items) in log_run::records(first, &items) {
+                record.clear();
+                log_run::write(height, items, &mut record);
+                batch.put_cf(column, log_key(&prefix, first), &record);
+            }
         }
         for node in nodes {
             let key = log_node_key(&prefix, node.level, node.index);

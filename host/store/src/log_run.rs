@@ -1,5 +1,5 @@
-//! What one block appended to one log: a record of the log column. An entry is a few bytes, because a value that is
-//! its transaction's argument is not stored again.
+//! What one block appended to one log: one or more records of the log column. An entry is a few bytes, because a
+//! value that is its transaction's argument is not stored again.
 
 use crate::log_node::LogNode;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -46,6 +46,29 @@ pub struct LogRun {
 const INLINE: u8 = 0;
 const WHOLE: u8 = 1;
 const RANGE: u8 = 2;
+
+/// Most entries of a record. Reading one entry decodes its whole record.
+const RECORD_ITEMS: usize = 128;
+/// Most bytes of the values in a record, unless it has only one entry.
+const RECORD_BYTES: usize = 16 << 10;
+
+/// Splits entries that begin at position `first` into records. Each comes with the position of its first entry.
+pub(crate) fn records(mut first: u64, mut items: &[LogItem]) -> impl Iterator<Item = (u64, &[LogItem])> {
+    std::iter::from_fn(move || {
+        let mut bytes = 0;
+        let fitting = items.iter().take(RECORD_ITEMS).take_while(|item| {
+            if let LogValue::Inline(value) = &item.value {
+                bytes += value.len();
+            }
+            bytes <= RECORD_BYTES
+        });
+        let (record, rest) = items.split_at_checked(fitting.count().max(1))?;
+        let position = first;
+        first += record.len() as u64;
+        items = rest;
+        Some((position, record))
+    })
+}
 
 /// Writes the height and the entries. Numbers are LEB128; an index is written as the difference to the one before.
 pub(crate) fn write(height: u64, items: &[LogItem], buffer: &mut Vec<u8>) {
@@ -158,6 +181,17 @@ mod tests {
                 assert_ne!(read(&record[..end]), Some((height, items())));
             }
         }
+    }
+
+    #[test]
+    fn a_small_entry_shares_no_record_with_a_large_one_or_with_very_many() {
+        let sizes = [1, 1 << 20].into_iter().chain([1; 130]);
+        let items = Vec::from_iter(sizes.map(|size| LogItem {
+            index: 0,
+            value: LogValue::Inline(vec![0; size]),
+        }));
+        let found = records(5, &items).map(|(first, items)| (first, items.len()));
+        assert_eq!(Vec::from_iter(found), [(5, 1), (6, 1), (7, 128), (135, 2)]);
     }
 
     #[test]

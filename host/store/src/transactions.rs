@@ -12,6 +12,9 @@ use std::borrow::Cow;
 /// Groups with fewer bytes of calls share a record with others: many small envelopes make few records.
 const SHARES: usize = GROUP_BYTES / 4;
 
+/// A group of so many bytes ends with a large call, which gets a record of its own.
+const OVERSIZED: usize = 2 * GROUP_BYTES;
+
 /// A result without its id, which follows from its envelope, and the calls that it is about.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct StoredTransaction {
@@ -164,18 +167,24 @@ impl<'a, F: FnMut(&[u8], &[u8])> TransactionWriter<'a, F> {
         let length = packed.length as usize;
         let outputs: usize = results.iter().map(|result| result.output.len()).sum();
         if outputs >= GROUP_BYTES && results.len() > 1 {
-            // One record for all of it would be too much to read for each.
-            for (call, result) in calls.iter().zip(results) {
-                self.single(std::slice::from_ref(call), 1, result);
-            }
-            return;
+            return self.split(calls, results);
         }
         if length >= SHARES {
             self.close();
         }
+        if length >= OVERSIZED && results.len() > 1 {
+            return self.split(calls, results);
+        }
         self.packed = (self.count == 0).then_some(packed);
         results.iter().for_each(|result| self.outcome(1, result));
         self.hold(calls, length);
+    }
+
+    /// Adds the calls of a group one by one, because reading one transaction unpacks its whole record.
+    fn split(&mut self, calls: &'a [Call], results: &[TransactionResult]) {
+        for (call, result) in calls.iter().zip(results) {
+            self.single(std::slice::from_ref(call), 1, result);
+        }
     }
 
     /// Adds a refused envelope: all its calls have one result.
@@ -343,6 +352,12 @@ mod tests {
         let event = (calls(1, 600), results(1, 0), false);
         let forgery = (calls(1, 1 << 20), results(1, 40), true);
         assert_eq!(check(&[event, forgery]), [1, 1]);
+    }
+
+    #[test]
+    fn a_small_call_shares_no_record_with_a_large_call_of_its_group() {
+        let group = [calls(2, 600), calls(1, 1 << 20)].concat();
+        assert_eq!(check(&[(group, results(3, 0), false)]), [2, 1]);
     }
 
     #[test]

@@ -165,6 +165,21 @@ impl View {
         self.scan_within(start, end, limit, usize::MAX)
     }
 
+    /// All state keys with `start <= key < end`, in ascending order.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub fn keys(&self, start: &StateKey, end: &StateKey) -> Result<Vec<StateKey>, StoreError> {
+        let mut keys = Vec::new();
+        let mut iterator = self.iterate(STATE, start.as_bytes(), end.as_bytes())?;
+        while let Some(key) = iterator.key() {
+            keys.push(StateKey::from_bytes(key.to_vec()));
+            iterator.next();
+        }
+        self.finish(STATE, &iterator)?;
+        Ok(keys)
+    }
+
     /// The next piece of a walk over the whole state: at most `limit` pairs after the key `after`. It is empty at the end.
     ///
     /// A value can have megabytes, so the piece also ends when its values have 1 MiB.

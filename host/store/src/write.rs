@@ -242,7 +242,9 @@ impl BlockWrite<'_> {
                 }
             }
             let prefix = half(&run.log);
-            records.push((log_key(&prefix, run.first), LogRecord::Run(&run.items)));
+            for (first, items) in log_run::records(run.first, &run.items) {
+                records.push((log_key(&prefix, first), LogRecord::Run(items)));
+            }
             let nodes = run.nodes.iter();
             records.extend(nodes.map(|node| {
                 let key = log_node_key(&prefix, node.level, node.index);

@@ -296,8 +296,13 @@ impl fmt::Display for Change {
             Self::Authorities { actor, authorities } => {
                 write!(
                     f,
-                    "{actor} has {} certificate authorities from now on",
-                    authorities.len()
+                    "{actor} has {} certificate {} from now on",
+                    authorities.len(),
+                    if authorities.len() == 1 {
+                        "authority"
+                    } else {
+                        "authorities"
+                    }
                 )
             }
             Self::AddActor(actor) => write!(f, "{actor}"),

@@ -15,7 +15,8 @@ pub use change::{Change, NewActor, ProposedChange, authorities_digest};
 pub use engines::Engines;
 pub use own_changes::OwnChanges;
 pub use preparation::{
-    KEYS_PER_CLEARING, Preparation, PreparationPhase, Preparations, check_prepared_version, prepared_prefix,
+    KEYS_PER_CLEARING, Preparation, PreparationPhase, Preparations, Written, check_prepared_version,
+    prepared_prefix,
 };
 pub use proposal::{CannotApply, Decision, GovernanceProposal, MAX_NOTE, Proposing, decided_by};
 pub use record::{

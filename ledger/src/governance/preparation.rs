@@ -13,7 +13,7 @@ pub enum PreparationPhase {
     Clear,
     /// Calls the contract's `prepare`.
     Prepare,
-    /// The proposal has failed: removes what the steps have written.
+    /// The proposal has failed or was rejected: removes what the steps have written.
     Undo,
 }
 
@@ -43,6 +43,30 @@ pub struct Preparations {
 
 impl Canonical for Preparations {
     const WHAT: &'static str = "preparations";
+}
+
+/// How much a preparation or some migrations have written.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Written {
+    /// Keys that were written or removed, and entries that were appended.
+    pub writes: u64,
+    /// Bytes of their keys and values.
+    pub bytes: u64,
+}
+
+impl Canonical for Written {
+    const WHAT: &'static str = "writes of a preparation";
+}
+
+impl Written {
+    /// The sum of both.
+    #[must_use]
+    pub fn plus(self, other: Self) -> Self {
+        Self {
+            writes: self.writes.saturating_add(other.writes),
+            bytes: self.bytes.saturating_add(other.bytes),
+        }
+    }
 }
 
 /// What the keys begin with that a version may write while it prepares itself.

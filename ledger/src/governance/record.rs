@@ -103,13 +103,15 @@ impl ProposalRecord {
     /// repeated: its new height takes back the approvals that were signed since the first one.
     pub fn vote(&mut self, vote: Vote, config: &NetworkConfig, alone: bool) -> Result<Verdict, Refused> {
         let undecided = matches!(self.outcome, ProposalStatus::Open | ProposalStatus::Expired);
-        if !undecided {
+        // A preparation can take hours. Until it is done, the actors can still reject its proposal.
+        let stops_preparation = !vote.approves && matches!(self.outcome, ProposalStatus::Preparing { .. });
+        if !undecided && !stops_preparation {
             return Err(Refused {
                 code: ValidationCode::ProposalClosed,
                 reason: format!("the proposal is decided: {}", self.status_at(vote.height)),
             });
         }
-        if vote.height > self.proposal.expires_at {
+        if undecided && vote.height > self.proposal.expires_at {
             return Err(Refused {
                 code: ValidationCode::ProposalExpired,
                 reason: format!(
@@ -222,7 +224,8 @@ impl ProposalRecord {
             } => "superseded".to_owned(),
             ProposalStatus::Failed { .. } => "failed".to_owned(),
             ProposalStatus::Preparing { since, steps } => {
-                format!("preparing since height {since}, {steps} steps done")
+                let unit = if *steps == 1 { "step" } else { "steps" };
+                format!("preparing since height {since}, {steps} {unit} done")
             }
         }
     }

@@ -3,7 +3,10 @@
 use super::steps::{
     EVENTS, approve, is_complete, record, recorded, start_collector_of, text, wait_until_active,
 };
-use e2l_tests::{Latency, Network, PATIENCE, Probe, component, next_component, percentile, said, wait_until};
+use e2l_tests::{
+    Latency, Network, PATIENCE, Probe, component, endless_component, next_component, percentile, run_python,
+    said, wait_until,
+};
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
@@ -138,4 +141,29 @@ fn an_idle_network_cuts_empty_blocks_for_a_preparation_and_only_then() {
     network.wait_for_agreement(4004);
     let output = network.e2l("user", &["audit", "--replay"]);
     assert!(output.status.success(), "{}", said(&output));
+}
+
+#[test]
+fn an_endless_preparation_is_rejected_and_both_auditors_follow_it() {
+    let network = Network::start(2);
+    let id = network.run("developer", &["chaincode", "propose", text(endless_component())]);
+    approve(&network, &["provider", "user"], &id);
+    let shown = network.run("user", &["proposal", "show", &id]);
+    assert!(shown.contains("to stop it    e2l proposal reject"), "{shown}");
+    network.run("user", &["proposal", "reject", &id]);
+    let shown = network.json("user", &["proposal", "show", &id]);
+    assert_eq!(shown["outcome"]["status"], "rejected");
+    // The next preparation begins when the keys of this one are removed.
+    record(&network, "eventdb", "web-1", "start");
+    let next = network.run("developer", &["chaincode", "propose", text(next_component())]);
+    approve(&network, &["provider", "user"], &next);
+    wait_until_active(&network, &next);
+    let export = network.root().join("export");
+    network.run("user", &["audit", "--of", "user", "--replay"]);
+    network.run("user", &["audit", "--of", "user", "--export", text(&export)]);
+    let (code, said) = run_python("audit.py", &[&export]);
+    assert!(
+        code == Some(0) && said.contains("the state made anew at each"),
+        "{said}"
+    );
 }

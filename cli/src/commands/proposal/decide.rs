@@ -1,6 +1,6 @@
 //! Approvals and rejections.
 
-use super::read::{Seen, arrived, index, seen};
+use super::read::{Seen, arrived, listed, seen};
 use super::readable::sole_change;
 use super::show::awaited;
 use super::{authorities, executable};
@@ -17,9 +17,8 @@ pub(crate) async fn resolve(session: &Session, text: &str) -> CliResult<Digest> 
     if let Ok(id) = text.parse() {
         return Ok(id);
     }
-    let (index, _) = index(session).await?;
-    let all = index.open.keys().chain(&index.closed);
-    let found: Vec<&Digest> = all.filter(|id| id.to_string().starts_with(text)).collect();
+    let (ids, _) = listed(session).await?;
+    let found: Vec<&Digest> = ids.iter().filter(|id| id.to_string().starts_with(text)).collect();
     match found.as_slice() {
         [only] if !text.is_empty() => Ok(**only),
         [] => Err(CliError::refused(

@@ -1,6 +1,6 @@
 //! `e2l proposal list`.
 
-use super::read::{index, record};
+use super::read::{listed, record};
 use super::show::{awaited, view};
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table};
@@ -19,7 +19,7 @@ const FIELDS: [&str; 9] = [
 ];
 
 pub(super) async fn list(session: &Session) -> CliResult<()> {
-    let (index, block) = index(session).await?;
+    let (ids, block) = listed(session).await?;
     session.current_config().await?;
     let mut table = Table::new([
         Column::new("PROPOSAL"),
@@ -31,7 +31,7 @@ pub(super) async fn list(session: &Session) -> CliResult<()> {
     ]);
     let mut items = Vec::new();
     let height = block.header.height;
-    for id in index.open.keys().chain(index.closed.iter().rev()) {
+    for id in &ids {
         let (record, _) = record(session, id).await?;
         let approved = record.votes.iter().filter(|(_, vote)| vote.approves);
         let approved: Vec<&str> = approved.map(|(actor, _)| actor.as_str()).collect();

@@ -39,7 +39,8 @@ pub enum ProposalCommand {
     Approve(ApproveArgs),
     /// Reject a proposal in the name of the actor, signed by its admin
     ///
-    /// It is closed when so many have rejected it that the policy cannot be met any more.
+    /// It is closed when so many have rejected it that the policy cannot be met any more. This also stops an approved
+    /// contract that is still being prepared, and removes what its preparation has written.
     Reject(DecideArgs),
     /// Proposals that are open, and the last that were closed; proven against the genesis
     List,

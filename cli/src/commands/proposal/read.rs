@@ -3,11 +3,12 @@
 use crate::error::{CliError, CliResult, Exit};
 use crate::session::Session;
 use e2l_client::LedgerClient;
-use e2l_ledger::governance::{GovernanceProposal, ProposalIndex, ProposalRecord};
+use e2l_ledger::governance::{GovernanceProposal, Preparations, ProposalIndex, ProposalRecord};
 use e2l_ledger::proof::FinalHeader;
 use e2l_ledger::{Canonical, DecodeError, Digest, Domain, StateKey};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -31,12 +32,28 @@ pub(super) fn unreadable(error: &DecodeError) -> CliError {
     CliError::usage(error, "use the release of `e2l` that fits the network's")
 }
 
-/// Which proposals there are, and the block as of which that is so.
-pub(crate) async fn index(session: &Session) -> CliResult<(ProposalIndex, FinalHeader)> {
-    let (value, block) = session.verifier()?.state_value(&StateKey::proposals()).await?;
-    let index = value.map(|bytes| ProposalIndex::decode(&bytes)).transpose();
-    let index = index.map_err(|error| unreadable(&error))?;
-    Ok((index.unwrap_or_default(), block))
+/// A proven value of the state, or its default if the key is absent, and the block as of which that is so.
+async fn value_or_default<T: Canonical + Default>(
+    session: &Session,
+    key: &StateKey,
+) -> CliResult<(T, FinalHeader)> {
+    let (value, block) = session.verifier()?.state_value(key).await?;
+    let value = value.map(|bytes| T::decode(&bytes)).transpose();
+    Ok((
+        value.map_err(|error| unreadable(&error))?.unwrap_or_default(),
+        block,
+    ))
+}
+
+/// The ids of the open proposals, then of those being prepared, then of the last closed ones; and the block as of which that is so.
+pub(super) async fn listed(session: &Session) -> CliResult<(Vec<Digest>, FinalHeader)> {
+    // The index counts a proposal that is being prepared as closed, so later proposals can push it out.
+    let (Preparations { queue }, _) = value_or_default(session, &StateKey::preparations()).await?;
+    let (ProposalIndex { open, closed }, block) = value_or_default(session, &StateKey::proposals()).await?;
+    let preparing = queue.iter().map(|preparation| preparation.proposal);
+    let all = open.into_keys().chain(preparing).chain(closed.into_iter().rev());
+    let mut seen = BTreeSet::new();
+    Ok((all.filter(|id| seen.insert(*id)).collect(), block))
 }
 
 /// A proposal's record, and the block as of which it is so.

@@ -97,6 +97,9 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
         writeln!(out, "waits for     {actors}")?;
         writeln!(out, "to approve    e2l proposal approve \\\n              {id}")?;
     }
+    if matches!(record.outcome, ProposalStatus::Preparing { .. }) {
+        writeln!(out, "to stop it    e2l proposal reject \\\n              {id}")?;
+    }
     session.note(&match is_proven {
         true => format!("as of height {height}, proven against the genesis"),
         false => format!(

@@ -81,3 +81,13 @@ pub fn event(container: &str, sequence: u64) -> Event {
 pub fn create_event(event: &Event) -> Call {
     call("eventdb", "createEvent", &event.encode())
 }
+
+/// As [`deep`], for a test of seconds that would run for many minutes if its work grew quadratically. It fails after two minutes.
+pub fn deep_with_deadline(test: fn()) {
+    let (done, ended) = std::sync::mpsc::channel();
+    std::thread::spawn(move || {
+        deep(test);
+        let _ = done.send(());
+    });
+    ended.recv_timeout(std::time::Duration::from_secs(120)).unwrap();
+}

@@ -127,6 +127,47 @@ fn a_limit_that_would_keep_events_off_the_ledger_does_not_come_into_force() {
 }
 
 #[test]
+fn the_lowest_limits_that_pass_also_take_the_costliest_events() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        let fields: [fn(&mut Limits) -> &mut u64; 2] = [
+            |limits| &mut limits.fuel_per_call,
+            |limits| &mut limits.write_bytes_per_call,
+        ];
+        for field in fields {
+            let mut limits = stage.peers[0].config().limits.clone();
+            let mut passes = *field(&mut limits);
+            let mut fails = passes / 8;
+            for _ in 0..13 {
+                let between = passes.midpoint(fails);
+                *field(&mut limits) = between;
+                let proposal = stage.proposal([Change::Limits(limits.clone())], 40);
+                stage.propose(&proposal, Vec::new());
+                stage.approved(proposal.id());
+                match stage.peers[0].config().limits == limits {
+                    true => passes = between,
+                    false => fails = between,
+                }
+            }
+        }
+        // The longest id, and as many labels as fit with short names.
+        let mut costly = largest(&Limits::default(), "costly", 1);
+        costly.actor_id = format!("n/{}", "a".repeat(254));
+        costly.attributes.retain(|_, value| !value.is_empty());
+        let room = Limits::default().argument_max_bytes as usize - costly.encode().len();
+        let letter = |number: usize| char::from(b'0' + (number % 64) as u8);
+        let names = (0..room / 11).map(|number| [number, number >> 6, number >> 12].map(letter));
+        costly
+            .attributes
+            .extend(names.map(|name| (String::from_iter(name), String::new())));
+        let batch = stage.orderer.batch(vec![create_event(&costly)]);
+        let (code, why) = stage.block(vec![batch]).remove(0);
+        assert_eq!(code, ValidationCode::Valid, "{why}");
+    });
+}
+
+#[test]
 fn the_last_approver_cannot_make_the_trial_cheaper() {
     deep(|| {
         let members = Members::new(Limits::default());

@@ -90,8 +90,10 @@ pub struct Contract {
     pub description: i32,
     /// Address that `invoke` and `query` return.
     pub result: i32,
-    /// What runs when it is instantiated.
-    pub start: Vec<Instruction<'static>>,
+    /// The body of one more function, which is not exported.
+    pub extra: Vec<Instruction<'static>>,
+    /// Whether that function is the start function.
+    pub starts: bool,
     /// What `invoke` and `query` do before they return.
     pub call: Vec<Instruction<'static>>,
     /// Elements of its table, if it has one.
@@ -116,7 +118,8 @@ impl Default for Contract {
             data: Vec::new(),
             description: 64,
             result: 128,
-            start: Vec::new(),
+            extra: Vec::new(),
+            starts: false,
             call: Vec::new(),
             table: None,
             world: "include event2ledger:ledger/contract@1.0.0;",
@@ -169,7 +172,7 @@ impl Contract {
         let start = functions.len();
         types.ty().function([], []);
         functions.function(start);
-        code.function(&function(&[], &self.start));
+        code.function(&function(&[], &self.extra));
         let tables = self.table.map(table).unwrap_or_default();
         let mut memories = MemorySection::new();
         memories.memory(memory(self.pages));
@@ -184,9 +187,11 @@ impl Contract {
             .section(&tables)
             .section(&memories)
             .section(&exports);
-        module.section(&StartSection {
-            function_index: start,
-        });
+        if self.starts {
+            module.section(&StartSection {
+                function_index: start,
+            });
+        }
         module.section(&code).section(&data);
         module
     }

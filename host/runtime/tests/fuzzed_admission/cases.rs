@@ -119,6 +119,7 @@ fn module(random: &mut Rng, configure: fn(&mut Config)) -> Vec<u8> {
 /// What the engine profile allows, and no import: nothing would fit.
 fn own(config: &mut Config) {
     config.max_imports = 0;
+    config.allow_start_export = false;
     config.max_memories = 1;
     config.max_memory32_bytes = 16 << 16;
     config.max_table_elements = 10_000;

@@ -67,6 +67,11 @@ impl Guest for Hostile {
             "fill" => return Ok(writes::fill(&argument)),
             "fill-and-scan" => return Ok([writes::fill(&argument), writes::scan(1000)].concat()),
             "scan" => return Ok(writes::scan(number(&argument))),
+            "fill-scan-and-reject" => {
+                writes::fill(&argument);
+                return Err(reject(String::from_utf8_lossy(&writes::scan(1000))));
+            }
+            "scan-often" => return Ok((0..number(&argument)).flat_map(|_| writes::scan(1)).collect()),
             "note-and-read" => return Ok(writes::note_and_read(&argument)),
             "taint" => return Ok(garbage::taint()),
             "touchy" => return garbage::touchy(&argument),

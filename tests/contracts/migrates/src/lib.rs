@@ -1,7 +1,8 @@
 //! A contract that exports `migrate` and no `prepare`: a version that takes the place of `upgrades`, whose calls have written
-//! down under `migrate` what it does: `refuse`, `trap`, or anything else to succeed. It writes first in any case.
+//! down under `migrate` what it does: `refuse`, `trap`, `append` (900,000 entries to one log), or anything else to succeed.
+//! It writes first in any case.
 
-use event2ledger::ledger::state;
+use event2ledger::ledger::{logs, state};
 use event2ledger::ledger::types::RejectionKind;
 
 wit_bindgen::generate!({ path: "../../../wit", world: "migrating-contract" });
@@ -38,6 +39,12 @@ impl Guest for Migrates {
         match state::get(b"migrate").as_deref() {
             Some(b"refuse") => Err(reject("the migration refuses")),
             Some(b"trap") => panic!(),
+            Some(b"append") => {
+                for number in 0..900_000 {
+                    assert_eq!(logs::append(b"log", b""), number);
+                }
+                Ok(Vec::new())
+            }
             _ => Ok(Vec::new()),
         }
     }

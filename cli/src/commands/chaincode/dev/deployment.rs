@@ -113,7 +113,7 @@ async fn withdraw(place: &DevPlace, id: &Digest, others: &[String]) {
         if !is_open(place, id).await.unwrap_or(false) {
             return;
         }
-        // One that has approved cannot reject any more; the next one may.
+        // If this rejection fails, the next actor's may still close the proposal.
         let _ = decide(place, id, actor, "reject").await;
     }
 }
