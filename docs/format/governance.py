@@ -14,6 +14,7 @@ VALID, BAD_PAYLOAD, DUPLICATE, REJECTED, ROLE = 0, 2, 9, 101, 111
 NOT_A_COMPONENT, FOREIGN_IMPORT, COMPONENT_LIMIT, NOT_A_CONTRACT = 120, 121, 122, 123
 UNKNOWN, ALREADY_DECIDED, PROPOSAL_EXPIRED, SUPERSEDED, CLOSED, BAD_CONFIGURATION, TOO_MANY = range(124, 131)
 ADMIN, PEER = formats.ROLES.index("admin"), formats.ROLES.index("peer")
+MAX_ENGINES_BYTES = 4096
 CLEAR, PREPARE, UNDO = range(3)
 PHASES = ("clear", "prepare", "undo")
 KEYS_PER_CLEARING, MAX_VERSION = 256, 64
@@ -448,7 +449,7 @@ class Governance:
                 lambda: dict(engine=reader.text(), architecture=reader.text(), configuration=reader.hash().hex())))
         except (AssertionError, ValueError) as error:
             raise Refused(BAD_PAYLOAD) from error
-        require(len(engines) <= MAX_ENGINES, BAD_PAYLOAD)
+        require(len(engines) <= MAX_ENGINES and len(argument) <= MAX_ENGINES_BYTES, BAD_PAYLOAD)
         peer = f"{caller.actor}/peer/{caller.name}"
         self.engines[peer] = engines
         self.put(state_key(0, b"engine", peer.encode()), argument)

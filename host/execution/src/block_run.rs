@@ -371,7 +371,8 @@ impl<'a> BlockRun<'a> {
                 (code_of(kind), fuel, self.outputs.reason(actor, detail))
             }
             None => {
-                let reason = format!("no chaincode `{}` is active", call.chaincode);
+                // The caller chooses the name, which can have megabytes.
+                let reason = format!("no chaincode `{:.64}` is active", call.chaincode);
                 (ValidationCode::ExpiredChaincode, 0, reason.into_bytes())
             }
         };
@@ -481,10 +482,12 @@ impl<'a> BlockRun<'a> {
         };
         let host = CallHost::new(overlay, name, calls.provenance.clone(), argument);
         let (outcome, host) = session.invoke(host, &calls.context, &call.function, &call.argument)?;
-        let written = self.overlay.insert(host.into_overlay()).bytes_of_call();
+        let overlay = self.overlay.insert(host.into_overlay());
         let Outcome::Accepted { output, fuel } = &outcome else {
             return Ok(Some(outcome));
         };
+        overlay.copy_costly_references(call.size() + output.len());
+        let written = overlay.bytes_of_call();
         let (actor, fuel) = (&calls.provenance.sender.actor, *fuel);
         let (kind, detail) = if let Err(detail) = self.outputs.take(actor, output.len()) {
             (Failure::OutputTooLarge, detail)

@@ -20,6 +20,8 @@ use std::collections::BTreeSet;
 const MAX_OPEN: usize = 64;
 /// Most of them of one actor, so that none keeps the others from proposing.
 const MAX_OPEN_OF_ACTOR: usize = 8;
+/// Most bytes of the engines that a peer names. Each proposal of an engine reads them.
+const MAX_ENGINES_BYTES: usize = 4096;
 
 /// One call to the governance chaincode. It writes within the overlay's current call.
 pub(crate) struct Governance<'a> {
@@ -118,6 +120,12 @@ impl Governance<'_> {
             ));
         }
         let bad = |why: String| refuse(ValidationCode::BadPayload, why);
+        if argument.len() > MAX_ENGINES_BYTES {
+            return Err(bad(format!(
+                "the engines take {} bytes, at most {MAX_ENGINES_BYTES} are allowed",
+                argument.len()
+            )));
+        }
         let engines = Engines::decode(argument).map_err(|error| bad(error.to_string()))?;
         engines.check().map_err(bad)?;
         let (key, actor) = (StateKey::engine(sender), sender.actor.clone());

@@ -293,14 +293,21 @@ impl Overlay {
         (self.call.written.len() + self.call.appends.len()) as u64
     }
 
+    /// Copies the current call's entries that would be [costly to read](Value::copy_if_costly) from its transaction.
+    pub fn copy_costly_references(&mut self, transaction_bytes: usize) {
+        for append in &mut self.call.appends {
+            append.value.copy_if_costly(transaction_bytes);
+        }
+    }
+
     /// Bytes of the keys and values that the current call has written. A reference to its argument counts only the log's name.
     pub fn bytes_of_call(&self) -> usize {
         let values = self.call.written.iter();
         let values = values.map(|(key, value)| key.local().len() + value.as_ref().map_or(0, Vec::len));
-        let entries = self.call.appends.iter().map(|PendingAppend { log, value, .. }| {
-            let copied = if value.is_copied() { value.bytes().len() } else { 0 };
-            self.logs[*log].key.local().len() + copied
-        });
+        let entries =
+            self.call.appends.iter().map(|PendingAppend { log, value, .. }| {
+                self.logs[*log].key.local().len() + value.own_bytes()
+            });
         values.chain(entries).sum()
     }
 

@@ -110,7 +110,7 @@ impl QueryRunner {
         caller: &Member,
         call: &QueryCall,
     ) -> (Result<Vec<u8>, QueryError>, Reads) {
-        let reads = Arc::default();
+        let reads = Arc::<Mutex<Reads>>::default();
         let host = QueryHost::new(
             Arc::clone(&view),
             &call.chaincode,
@@ -120,7 +120,7 @@ impl QueryRunner {
         );
         let answer = self.run(host, &view, header, config, caller, call);
         let reads = std::mem::take(&mut *reads.lock());
-        (answer, reads)
+        (reads.check_size().map_err(QueryError::Failed).and(answer), reads)
     }
 
     fn run(

@@ -9,6 +9,11 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
+/// Most memory for the notes of what one query has read, bytes.
+const MAX_NOTED: usize = 64 << 20;
+/// Memory of one note besides its key and digests, bytes.
+const NOTE: usize = 128;
+
 /// A run of a log's entries, as a query saw it.
 #[derive(Debug, Clone)]
 pub struct ReadRun {
@@ -39,12 +44,32 @@ pub struct Reads {
     pub failed_log: Option<StateKey>,
     /// A key that was not the same at two looks.
     pub unsteady: Option<StateKey>,
+    /// Memory that all of this takes, estimated in bytes.
+    bytes: usize,
 }
 
 impl Reads {
+    /// Whether the query may read more.
+    ///
+    /// # Errors
+    /// It has read too much. The text is for its caller.
+    pub(crate) fn check_size(&self) -> Result<(), String> {
+        if self.bytes <= MAX_NOTED {
+            return Ok(());
+        }
+        Err(format!(
+            "it has read more keys and entries than a peer can check in {} MiB: ask for less at once",
+            MAX_NOTED >> 20
+        ))
+    }
+
     fn value(&mut self, key: StateKey, value: Option<&[u8]>) {
         let seen = value.map(|value| Domain::Value.hash(value));
-        if *self.values.entry(key.clone()).or_insert(seen) != seen {
+        let noted = self.values.entry(key.clone()).or_insert_with(|| {
+            self.bytes += NOTE + key.as_bytes().len();
+            seen
+        });
+        if *noted != seen {
             self.unsteady = Some(key);
         }
     }
@@ -55,6 +80,8 @@ impl Reads {
     }
 
     fn run(&mut self, run: ReadRun) {
+        let digests = run.entries.len() + run.head.length.count_ones() as usize;
+        self.bytes += NOTE + run.log.as_bytes().len() + digests * size_of::<Digest>();
         match self.runs.last_mut() {
             // A contract reads a page in strides.
             Some(last) if last.end == run.from && last.log == run.log && last.head == run.head => {
@@ -101,12 +128,15 @@ impl QueryHost {
         }
     }
 
-    /// Ends the query of a caller who has gone.
+    /// Ends the query if its caller has gone, or if it has read too much.
     fn go_on(&self) -> Result<(), HostError> {
         if self.asked.strong_count() == 0 {
             return Err(HostError("its caller has gone".into()));
         }
-        Ok(())
+        self.reads
+            .lock()
+            .check_size()
+            .map_err(|why| HostError(why.into()))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::common::members::Members;
 use crate::common::peer::{Orderer, Peer, apply_alike};
-use crate::common::{count, deep, hostile};
+use crate::common::{call, count, deep, hostile};
 use e2l_ledger::{Canonical, Limits, LogHead, StateKey, ValidationCode};
 
 /// The calls of one of three actors can return 64 KiB this often in a block.
@@ -92,5 +92,26 @@ fn an_actor_gets_only_its_share_of_a_blocks_writes() {
         let again = orderer.batch(vec![large]);
         let block = peer.apply(&orderer.propose(&peer, vec![again]));
         assert_eq!(block.results[0].code, Valid);
+    });
+}
+
+#[test]
+fn long_names_and_outputs_burden_neither_results_nor_log_entries() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let (mut peer, mut orderer) = (Peer::new(&members), Orderer::new(&members));
+        let padded = format!("count-and-return{}", "x".repeat(100_000));
+        let batch = orderer.batch(vec![
+            hostile("count-and-return", "00100"),
+            hostile("count-and-return", "60000"),
+            hostile(&padded, "00100"),
+            call(&padded, "any", b""),
+        ]);
+        let block = peer.apply(&orderer.propose(&peer, vec![batch]));
+        assert!(block.results[3].output.len() < 100);
+        let log = StateKey::log("hostile", b"calls");
+        let stored = peer.store.view().log_references(&log, 0, 3).unwrap();
+        let is_copy = stored.iter().map(|entry| entry.ends_with(b"00"));
+        assert_eq!(Vec::from_iter(is_copy), [false, true, true]);
     });
 }

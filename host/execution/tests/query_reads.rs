@@ -175,3 +175,14 @@ fn the_first_query_does_not_compile_its_contract_again() {
         peer.query("hostile", "count", "").unwrap();
     });
 }
+
+#[test]
+fn a_query_ends_before_the_notes_of_its_reads_fill_the_memory() {
+    deep(|| {
+        let peer = Peer::new(&Members::new(Limits::default()));
+        let (answer, reads) = peer.query_of(&peer.store.view(), ("hostile", "read-empty-logs", "100000"));
+        let why = answer.unwrap_err().to_string();
+        assert!(why.starts_with("the contract failed: it has read more"), "{why}");
+        assert!(reads.runs.len() < 32_000, "{}", reads.runs.len());
+    });
+}

@@ -43,6 +43,15 @@ impl Brought {
         }
     }
 
+    /// Most bytes that checking it can unpack and hash.
+    pub fn unpacked_len(&self) -> usize {
+        let Self::Packed(bytes) = self else {
+            return self.len();
+        };
+        let claimed = PackedEnvelope::decode(bytes).map_or(0, |packed| packed.unpacked_size());
+        usize::try_from(claimed).unwrap_or(usize::MAX).max(bytes.len())
+    }
+
     /// Bytes that it may have. What cannot be compressed is a little longer when it is packed.
     fn limit(&self, limits: &Limits, sender: Role) -> u64 {
         let limit = match sender {

@@ -358,7 +358,7 @@ impl Chain {
         };
         for rival in self.node.on_executed(&block, executed, vote.is_some()) {
             if let Envelope::Batch(batch) = &*rival.envelope
-                && let Err(error) = check_ledger_batch(&self.node, height, batch, &rival.certificate)
+                && let Err(error) = check_ledger_batch(&self.node, &block, batch, &rival.certificate)
             {
                 tracing::error!(%error, "evidence cannot be kept");
             }

@@ -135,41 +135,39 @@ pub fn signed_batch((batch, certificate): (&SignedBatch, &Certificate)) -> Signe
     }
 }
 
-/// A batch contradicts one that is on the ledger: keeps both as evidence.
+/// A batch contradicts one that this block has executed: keeps both as evidence.
 ///
 /// # Errors
 /// The store cannot be read or written.
 pub fn check_ledger_batch(
     node: &Node,
-    height: u64,
+    block: &Block,
     batch: &SignedBatch,
     certificate: &Certificate,
 ) -> Result<(), StoreError> {
-    let Some(block) = node.newest().view.block(height)? else {
-        return Ok(());
-    };
-    for (stored, _) in batches_of_number(&block, &batch.header) {
-        if let Some(known) = node.certificate(&stored.signature.certificate)? {
-            check_batches(node, (stored, &known), (batch, certificate))?;
-        }
+    if node.evidence.has_room(certificate.member())
+        && let Some(stored) = executed_batch(block, &batch.header)
+        && let Some(known) = node.certificate(&stored.signature.certificate)?
+    {
+        check_batches(node, (stored, &known), (batch, certificate))?;
     }
     Ok(())
 }
 
-/// The batches in a block that have sender and number of `header`, and whether each was refused.
-pub fn batches_of_number<'a>(
-    block: &'a Block,
-    header: &BatchHeader,
-) -> impl Iterator<Item = (&'a SignedBatch, bool)> {
-    block.outcomes().filter_map(move |outcome| {
-        let Envelope::Batch(batch) = outcome.envelope else {
-            return None;
-        };
-        let found = &batch.header;
-        let alike = (&found.sender, found.incarnation, found.sequence)
-            == (&header.sender, header.incarnation, header.sequence);
-        alike.then_some((batch, outcome.refused))
-    })
+/// The batch with the sender and number of `header` that a block has executed.
+pub fn executed_batch<'a>(block: &'a Block, header: &BatchHeader) -> Option<&'a SignedBatch> {
+    block
+        .outcomes()
+        .filter(|outcome| !outcome.refused)
+        .find_map(|outcome| {
+            let Envelope::Batch(batch) = outcome.envelope else {
+                return None;
+            };
+            let found = &batch.header;
+            let alike = (&found.sender, found.incarnation, found.sequence)
+                == (&header.sender, header.incarnation, header.sequence);
+            alike.then_some(batch)
+        })
 }
 
 /// Votes about a height that somebody passes on.
@@ -182,26 +180,6 @@ pub fn hear_all(node: &Node, height: u64, passed_on: &[Signed<Vote>]) -> Result<
     }
     node.advance();
     Ok(())
-}
-
-/// A batch of a number that is on the ledger contradicts what is there, if it does: keeps both as evidence. Returns the
-/// height at which another batch has its number.
-///
-/// # Errors
-/// The store cannot be read or written.
-pub fn check_placed_batch(
-    node: &Node,
-    batch: &SignedBatch,
-    certificate: &Certificate,
-) -> Result<Option<u64>, StoreError> {
-    let header = &batch.header;
-    let view = node.newest().view;
-    let place = view.batch(&header.sender, header.incarnation, header.sequence)?;
-    let Some(place) = place.filter(|place| place.digest != header.digest()) else {
-        return Ok(None);
-    };
-    check_ledger_batch(node, place.height, batch, certificate)?;
-    Ok(Some(place.height))
 }
 
 /// A proposal with its leader's certificate, as proof of what that leader said; `None` if the certificate is not

@@ -67,7 +67,7 @@ fn has_data(dir: &Path) -> io::Result<bool> {
     for entry in entries {
         let path = entry?.path();
         let extension = path.extension().unwrap_or_default();
-        if extension == "sst" || extension == "log" {
+        if extension == "sst" || extension == "blob" || extension == "log" {
             return Ok(true);
         }
     }

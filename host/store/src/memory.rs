@@ -12,7 +12,7 @@ pub struct StoreMemory {
     pub buffers: u64,
     /// Blocks, indexes and filters kept for reading.
     pub cache: u64,
-    /// Table files.
+    /// Table files and blob files.
     pub files: u64,
 }
 
@@ -21,16 +21,16 @@ impl StoreMemory {
         let mut found = Self::default();
         for name in column_names() {
             let column = database.column(name)?;
-            let value = |property| {
+            let value = |property: &str| {
                 let value = database.db().property_int_value_cf(column, property);
                 value
                     .map(Option::unwrap_or_default)
                     .map_err(|error| database.read_error(name, error))
             };
-            found.buffers += value(CUR_SIZE_ALL_MEM_TABLES)?;
-            found.files += value(LIVE_SST_FILES_SIZE)?;
+            found.buffers += value(CUR_SIZE_ALL_MEM_TABLES.as_str())?;
+            found.files += value(LIVE_SST_FILES_SIZE.as_str())? + value("rocksdb.live-blob-file-size")?;
             // All columns share one cache.
-            found.cache = value(BLOCK_CACHE_USAGE)?;
+            found.cache = value(BLOCK_CACHE_USAGE.as_str())?;
         }
         Ok(found)
     }

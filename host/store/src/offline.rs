@@ -31,7 +31,9 @@ pub fn copy_for_reading(dir: &Path, into: &Path) -> Result<(), StoreError> {
         if !entry.file_type().map_err(failed)?.is_file() {
             continue;
         }
-        let data = from.extension().is_some_and(|extension| extension == "sst");
+        let data = from
+            .extension()
+            .is_some_and(|extension| extension == "sst" || extension == "blob");
         if !(data && std::fs::hard_link(&from, &to).is_ok()) {
             std::fs::copy(&from, &to).map_err(failed)?;
         }

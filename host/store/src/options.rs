@@ -146,6 +146,10 @@ struct Shape {
 /// Bytes of a part of a file's index or filter.
 const METADATA_BLOCK: usize = 4 << 10;
 
+/// Values of so many bytes go into blob files. In a table file, such a value would share its block with the keys before it. Each
+/// read of those keys, and many a seek, would then unpack the value. Any member can write megabytes beside other members' keys.
+const MIN_BLOB: u64 = 32 << 10;
+
 /// The fastest of the library's usual levels.
 const ZSTD_LEVEL: i32 = 1;
 
@@ -186,6 +190,10 @@ impl Shape {
         }
         let mut options = Options::default();
         options.set_block_based_table_factory(&table);
+        options.set_enable_blob_files(true);
+        options.set_min_blob_size(MIN_BLOB);
+        options.set_blob_compression_type(DBCompressionType::Lz4);
+        options.set_enable_blob_gc(!self.appended);
         if self.packed {
             options.set_compression_type(DBCompressionType::None);
         } else if self.appended {

@@ -169,7 +169,7 @@ impl<'a, F: FnMut(&[u8], &[u8])> TransactionWriter<'a, F> {
         if outputs >= GROUP_BYTES && results.len() > 1 {
             return self.split(calls, results);
         }
-        if length >= SHARES {
+        if length >= SHARES || outputs >= GROUP_BYTES {
             self.close();
         }
         if length >= OVERSIZED && results.len() > 1 {
@@ -197,7 +197,7 @@ impl<'a, F: FnMut(&[u8], &[u8])> TransactionWriter<'a, F> {
     fn single(&mut self, calls: &'a [Call], count: u32, result: &TransactionResult) {
         let length = calls.iter().map(Call::size).sum();
         // Otherwise a leader could make a small event costly to read, by ordering a large forgery after it.
-        if length >= SHARES {
+        if length >= SHARES || result.output.len() >= GROUP_BYTES {
             self.close();
         }
         self.packed = None;
@@ -358,6 +358,12 @@ mod tests {
     fn a_small_call_shares_no_record_with_a_large_call_of_its_group() {
         let group = [calls(2, 600), calls(1, 1 << 20)].concat();
         assert_eq!(check(&[(group, results(3, 0), false)]), [2, 1]);
+    }
+
+    #[test]
+    fn a_small_call_shares_no_record_with_a_large_output() {
+        let returning = |bytes| (calls(1, 600), results(1, bytes), false);
+        assert_eq!(check(&[returning(0), returning(1 << 20)]), [1, 1]);
     }
 
     #[test]

@@ -205,16 +205,17 @@ impl View {
         mut bytes: usize,
     ) -> Result<Vec<(StateKey, Vec<u8>)>, StoreError> {
         let mut pairs = Vec::new();
-        if start >= end {
+        if start >= end || limit == 0 {
             return Ok(pairs);
         }
         let mut iterator = self.iterate(STATE, start.as_bytes(), end.as_bytes())?;
-        while pairs.len() < limit
-            && bytes > 0
-            && let Some((key, value)) = iterator.item()
-        {
+        while let Some((key, value)) = iterator.item() {
             bytes = bytes.saturating_sub(value.len());
             pairs.push((StateKey::from_bytes(key.to_vec()), value.to_vec()));
+            // Stop before the next step, which would already read the next value.
+            if pairs.len() == limit || bytes == 0 {
+                break;
+            }
             iterator.next();
         }
         self.finish(STATE, &iterator)?;

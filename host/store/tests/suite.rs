@@ -4,6 +4,7 @@
 mod common;
 mod crash;
 mod formats;
+mod large_values;
 mod ledger_store;
 mod mutated_records;
 mod raft_log;

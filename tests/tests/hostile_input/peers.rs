@@ -7,7 +7,10 @@ use e2l_client::wire;
 use e2l_client::wire::refusal::Reason;
 use e2l_consensus::MESSAGE_FORMAT;
 use e2l_identity::{Authority, Identity};
-use e2l_ledger::{Canonical, Digest, Endorsement, Role, SignedVote, Signer, Vote};
+use e2l_ledger::{
+    Call, Canonical, Digest, Endorsement, Envelope, PackedEnvelope, Role, SignedRequest, SignedVote, Signer,
+    Vote,
+};
 use e2l_tests::{Network, TestCollector, event};
 use prost::Message;
 use std::sync::Arc;
@@ -358,5 +361,36 @@ async fn a_peer_cannot_bring_what_no_collector_signed() {
         Code::Unavailable,
         "this peer does not lead",
     );
+    stage.goes_on(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn refused_envelopes_count_towards_the_size_of_a_forwarded_message() {
+    let mut stage = Stage::set().await;
+    let liar = liar(&stage);
+    let admin = stage.issue(liar, Role::Admin, "forger", valid());
+    let call = Call {
+        chaincode: "governance".to_owned(),
+        function: "propose".to_owned(),
+        argument: vec![0; 4 << 20],
+    };
+    // It is signed for another network, and has 17 KB when it is packed.
+    let request = Envelope::Request(SignedRequest::sign(Digest::ZERO, [0; 16], 99, call, &admin));
+    let envelope = wire::ForwardedEnvelope {
+        packed: PackedEnvelope::pack(&request).encode().into(),
+        certificate: admin.certificate().der().to_vec().into(),
+        ..Default::default()
+    };
+    let message = wire::ForwardRequest {
+        envelopes: vec![envelope; 20],
+    };
+    let identity = stage.members.identity(liar, Role::Peer, "peer").unwrap();
+    let caller = stage.caller(&identity, &stage.network.wait_for_leader()).await;
+    let reply = caller.call("Peering/Forward", &message).await.unwrap();
+    let outcomes = wire::ForwardReply::decode(reply.messages[0].clone())
+        .unwrap()
+        .outcomes;
+    let checked = outcomes.iter().filter(|refusal| refusal.reason() != Reason::Busy);
+    assert_eq!(checked.count(), 4, "16 MiB are checked");
     stage.goes_on(0).await;
 }

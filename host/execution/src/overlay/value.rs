@@ -40,8 +40,8 @@ impl SharedArgument {
     }
 }
 
-/// An argument of so many bytes is cheap to unpack.
-const SMALL_ARGUMENT: usize = 8 << 10;
+/// A transaction of so many bytes is cheap to unpack.
+const SMALL_TRANSACTION: usize = 8 << 10;
 
 /// Bytes that were appended to a log; an argument that goes to two logs is copied for neither.
 #[derive(Clone)]
@@ -60,12 +60,20 @@ impl Value {
         }
     }
 
-    /// Whether the store keeps the bytes themselves. If not, it keeps a reference to the argument.
-    pub(super) fn is_copied(&self) -> bool {
+    /// Replaces a reference by a copy if it is a small part of a large transaction. Reading a reference unpacks the whole call and
+    /// its output, which have `transaction_bytes` together.
+    pub(super) fn copy_if_costly(&mut self, transaction_bytes: usize) {
+        if matches!(self, Self::Argument(_, range) if transaction_bytes > SMALL_TRANSACTION + 2 * range.len())
+        {
+            *self = Self::Own(self.bytes().into());
+        }
+    }
+
+    /// Bytes that the store keeps besides the transaction.
+    pub(super) fn own_bytes(&self) -> usize {
         match self {
-            Self::Own(_) => true,
-            // Reading a reference unpacks the whole argument, which is too slow for a small part of a large one.
-            Self::Argument(argument, range) => argument.bytes().len() > SMALL_ARGUMENT + 2 * range.len(),
+            Self::Own(bytes) => bytes.len(),
+            Self::Argument(..) => 0,
         }
     }
 
@@ -73,7 +81,7 @@ impl Value {
         match self {
             Self::Argument(argument, range) if *range == (0..argument.bytes().len()) => LogValue::Whole,
             // A range within an argument, whose length is below 4 GiB.
-            Self::Argument(_, range) if !self.is_copied() => LogValue::Range {
+            Self::Argument(_, range) if !range.is_empty() => LogValue::Range {
                 offset: range.start as u32,
                 length: range.len() as u32,
             },

@@ -102,6 +102,18 @@ fn another_engine_comes_into_force_when_most_peers_could_execute_with_it() {
 }
 
 #[test]
+fn a_peer_cannot_pad_the_engines_that_it_names() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut padded = members.genesis.config.engine.clone();
+        padded.engine = "x".repeat(5000);
+        let call = governance(function::CAN_EXECUTE, Engines::of([padded]).encode());
+        let (code, why) = Stage::new(&members).call(&members.peer, call);
+        assert_eq!(code, ValidationCode::BadPayload, "{why}");
+    });
+}
+
+#[test]
 fn an_actor_gets_its_vote_when_its_own_peer_is_ready_and_not_before() {
     deep(|| {
         let members = Members::new(Limits::default());

@@ -1,7 +1,7 @@
 //! The answer to a batch that is on the ledger already: what the block says, never what an index alone says.
 
 use super::submit::{Settled, refuse};
-use crate::evidence::{batches_of_number, check_batches};
+use crate::evidence::{check_ledger_batch, executed_batch};
 use crate::node::Node;
 use crate::pool::Pooled;
 use crate::repair::{Damage, Damaged};
@@ -9,7 +9,7 @@ use crate::soundness::{Unsound, sound_block};
 use crate::waiters::{answers, complete};
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
-use e2l_ledger::{BatchHeader, Block, Envelope, SignedBatch};
+use e2l_ledger::{BatchHeader, Block, Envelope};
 use e2l_store::StoreError;
 
 /// The original answer.
@@ -28,12 +28,10 @@ pub(super) fn on_ledger(node: &Node, pooled: &Pooled) -> Result<Settled, Unsound
         return not_found(node, header);
     };
     let height = block.header.height;
-    if let Some(stored) = executed(&block, header)
+    if let Some(stored) = executed_batch(&block, header)
         && stored.header.digest() != header.digest()
     {
-        if let Some(known) = node.certificate(&stored.signature.certificate)? {
-            check_batches(node, (stored, &known), (batch, &pooled.certificate))?;
-        }
+        check_ledger_batch(node, &block, batch, &pooled.certificate)?;
         let message = format!(
             "batch {} of incarnation {} is on the ledger at height {height} with another content: two batches may \
              never have one number",
@@ -78,7 +76,7 @@ fn block_of(node: &Node, header: &BatchHeader) -> Result<Option<Block>, Unsound>
         None => None,
     };
     if let Some((block, digest)) = &indexed
-        && executed(block, header).is_some_and(|batch| batch.header.digest() == *digest)
+        && executed_batch(block, header).is_some_and(|batch| batch.header.digest() == *digest)
     {
         return Ok(indexed.map(|(block, _)| block));
     }
@@ -118,14 +116,7 @@ fn block_with(node: &Node, height: u64, header: &BatchHeader) -> Result<Option<B
         // Whoever asks is not answered before it is final.
         node.newest().view.block(height)?
     };
-    Ok(block.filter(|block| executed(block, header).is_some()))
-}
-
-/// The executed batch of this sender and number in a block.
-fn executed<'a>(block: &'a Block, header: &BatchHeader) -> Option<&'a SignedBatch> {
-    let mut batches = batches_of_number(block, header);
-    let executed = batches.find(|(_, refused)| !refused);
-    executed.map(|(batch, _)| batch)
+    Ok(block.filter(|block| executed_batch(block, header).is_some()))
 }
 
 /// Batches are executed without a gap, so one at or below the head of its incarnation is there.

@@ -5,7 +5,7 @@ use super::announcements::Announcements;
 use super::ledger::{block_reply, unsound};
 use crate::admission::{self, Brought};
 use crate::cross_check;
-use crate::evidence::{check_placed_batch, hear_all, told};
+use crate::evidence::{check_ledger_batch, hear_all, told};
 use crate::inquiry;
 use crate::node::Node;
 use crate::pool::{MAX_FORWARDED, Pooled, Taken};
@@ -23,7 +23,7 @@ use e2l_client::wire::{
 use e2l_client::{blocking, caller, outside_call, refusal, refusal_status};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, RaftNode};
 use e2l_identity::LogLimit;
-use e2l_ledger::{Canonical, Certificate, Envelope, InForce, Member, Role, Signer, StateKey};
+use e2l_ledger::{Canonical, Certificate, Envelope, InForce, Member, Role, SignedBatch, Signer, StateKey};
 use e2l_store::StoreError;
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
@@ -98,13 +98,26 @@ fn stopping() -> Status {
     Status::unavailable("this peer is stopping: ask another")
 }
 
-/// Takes what another peer forwards to the leader.
-struct Taker(Arc<Node>);
+/// Takes the envelopes of one message that another peer forwards to the leader.
+struct Taker {
+    node: Arc<Node>,
+    /// Unpacked bytes that may still be checked. Refused envelopes count too.
+    room: usize,
+    /// Evidence of a conflict needs a whole block from the disk, so only the message's first conflict is kept.
+    has_read_block: bool,
+}
 
 impl Taker {
-    /// `room` is what may still be taken of the message.
-    fn take(&self, forwarded: ForwardedEnvelope, room: &mut usize) -> Refusal {
-        if *room == 0 {
+    fn new(node: Arc<Node>) -> Self {
+        Self {
+            node,
+            room: MAX_FORWARDED_BYTES,
+            has_read_block: false,
+        }
+    }
+
+    fn take(&mut self, forwarded: ForwardedEnvelope) -> Refusal {
+        if self.room == 0 {
             return refusal(Reason::Busy, "too much in one message: send the rest again");
         }
         let certificate = match Certificate::parse(&forwarded.certificate) {
@@ -112,12 +125,15 @@ impl Taker {
             Err(error) => return refusal(Reason::Unauthentic, error.to_string()),
         };
         let brought = Brought::of(forwarded.envelope, forwarded.packed);
-        let pooled = match admission::check(&self.0, &brought, certificate) {
+        let pooled = match admission::check(&self.node, &brought, certificate) {
             Ok(pooled) => pooled,
-            Err(refused) => return refused,
+            Err(refused) => {
+                self.room = self.room.saturating_sub(brought.unpacked_len());
+                return refused;
+            }
         };
-        *room = room.saturating_sub(pooled.envelope.size());
-        let taken = admission::take(&self.0, pooled.clone());
+        self.room = self.room.saturating_sub(pooled.envelope.size());
+        let taken = admission::take(&self.node, pooled.clone());
         match taken {
             Ok(Taken::Waiting) => Refusal::default(),
             Ok(Taken::OnLedger) => self.compare_with_ledger(&pooled),
@@ -125,12 +141,31 @@ impl Taker {
         }
     }
 
+    /// The height at which the ledger has another batch with this one's number, if it has one.
+    fn conflict(
+        &mut self,
+        batch: &SignedBatch,
+        certificate: &Certificate,
+    ) -> Result<Option<u64>, StoreError> {
+        let (view, header) = (self.node.newest().view, &batch.header);
+        let place = view.batch(&header.sender, header.incarnation, header.sequence)?;
+        let Some(place) = place.filter(|place| place.digest != header.digest()) else {
+            return Ok(None);
+        };
+        if !std::mem::replace(&mut self.has_read_block, true)
+            && let Some(block) = view.block(place.height)?
+        {
+            check_ledger_batch(&self.node, &block, batch, certificate)?;
+        }
+        Ok(Some(place.height))
+    }
+
     /// A batch whose number is on the ledger is the same one, or its collector has numbered two alike.
-    fn compare_with_ledger(&self, pooled: &Pooled) -> Refusal {
+    fn compare_with_ledger(&mut self, pooled: &Pooled) -> Refusal {
         let Envelope::Batch(batch) = &*pooled.envelope else {
             return Refusal::default();
         };
-        match check_placed_batch(&self.0, batch, &pooled.certificate) {
+        match self.conflict(batch, &pooled.certificate) {
             Ok(None) => Refusal::default(),
             Ok(Some(height)) => refusal(
                 Reason::Conflict,
@@ -223,13 +258,12 @@ impl Peering for PeeringApi {
             );
             return Err(refusal_status(&refusal(Reason::Malformed, message)));
         }
-        let taker = Taker(self.node.clone());
+        let mut taker = Taker::new(self.node.clone());
         let taken = blocking(move || {
-            let mut room = MAX_FORWARDED_BYTES;
-            let outcomes = envelopes
+            envelopes
                 .into_iter()
-                .map(|forwarded| taker.take(forwarded, &mut room));
-            outcomes.collect()
+                .map(|forwarded| taker.take(forwarded))
+                .collect()
         });
         let outcomes = taken.await.map_err(|_| stopping())?;
         Ok(Response::new(ForwardReply { outcomes }))

@@ -75,6 +75,10 @@ impl Guest for Hostile {
             "note-and-read" => return Ok(writes::note_and_read(&argument)),
             "taint" => return Ok(garbage::taint()),
             "touchy" => return garbage::touchy(&argument),
+            padded if padded.starts_with("count-and-return") => {
+                count(&argument);
+                return Ok(vec![7; number(&argument) as usize]);
+            }
             _ => mark(&function),
         }
         match function.as_str() {
@@ -104,6 +108,12 @@ impl Guest for Hostile {
             "recurse" => Ok(burn::recurse(number(&argument)).to_be_bytes().to_vec()),
             "panic" => panic!("as it was told"),
             "oversized" => Ok(vec![7; number(&argument) as usize]),
+            "read-empty-logs" => {
+                for log in 0..number(&argument) {
+                    logs::read(&log.to_be_bytes().repeat(128), 0, 1);
+                }
+                Ok(Vec::new())
+            }
             "put" => Ok(mark("put")).map(|()| Vec::new()),
             "delete" => Ok(state::delete(b"count")).map(|()| Vec::new()),
             "append" => Ok(logs::append(b"calls", b"query")).map(|_| Vec::new()),

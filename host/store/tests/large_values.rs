@@ -1,0 +1,81 @@
+//! Large values have files of their own, so that they do not slow down reads of the keys beside them.
+
+use crate::common::{Chain, genesis};
+use e2l_ledger::{Domain, StateKey};
+use e2l_store::{LedgerStore, StoreError, StoreOptions};
+use std::path::Path;
+
+const LARGE: usize = 4 << 20;
+
+fn key(name: &[u8]) -> StateKey {
+    StateKey::value("events", name)
+}
+
+fn open(dir: &Path) -> Result<LedgerStore, StoreError> {
+    LedgerStore::open(dir, &StoreOptions::default())
+}
+
+/// A closed ledger whose files hold a small value under `a` and a large one under `b`.
+fn ledger() -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    let (store, genesis) = (open(dir.path()).unwrap(), genesis("test"));
+    store.initialize(&genesis).unwrap();
+    let mut block = Chain::new(&genesis).events(&store.tip().unwrap(), 1, 100);
+    // Digests do not compress.
+    let large = (0..LARGE / 32)
+        .flat_map(|number| Domain::Value.hash(&number.to_be_bytes()).0)
+        .collect();
+    block
+        .state
+        .extend([(key(b"a"), Some(vec![1])), (key(b"b"), Some(large))]);
+    block.write(&store);
+    drop(store);
+    // Opening moves the write-ahead log into data files.
+    open(dir.path()).unwrap();
+    dir
+}
+
+/// Bytes that this thread has read from files.
+fn bytes_read() -> usize {
+    let counts = std::fs::read_to_string("/proc/thread-self/io").unwrap();
+    counts.split_whitespace().nth(1).unwrap().parse().unwrap()
+}
+
+#[test]
+fn a_small_value_is_read_without_its_large_neighbour() {
+    let dir = ledger();
+    let store = open(dir.path()).unwrap();
+    let (view, before) = (store.view(), bytes_read());
+    assert_eq!(view.get(&key(b"a")).unwrap(), Some(vec![1]));
+    assert_eq!(view.scan(&key(b"a"), &key(b"c"), 1).unwrap().len(), 1);
+    assert!(bytes_read() - before < 64 << 10);
+    assert_eq!(view.get(&key(b"b")).unwrap().unwrap().len(), LARGE);
+    assert!(bytes_read() - before > LARGE);
+}
+
+#[test]
+fn a_changed_cut_or_missing_blob_file_is_damage() {
+    let edits: [fn(&Path, Vec<u8>) -> std::io::Result<()>; 3] = [
+        |path, mut bytes| {
+            bytes[LARGE / 2] ^= 1;
+            std::fs::write(path, bytes)
+        },
+        |path, bytes| std::fs::write(path, &bytes[..LARGE / 2]),
+        |path, _| std::fs::remove_file(path),
+    ];
+    for edit in edits {
+        let dir = ledger();
+        let mut files = std::fs::read_dir(dir.path())
+            .unwrap()
+            .map(|file| file.unwrap().path());
+        let blob = files
+            .find(|path| path.extension() == Some("blob".as_ref()))
+            .unwrap();
+        edit(&blob, std::fs::read(&blob).unwrap()).unwrap();
+        let by_key = open(dir.path()).and_then(|store| store.view().get(&key(b"b")).map(drop));
+        let by_walk = open(dir.path()).and_then(|store| store.for_each_state(|_, _| ()));
+        for error in [by_key.unwrap_err(), by_walk.unwrap_err()] {
+            assert!(error.is_damage(), "{error}");
+        }
+    }
+}
