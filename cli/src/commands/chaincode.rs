@@ -48,8 +48,8 @@ pub enum ChaincodeCommand {
     Query(QueryArgs),
     /// Propose a component under a name; that counts as the approval of the actor whose admin proposes
     ///
-    /// Every peer refuses what is no contract. It replaces what is active under that name, from the next height on when as
-    /// many actors have approved as the lifecycle policy demands.
+    /// Every peer refuses what is no contract. It replaces the active contract of that name when enough actors have
+    /// approved it, and when its preparation is done, if it has one.
     Propose(ProposeArgs),
     /// Approve a proposal in the name of the actor, signed by its admin
     ///

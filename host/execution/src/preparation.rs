@@ -297,7 +297,7 @@ fn check_total(total: Written, limits: &Limits, definition: &ChaincodeDefinition
         return Ok(());
     };
     let reason = format!(
-        "the preparation of chaincode `{}`: its steps together exceed `{name}` ({limit}). Raise that limit, then propose it again",
+        "the preparation of chaincode `{}`: its steps together exceed `{name}` ({limit}). Check that the preparation can end before you raise that limit",
         definition.name
     );
     Err(refuse(ValidationCode::WriteLimit, reason))

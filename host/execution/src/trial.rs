@@ -54,12 +54,25 @@ impl Margin {
         }
     }
 
-    fn words(self) -> &'static str {
+    /// Why a proposal fails whose contract lacks a limit in the trial with this margin.
+    fn reason(self, name: &str, Lacking { limit, detail }: Lacking) -> String {
         match self {
-            Self::None => "",
-            Self::Quarter => " with a quarter of the limit to spare",
+            Self::None => format!(
+                "chaincode `{name}` could not take the largest event that a collector may send: {limit} is too low ({detail})"
+            ),
+            Self::Quarter => format!(
+                "chaincode `{name}` needs more than three quarters of {limit} for the largest event. A limit that is 34 % higher leaves enough room"
+            ),
         }
     }
+}
+
+/// A limit that was too low for a call.
+struct Lacking {
+    /// Its name, for a message.
+    limit: &'static str,
+    /// How the call has failed.
+    detail: String,
 }
 
 impl BlockRun<'_> {
@@ -92,11 +105,7 @@ impl BlockRun<'_> {
                 {
                     break;
                 }
-                let reason = format!(
-                    "chaincode `{}` could not take the largest event that a collector may send{}: {lacking}",
-                    definition.name,
-                    margin.words()
-                );
+                let reason = margin.reason(&definition.name, lacking);
                 return Ok(Err(refuse(ValidationCode::BadConfiguration, reason)));
             }
         }
@@ -110,7 +119,7 @@ impl BlockRun<'_> {
         definition: &ChaincodeDefinition,
         config: &InForce,
         margin: Margin,
-    ) -> Result<Option<String>, ExecutionError> {
+    ) -> Result<Option<Lacking>, ExecutionError> {
         let caller = collector_of(&approved.caller);
         let limits = margin.within(call_limits(&config.limits));
         for action in ACTIONS {
@@ -129,7 +138,7 @@ impl BlockRun<'_> {
         (config, limits): (&InForce, CallLimits),
         caller: &Provenance,
         event: &Event,
-    ) -> Result<Option<String>, ExecutionError> {
+    ) -> Result<Option<Lacking>, ExecutionError> {
         let admitted = self.component_of(definition)?;
         let mut session = self.chaincodes.runtime.session(&admitted, limits)?;
         let Some(mut overlay) = self.overlay.take() else {
@@ -150,7 +159,7 @@ impl BlockRun<'_> {
 }
 
 /// The limit that a call has failed for, and how.
-fn lacking(outcome: Outcome) -> Option<String> {
+fn lacking(outcome: Outcome) -> Option<Lacking> {
     let Outcome::Failed { kind, detail, .. } = outcome else {
         return None;
     };
@@ -162,7 +171,7 @@ fn lacking(outcome: Outcome) -> Option<String> {
         // A fault of the contract, or a call that it does not know.
         Failure::Trapped | Failure::StackOverflow | Failure::IllegalAccess => return None,
     };
-    Some(format!("{limit} is too low ({detail})"))
+    Some(Lacking { limit, detail })
 }
 
 /// A collector with the longest name, of the actor whose call has decided.

@@ -11,7 +11,7 @@ use crate::evidence::check_proposals;
 use crate::finality::Finality;
 use crate::links::Links;
 use crate::node::{Executed, Node};
-use crate::proposal_budget::{Charge, Progress, ProposalBudgets};
+use crate::proposal_budget::{Charge, Progress, ProposalBudgets, charged_bytes};
 use crate::proposal_cache::Kept;
 use crate::unfinal::{FullPile, check_pile, peers_of_actor};
 use e2l_consensus::{
@@ -134,16 +134,24 @@ impl LedgerApplication {
                 } else {
                     judged?;
                 }
-                return self.check_room(leader, entry);
+                return self.check_room(leader, entry, &packed);
             }
         }
     }
 
     /// Checks that the leader's budget has room for an entry, and counts it.
-    fn check_room(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
+    fn check_room(
+        &self,
+        leader: u64,
+        entry: &Incoming<'_>,
+        packed: &PackedProposal,
+    ) -> Result<(), Objection> {
         let charge = Charge {
             index: entry.index,
-            bytes: entry.payload.len(),
+            bytes: charged_bytes(
+                entry.payload.len(),
+                packed.envelopes.iter().map(|envelope| envelope.unpacked_size()),
+            ),
             is_inherited: entry.is_inherited,
         };
         let progress = Progress {

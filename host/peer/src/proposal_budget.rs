@@ -14,12 +14,23 @@ const SECOND_HAND: usize = 2 * FIRST_HAND;
 /// How long void entries go on counting once a budget is used up.
 const FULL_FOR: Duration = Duration::from_secs(20);
 
+/// No limits allow a proposal to unpack to more. A larger claim is refused before anything is unpacked.
+const MAX_UNPACKED: u64 = 17 << 20;
+
+/// What a proposal counts: its `packed` bytes, or the bytes that its envelopes claim to unpack to, whichever is more.
+/// A peer unpacks a committed entry before it finds that the entry is void.
+pub fn charged_bytes(packed: usize, unpacked: impl IntoIterator<Item = u64>) -> usize {
+    let unpacked = unpacked.into_iter().fold(0, u64::saturating_add);
+    // Without this cap, one inherited entry with a false claim would fit into no budget.
+    packed.max(unpacked.min(MAX_UNPACKED) as usize)
+}
+
 /// An entry that a leader wants to append.
 #[derive(Clone, Copy)]
 pub struct Charge {
     /// Its index in the Raft log.
     pub index: u64,
-    /// The size of its proposal.
+    /// What its proposal [counts](charged_bytes).
     pub bytes: usize,
     /// Whether it is of an earlier term.
     pub is_inherited: bool,
@@ -135,6 +146,26 @@ mod tests {
             budgets.has_room(LIAR, large(22), at(21, 21), now + 2 * FULL_FOR),
             "a block came of it"
         );
+    }
+
+    #[test]
+    fn an_entry_counts_what_it_unpacks_to_and_one_always_fits() {
+        for (unpacked, fitting) in [(0, 100), (2 << 20, 16), (u64::MAX, 3)] {
+            let (budgets, now) = (ProposalBudgets::default(), Instant::now());
+            let bytes = charged_bytes(17_000, [unpacked; 2]);
+            let taken = (100..200).filter(|index| {
+                budgets.has_room(
+                    LIAR,
+                    Charge {
+                        bytes,
+                        ..large(*index)
+                    },
+                    at(5, 5),
+                    now,
+                )
+            });
+            assert_eq!(taken.count(), fitting);
+        }
     }
 
     #[test]

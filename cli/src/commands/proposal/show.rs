@@ -172,12 +172,13 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
     Ok(lines)
 }
 
-/// The configuration that a proposal changes, or has changed; `None` if it never will.
+/// The configuration that a proposal changes, has changed, or has failed to change.
 fn before(session: &Session, record: &ProposalRecord, height: u64) -> Option<Arc<InForce>> {
     match record.outcome {
         ProposalStatus::Active { from_height } => {
             Some(session.anchor().config_at(from_height.saturating_sub(1)))
         }
+        ProposalStatus::Failed { height, .. } => Some(session.anchor().config_at(height)),
         _ => record.is_open(height).then(|| session.config()),
     }
 }
