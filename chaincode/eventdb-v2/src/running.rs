@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 
 /// Most containers in one answer.
 const MAX_LIMIT: u32 = 1000;
+/// Most containers that one query looks at, running or not. Any collector can make up more than a query has fuel for.
+const MAX_VISITED: usize = 10_000;
 
 fn default_limit() -> u32 {
     MAX_LIMIT
@@ -59,13 +61,14 @@ pub fn running_containers(argument: &[u8]) -> Result<Vec<u8>, Rejection> {
         "" => prefix(service),
         container => after(service, container),
     };
-    // One look per container that the service ever had, or two: the fuel of a query is enough for half a million.
+    let (mut visited, mut last_visited) = (0, None);
     while let Some(newest) = first(&next, &end(service)) {
-        if answer.containers.len() as u32 == limit {
-            answer.after = answer.containers.last().cloned();
+        if answer.containers.len() as u32 == limit || visited == MAX_VISITED {
+            answer.after = last_visited;
             break;
         }
         let container = container_of(service, &newest.key)?;
+        (visited, last_visited) = (visited + 1, Some(container.to_owned()));
         next = after(service, container);
         let wanted = key_at(service, container, argument.at);
         let last = if newest.key >= wanted {

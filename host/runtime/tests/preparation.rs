@@ -376,3 +376,23 @@ fn events_with_thousands_of_labels_do_not_make_a_step_fail() {
         assert_eq!(indexed.count(), starts.len());
     });
 }
+
+#[test]
+fn many_ended_containers_give_pages_and_do_not_use_up_the_fuel() {
+    deep(|| {
+        let mut state = MemoryState::default();
+        // Index entries of the service `web`, all before the time that is asked for. Only the last container runs.
+        for number in 0..=70_000 {
+            let key = [format!("{OWN}run/\x03web{number:05}\0").as_bytes(), &[0xff; 16]].concat();
+            state.values.insert(key, vec![u8::from(number == 70_000)]);
+        }
+        let query = CallLimits {
+            fuel: 20 * LIMITS.fuel,
+            ..LIMITS
+        };
+        assert_eq!(
+            running(&mut block(version_2(), query, state), "web", BEGIN, 1000),
+            ["70000"]
+        );
+    });
+}
