@@ -36,18 +36,20 @@ fn assert_other_code(refused: &ClientError, why: &str) {
 fn what_the_actors_approve_is_fetched_checked_used_and_named_while_events_flow() {
     // For 80 s: three actors approve twice meanwhile, and each compiles the component first.
     const EVENTS: u64 = 16_000;
+    // Building the components can take minutes, so do it before the events begin.
+    let (strict, plain) = (strict_collector_component(), collector_component());
     let stage = Stage::set(1);
     let mut collector = stage.invents(200.0, EVENTS);
     wait_until("the first events", PATIENCE, || {
         (stage.spooled_so_far() > 400).then_some(())
     });
-    let strict = stage.deploy(strict_collector_component());
+    let strict = stage.deploy(strict);
     stage.wait_for_log(&format!("from now on component={strict}"));
     let then = stage.spooled_so_far();
     wait_until("some more", PATIENCE, || {
         (stage.spooled_so_far() > then + 800).then_some(())
     });
-    let plain = stage.deploy(collector_component());
+    let plain = stage.deploy(plain);
     stage.wait_for_log(&format!("from now on component={plain}"));
     let done = collector.wait().unwrap();
     assert!(done.success(), "{}", stage.network.collector_log(1));
