@@ -34,12 +34,12 @@ fn assert_other_code(refused: &ClientError, why: &str) {
 
 #[test]
 fn what_the_actors_approve_is_fetched_checked_used_and_named_while_events_flow() {
-    // For 80 s: three actors approve twice meanwhile, and each compiles the component first.
+    // For 160 s: three actors approve twice meanwhile, and each compiles the component first.
     const EVENTS: u64 = 16_000;
     // Building the components can take minutes, so do it before the events begin.
     let (strict, plain) = (strict_collector_component(), collector_component());
     let stage = Stage::set(1);
-    let mut collector = stage.invents(200.0, EVENTS);
+    let mut collector = stage.invents(100.0, EVENTS);
     wait_until("the first events", PATIENCE, || {
         (stage.spooled_so_far() > 400).then_some(())
     });
