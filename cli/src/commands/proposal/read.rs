@@ -32,7 +32,7 @@ pub(super) fn unreadable(error: &DecodeError) -> CliError {
     CliError::usage(error, "use the release of `e2l` that fits the network's")
 }
 
-/// A proven value of the state, or its default if the key is absent, and the block as of which that is so.
+/// Reads a state value and the block that proves it. An absent key gives the default value.
 async fn value_or_default<T: Canonical + Default>(
     session: &Session,
     key: &StateKey,
@@ -45,7 +45,7 @@ async fn value_or_default<T: Canonical + Default>(
     ))
 }
 
-/// The ids of the open proposals, then of those being prepared, then of the last closed ones; and the block as of which that is so.
+/// Lists proposal ids: open, then preparing, then recently closed. Also returns the block that proves the index.
 pub(super) async fn listed(session: &Session) -> CliResult<(Vec<Digest>, FinalHeader)> {
     // The index counts a proposal that is being prepared as closed, so later proposals can push it out.
     let (Preparations { queue }, _) = value_or_default(session, &StateKey::preparations()).await?;
