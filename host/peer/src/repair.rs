@@ -198,6 +198,7 @@ impl Repairer {
         let quarantined = self.node.store.quarantine_indexes(&block, &case(damage))?;
         self.incidents.opened(&self.node, damage, quarantined)?;
         self.node.store.rewrite_indexes(&block)?;
+        self.node.heights.renew_views();
         let me = &self.node.me.member().actor;
         self.incidents.closed(&self.node, &damage.what, me, 0)
     }

@@ -7,6 +7,7 @@ use crate::ledger_store::LedgerStore;
 use crate::log_node::LogNode;
 use crate::log_read::LogReference;
 use crate::log_run::{self, LogItem};
+use crate::origins;
 use crate::records::Skeleton;
 use crate::view::{PIECE_BYTES, View};
 use crate::write::BlockWrite;
@@ -48,8 +49,7 @@ impl View {
         }
     }
 
-    /// What does not hold of the index entries of a sound block: a transaction or batch that is not found, or is
-    /// said to stand elsewhere; `None` if all hold.
+    /// Compares the indexes with a sound block, and describes the first difference. `None` if there is none.
     ///
     /// # Errors
     /// The database cannot be read.
@@ -94,7 +94,9 @@ impl View {
                 )));
             }
         }
-        Ok(None)
+        let pages = self.false_origin_pages(block)?.len();
+        Ok((pages > 0)
+            .then(|| format!("the index of senders differs from the block in {pages} of its pages")))
     }
 
     /// State keys of logs after `after`, at most `limit`, in the order of their bytes.
@@ -195,6 +197,7 @@ impl LedgerStore {
                 database.delete_now(TX_INDEX, &key)?;
             }
         }
+        origins::remove(database, &mut batch, height)?;
         let write = BlockWrite {
             block,
             state: Vec::new(),

@@ -5,6 +5,7 @@ use e2l_ledger::{Digest, Member, StateKey};
 /// Height → sealed header.
 pub(crate) const HEADERS: &str = "headers";
 /// Height → sealed [`Skeleton`](crate::records::Skeleton): a block without header, calls and results.
+/// Height, index of the first → sealed [`OriginPage`](crate::origins::OriginPage), if the skeleton is large.
 pub(crate) const BLOCKS: &str = "blocks";
 /// Height, index of the first → sealed calls and results of neighbouring transactions.
 pub(crate) const TRANSACTIONS: &str = "transactions";

@@ -25,6 +25,7 @@ mod memory;
 mod offline;
 mod open_databases;
 mod options;
+mod origins;
 mod raft_log;
 mod reason;
 mod records;

@@ -3,11 +3,11 @@
 use crate::columns::{LOGS, TRANSACTIONS, log_key, log_position, log_prefix};
 use crate::error::StoreError;
 use crate::log_run::{self, LogItem, LogValue};
+use crate::origins::OriginPage;
 use crate::transactions::TransactionChunk;
 use crate::view::View;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::{LogEntry, Provenance, StateKey};
-use std::sync::Arc;
 
 /// Where a log entry stands and what it holds, on its way to another peer.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -16,9 +16,15 @@ pub(crate) struct LogReference {
     pub item: LogItem,
 }
 
+/// The records that were read for the previous entry. Neighbours in a log mostly share them.
+#[derive(Default)]
+struct LastRead {
+    page: Option<OriginPage>,
+    chunk: Option<TransactionChunk>,
+}
+
 impl View {
-    /// Entries of a log from position `from` on, at most `limit`, with provenance: id and sender are read
-    /// from the signed envelope, whose header's hash is checked.
+    /// Entries of a log from position `from` on, at most `limit`, with their provenance.
     ///
     /// # Errors
     /// An entry below the head's length is missing, a record is corrupt or cannot be read.
@@ -37,13 +43,12 @@ impl View {
         limit: usize,
         bytes: usize,
     ) -> Result<Vec<LogEntry>, StoreError> {
-        // Neighbours in a log are mostly neighbours in a block: unpacking their record for each would cost all there is.
-        let (mut entries, mut used, mut chunk) = (Vec::new(), 0_usize, None);
+        let (mut entries, mut used, mut last) = (Vec::new(), 0_usize, LastRead::default());
         self.each_item(log, from, limit, |position, height, item| {
             if used > bytes {
                 return Ok(());
             }
-            let entry = self.resolve(position, height, item, &mut chunk, |why| {
+            let entry = self.resolve(position, height, item, &mut last, |why| {
                 self.damaged_entry(log, position, why)
             })?;
             used = used.saturating_add(entry.value.len());
@@ -116,7 +121,7 @@ impl View {
     ) -> Result<LogEntry, StoreError> {
         let name = format!("position {position}");
         let LogReference { height, item } = reference;
-        self.resolve(position, height, item, &mut None, |why| {
+        self.resolve(position, height, item, &mut LastRead::default(), |why| {
             self.database().corrupt(LOGS, &name, why)
         })
     }
@@ -126,7 +131,7 @@ impl View {
         position: u64,
         height: u64,
         item: LogItem,
-        chunk: &mut Option<TransactionChunk>,
+        last: &mut LastRead,
         corrupt: impl Fn(String) -> StoreError,
     ) -> Result<LogEntry, StoreError> {
         let LogItem { index, value } = item;
@@ -136,22 +141,12 @@ impl View {
                 "it stands in block {height}, which is not on the ledger"
             )));
         }
-        let skeleton = self.skeleton(height)?;
-        let envelope = skeleton
-            .envelope(index)
-            .filter(|envelope| !envelope.refused)
-            .ok_or_else(|| {
-                corrupt(format!(
-                    "height {height} index {index} is no executed transaction"
-                ))
-            })?;
-        let provenance = Provenance {
-            transaction: envelope.transaction_id(index),
-            sender: Arc::new(envelope.sender().clone()),
-            height,
-            index,
-            block_time_nano: skeleton.proposal.time_nano,
-        };
+        let provenance = self.provenance(height, index, &mut last.page)?.ok_or_else(|| {
+            corrupt(format!(
+                "height {height} index {index} is no executed transaction"
+            ))
+        })?;
+        let chunk = &mut last.chunk;
         let value = match value {
             LogValue::Inline(bytes) => bytes,
             LogValue::Whole => self.argument(&provenance, chunk)?.to_vec(),

@@ -7,8 +7,8 @@
 use crate::transactions::StoredTransaction;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::{
-    Block, Call, Canonical, Digest, Domain, Envelope, Header, Member, ProposalHeader, Signature, SignedBatch,
-    SignedProposal, SignedRequest, StatementHeader, merkle_root,
+    Block, Call, Canonical, Digest, Domain, Envelope, Header, Member, ProposalHeader, Provenance, Signature,
+    SignedBatch, SignedProposal, SignedRequest, StatementHeader, merkle_root,
 };
 use std::sync::Arc;
 
@@ -25,22 +25,23 @@ pub(crate) struct EnvelopeHeader {
     pub refused: bool,
 }
 
+/// Who has signed an envelope.
+pub(crate) fn sender(statement: &StatementHeader) -> &Member {
+    match statement {
+        StatementHeader::Batch(header) => &header.sender,
+        StatementHeader::Request(header) => &header.sender,
+    }
+}
+
+/// Id of an envelope's transaction. `number` counts from 0 within the envelope.
+pub(crate) fn transaction_id(statement: &StatementHeader, number: u32) -> Digest {
+    match statement {
+        StatementHeader::Batch(header) => header.transaction_id(number),
+        StatementHeader::Request(header) => header.transaction_id(),
+    }
+}
+
 impl EnvelopeHeader {
-    pub(crate) fn sender(&self) -> &Member {
-        match &self.statement {
-            StatementHeader::Batch(header) => &header.sender,
-            StatementHeader::Request(header) => &header.sender,
-        }
-    }
-
-    /// Id of the transaction at `index` of the block.
-    pub(crate) fn transaction_id(&self, index: u32) -> Digest {
-        match &self.statement {
-            StatementHeader::Batch(header) => header.transaction_id(index - self.first),
-            StatementHeader::Request(header) => header.transaction_id(),
-        }
-    }
-
     /// Ids of its results, in order: those of its transactions, or its own digest if it was refused.
     fn result_ids(&self) -> Vec<Digest> {
         match &self.statement {
@@ -58,7 +59,7 @@ impl EnvelopeHeader {
         if self.refused {
             self.digest()
         } else {
-            self.transaction_id(index)
+            transaction_id(&self.statement, index - self.first)
         }
     }
 }
@@ -117,6 +118,18 @@ impl Skeleton {
             .rev()
             .find(|envelope| envelope.results > 0)
             .filter(|envelope| index - envelope.first < envelope.results)
+    }
+
+    /// The provenance of the transaction at `index`. `None` if no executed transaction has this index.
+    pub(crate) fn provenance(&self, index: u32) -> Option<Provenance> {
+        let envelope = self.envelope(index).filter(|envelope| !envelope.refused)?;
+        Some(Provenance {
+            transaction: envelope.result_id(index),
+            sender: Arc::new(sender(&envelope.statement).clone()),
+            height: self.proposal.height,
+            index,
+            block_time_nano: self.proposal.time_nano,
+        })
     }
 
     /// Number of results.

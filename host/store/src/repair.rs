@@ -7,6 +7,7 @@ use crate::columns::{
 use crate::error::StoreError;
 use crate::kept::QUARANTINE;
 use crate::ledger_store::LedgerStore;
+use crate::origins;
 use crate::records::Skeleton;
 use crate::view::View;
 use crate::votes::votes_to_discard;
@@ -75,9 +76,15 @@ impl LedgerStore {
                 }
                 Envelope::Request(_) => None,
             });
+        let pages = match self.view().false_origin_pages(block) {
+            // A damaged file has nothing to copy.
+            Err(error) if error.is_damage() => Vec::new(),
+            keys => keys?,
+        };
+        let pages = pages.into_iter().map(|key| (BLOCKS, key));
         let mut batch = WriteBatch::default();
         let mut count = 0;
-        for (column, key) in places.chain(batches) {
+        for (column, key) in places.chain(batches).chain(pages) {
             if let Some(record) = database.remains(column, &key)? {
                 let name = format!("{QUARANTINE}{case}/{column}/{}", hex(&key));
                 database.put_named(&mut batch, META, &name, &record)?;
@@ -177,6 +184,7 @@ impl LedgerStore {
             transaction_key(height, 0),
             transaction_key(height + 1, 0),
         );
+        origins::remove(database, &mut batch, height)?;
         let write = BlockWrite {
             block,
             state: Vec::new(),

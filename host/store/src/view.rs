@@ -302,6 +302,10 @@ impl View {
         Err(self.database().corrupt(HEADERS, format!("height {height}"), why))
     }
 
+    pub(crate) fn has_cached_skeleton(&self, height: u64) -> bool {
+        self.0.skeletons.get(height).is_some()
+    }
+
     /// The skeleton of a block, checked against its header. Its certificates are left out: they would fill the cache.
     pub(crate) fn skeleton(&self, height: u64) -> Result<Arc<Skeleton>, StoreError> {
         if let Some(skeleton) = self.0.skeletons.get(height) {

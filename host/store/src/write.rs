@@ -8,6 +8,7 @@ use crate::database::Database;
 use crate::error::StoreError;
 use crate::ledger_store::Tip;
 use crate::log_run::{self, LogItem, LogRun};
+use crate::origins::{self, LARGE_SKELETON};
 use crate::records::Skeleton;
 use crate::seal::{seal, seal_with};
 use crate::transactions::TransactionWriter;
@@ -109,11 +110,13 @@ impl BlockWrite<'_> {
         let height = self.block.header.height.to_be_bytes();
         let header = seal(HEADERS, &height, &self.block.header.encode());
         batch.put_cf(database.column(HEADERS)?, height, header);
-        batch.put_cf(
-            database.column(BLOCKS)?,
-            height,
-            seal(BLOCKS, &height, &skeleton.encode()),
-        );
+        let (blocks, encoded) = (database.column(BLOCKS)?, skeleton.encode());
+        batch.put_cf(blocks, height, seal(BLOCKS, &height, &encoded));
+        if encoded.len() > LARGE_SKELETON {
+            for (key, page) in origins::pages(skeleton) {
+                batch.put_cf(blocks, key, page);
+            }
+        }
         self.put_transactions(database, batch, skeleton)?;
         self.put_batches(database, batch, skeleton)?;
         self.put_state(database, batch)?;

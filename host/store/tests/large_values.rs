@@ -1,18 +1,13 @@
 //! Large values have files of their own, so that they do not slow down reads of the keys beside them.
 
-use crate::common::{Chain, genesis};
+use crate::common::{Chain, bytes_read, genesis, open};
 use e2l_ledger::{Domain, StateKey};
-use e2l_store::{LedgerStore, StoreError, StoreOptions};
 use std::path::Path;
 
 const LARGE: usize = 4 << 20;
 
 fn key(name: &[u8]) -> StateKey {
     StateKey::value("events", name)
-}
-
-fn open(dir: &Path) -> Result<LedgerStore, StoreError> {
-    LedgerStore::open(dir, &StoreOptions::default())
 }
 
 /// A closed ledger whose files hold a small value under `a` and a large one under `b`.
@@ -33,12 +28,6 @@ fn ledger() -> tempfile::TempDir {
     // Opening moves the write-ahead log into data files.
     open(dir.path()).unwrap();
     dir
-}
-
-/// Bytes that this thread has read from files.
-fn bytes_read() -> usize {
-    let counts = std::fs::read_to_string("/proc/thread-self/io").unwrap();
-    counts.split_whitespace().nth(1).unwrap().parse().unwrap()
 }
 
 #[test]

@@ -3,6 +3,7 @@
 
 mod common;
 mod crash;
+mod crowded_blocks;
 mod formats;
 mod large_values;
 mod ledger_store;

@@ -7,11 +7,22 @@ use e2l_ledger::{
     Role, Signature, SignedBatch, SignedProposal, SignedRequest, Signer, StateKey, TransactionResult,
     ValidationCode, transactions_root,
 };
-use e2l_store::{BlockWrite, LedgerStore, LogItem, LogNode, LogRun, LogValue, Tip};
+use e2l_store::{BlockWrite, LedgerStore, LogItem, LogNode, LogRun, LogValue, StoreError, StoreOptions, Tip};
 use ed25519_dalek::pkcs8::DecodePrivateKey;
 use ed25519_dalek::{Signer as _, SigningKey};
 use std::collections::HashMap;
+use std::path::Path;
 use std::sync::Arc;
+
+pub fn open(dir: &Path) -> Result<LedgerStore, StoreError> {
+    LedgerStore::open(dir, &StoreOptions::default())
+}
+
+/// Bytes that this thread has read from files.
+pub fn bytes_read() -> usize {
+    let counts = std::fs::read_to_string("/proc/thread-self/io").unwrap();
+    counts.split_whitespace().nth(1).unwrap().parse().unwrap()
+}
 
 pub struct TestSigner {
     certificate: Certificate,
