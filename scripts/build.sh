@@ -9,11 +9,12 @@ cd "$(dirname "$0")/.."
 
 target=${CARGO_TARGET_DIR:-target}
 what=(--workspace --bins --locked)
+cache=()
 case "${1:-}" in
     '') what+=(--exclude e2l-bench --exclude e2l-tests) ;;
     --benchmark) what+=(--exclude e2l-tests) ;;
     # Programs and tests at once: tests add features to some libraries, and cargo would build the programs twice.
-    --tests) what+=(--tests) ;;
+    --tests) what+=(--tests); cache=(--cache "$target/tmp") ;;
     *) echo "build: unknown argument \`$1\`: use scripts/build.sh [--benchmark | --tests]" >&2; exit 2 ;;
 esac
 
@@ -22,7 +23,7 @@ scripts/verifier.sh
 cargo build "${what[@]}"
 has_changed=no
 for contract in eventdb billing; do
-    "$target/debug/e2l-chaincode-builder" "chaincode/$contract" -o "$target/chaincode/$contract.wasm"
+    "$target/debug/e2l-chaincode-builder" "${cache[@]}" "chaincode/$contract" -o "$target/chaincode/$contract.wasm"
     # `e2l` brings the contracts, so that it works outside of this directory.
     if ! cmp -s "$target/chaincode/$contract.wasm" "chaincode/$contract.wasm"; then
         echo "build: the contract $contract has changed: commit chaincode/$contract.wasm with its source" >&2

@@ -34,48 +34,37 @@ fn assert_other_code(refused: &ClientError, why: &str) {
 
 #[test]
 fn what_the_actors_approve_is_fetched_checked_used_and_named_while_events_flow() {
-    // For 160 s: three actors approve twice meanwhile, and each compiles the component first.
-    const EVENTS: u64 = 16_000;
-    // Building the components can take minutes, so do it before the events begin.
-    let (strict, plain) = (strict_collector_component(), collector_component());
+    // The collector dates its events at this interval, and goes on for as long as the approvals take.
+    const INTERVAL_NANO: i64 = 10_000_000;
     let stage = Stage::set(1);
-    let mut collector = stage.invents(100.0, EVENTS);
-    wait_until("the first events", PATIENCE, || {
-        (stage.spooled_so_far() > 400).then_some(())
-    });
-    let strict = stage.deploy(strict);
+    let mut collector = stage.invents(100.0, 1_000_000);
+    stage.wait_for_more_events(200);
+    let strict = stage.deploy(strict_collector_component());
     stage.wait_for_log(&format!("from now on component={strict}"));
-    let then = stage.spooled_so_far();
-    wait_until("some more", PATIENCE, || {
-        (stage.spooled_so_far() > then + 800).then_some(())
-    });
-    let plain = stage.deploy(plain);
+    stage.wait_for_more_events(800);
+    let plain = stage.deploy(collector_component());
     stage.wait_for_log(&format!("from now on component={plain}"));
-    let done = collector.wait().unwrap();
-    assert!(done.success(), "{}", stage.network.collector_log(1));
+    stage.wait_for_more_events(200);
+    let taken = stage.spooled_so_far();
+    let events = wait_until("these events are final", PATIENCE, || {
+        Some(stage.events())
+            .filter(|events| events.len() as u64 >= taken && !events.last().is_some_and(hides))
+    });
+    stage.terminate(&mut collector);
 
     let stats = stage.stats();
-    let left_out = stats["left_out"].as_u64().unwrap();
+    let left_out = stats["left_out"].as_i64().unwrap();
     assert!(left_out > 50, "{stats}");
-    assert_eq!(
-        stats["taken"].as_u64().unwrap() + left_out,
-        EVENTS,
-        "nothing is lost"
-    );
+    let time = |event: Option<&Value>| event.unwrap()["time_nano"].as_i64().unwrap();
+    let invented = (time(events.last()) - time(events.first()) + INTERVAL_NANO / 2) / INTERVAL_NANO + 1;
+    assert_eq!(events.len() as i64 + left_out, invented, "nothing is lost");
     assert_eq!(
         (&stats["recorded_anew"], &stats["component_failures"]),
         (&0.into(), &0.into())
     );
     assert_eq!(stats["component"], plain.to_string());
-    stage
-        .network
-        .wait_for_agreement(stats["taken"].as_u64().unwrap() + 6);
-    let events = stage.events();
     let sequences = events.iter().map(|event| event["sequence"].as_u64().unwrap());
-    assert!(
-        sequences.eq(1..=stats["taken"].as_u64().unwrap()),
-        "each once, in its order"
-    );
+    assert!(sequences.eq(1..=events.len() as u64), "each once, in its order");
 
     // Every batch names what its events were recorded by, and the program that recorded them.
     let named = stage.batches();

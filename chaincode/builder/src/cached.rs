@@ -32,7 +32,8 @@ pub fn build_once(source: &Path, directory: &Path) -> Result<Built, BuildError> 
             toolchain,
         });
     }
-    let built = build_tree(&tree, Some(&directory.join("contracts")))?;
+    // `e2l` uses the same place if a test sets XDG_CACHE_HOME to `directory`.
+    let built = build_tree(&tree, Some(&directory.join("e2l/contracts")))?;
     // Renamed into place: another test program may read it at any moment.
     let mut file = tempfile::NamedTempFile::new_in(directory).map_err(fail(directory))?;
     file.write_all(&built.component).map_err(fail(&path))?;

@@ -58,6 +58,14 @@ impl Stage {
         self.stats()["taken"].as_u64().unwrap_or_default()
     }
 
+    /// Waits until the collector has taken so many more events.
+    pub fn wait_for_more_events(&self, count: u64) {
+        let wanted = self.spooled_so_far() + count;
+        wait_until("more events", PATIENCE, || {
+            (self.spooled_so_far() > wanted).then_some(())
+        });
+    }
+
     /// Waits until it has logged this.
     pub fn wait_for_log(&self, text: &str) {
         wait_until(text, PATIENCE, || {
