@@ -78,8 +78,12 @@ impl BlockRun<'_> {
     }
 
     fn preparations(&mut self) -> Result<Preparations, ExecutionError> {
-        let bytes = self.overlay().get(&StateKey::preparations())?;
-        let decoded = bytes.map(|bytes| Preparations::decode(&bytes)).transpose()?;
+        self.value_or_default(&StateKey::preparations())
+    }
+
+    fn value_or_default<T: Canonical + Default>(&mut self, key: &StateKey) -> Result<T, ExecutionError> {
+        let bytes = self.overlay().get(key)?;
+        let decoded = bytes.map(|bytes| T::decode(&bytes)).transpose()?;
         Ok(decoded.unwrap_or_default())
     }
 
@@ -216,7 +220,8 @@ impl BlockRun<'_> {
         let prefix = prepared_prefix(&definition.version);
         let (outcome, done, host) = session.prepare(host, &context(&caller), from, &prefix)?;
         self.overlay = Some(host.into_overlay());
-        let total = self.written_so_far()?.plus(self.overlay().written_by_call());
+        let earlier: Written = self.value_or_default(&StateKey::prepared())?;
+        let total = earlier.plus(self.overlay().written_by_call());
         let refused =
             refusal(outcome, "preparation", definition).and_then(|()| check_total(total, limits, definition));
         if refused.is_ok() {
@@ -225,13 +230,6 @@ impl BlockRun<'_> {
         }
         self.overlay().reset_call();
         Ok(refused.map(|()| done))
-    }
-
-    /// What the earlier steps of the running preparation have written.
-    fn written_so_far(&mut self) -> Result<Written, ExecutionError> {
-        let bytes = self.overlay().get(&StateKey::prepared())?;
-        let decoded = bytes.map(|bytes| Written::decode(&bytes)).transpose()?;
-        Ok(decoded.unwrap_or_default())
     }
 
     /// Removes what a failed preparation has written, the last contract's first. Keys under the name of a version that has

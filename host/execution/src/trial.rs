@@ -96,6 +96,10 @@ impl BlockRun<'_> {
             if known != Some(definition) && self.component_of(definition)?.migrates() {
                 continue;
             }
+            // The usual case. A contract that passes with the margin also passes without it.
+            if self.lacks(approved, definition, next, Margin::Quarter)?.is_none() {
+                continue;
+            }
             for margin in [Margin::None, Margin::Quarter] {
                 let Some(lacking) = self.lacks(approved, definition, next, margin)? else {
                     continue;

@@ -9,7 +9,7 @@ use e2l_consensus::MESSAGE_FORMAT;
 use e2l_identity::{Authority, Identity};
 use e2l_ledger::{
     Call, Canonical, Digest, Endorsement, Envelope, PackedEnvelope, Role, SignedRequest, SignedVote, Signer,
-    Vote,
+    StateKey, Vote,
 };
 use e2l_tests::{Network, TestCollector, event};
 use prost::Message;
@@ -393,4 +393,22 @@ async fn refused_envelopes_count_towards_the_size_of_a_forwarded_message() {
     let checked = outcomes.iter().filter(|refusal| refusal.reason() != Reason::Busy);
     assert_eq!(checked.count(), 4, "16 MiB are checked");
     stage.goes_on(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_value_that_is_fetched_as_a_log_is_not_called_damaged() {
+    let stage = Stage::set().await;
+    let identity = stage.members.identity("user", Role::Peer, "peer").unwrap();
+    let message = wire::FetchLogRequest {
+        log: StateKey::config().as_bytes().to_vec().into(),
+        from: 0,
+        limit: 1,
+    };
+    let caller = stage.caller(&identity, "provider").await;
+    let reply = caller.call("Peering/FetchLog", &message).await.unwrap();
+    reply.is(
+        "the configuration",
+        Code::InvalidArgument,
+        "not the state key of a log",
+    );
 }

@@ -125,6 +125,7 @@ fn standing(session: &Session, record: &ProposalRecord, height: u64) -> String {
     let status = record.status_at(height);
     match awaited(session, record, height) {
         Some(actors) => format!("the proposal is {status} and waits for {actors}"),
+        None if status == "failed" => "the proposal has failed".to_owned(),
         None => format!("the proposal is {status}"),
     }
 }

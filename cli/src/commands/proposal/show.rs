@@ -75,7 +75,9 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     if !record.proposal.note.is_empty() {
         writeln!(out, "note          {}", indented(&record.proposal.note))?;
     }
-    writeln!(out, "expires       after height {}", record.proposal.expires_at)?;
+    if record.is_open(height) {
+        writeln!(out, "expires       after height {}", record.proposal.expires_at)?;
+    }
     let before = before(session, &record, height);
     for proposed in &record.proposal.changes {
         writeln!(out, "change        {}", indented(&proposed.change.to_string()))?;
@@ -85,13 +87,13 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     }
     for (actor, vote) in &record.votes {
         let word = if vote.approves { "approved" } else { "rejected" };
-        writeln!(
-            out,
-            "{word:<13} {actor}, signed by {} at height {} (transaction {})",
+        let signed = format!(
+            "{actor}, signed by {} at height {} (transaction {})",
             vote.member,
             vote.height,
             vote.transaction.short()
-        )?;
+        );
+        writeln!(out, "{word:<13} {}", indented(&signed))?;
     }
     if let Some(actors) = awaited(session, &record, height) {
         writeln!(out, "waits for     {actors}")?;

@@ -23,7 +23,9 @@ use e2l_client::wire::{
 use e2l_client::{blocking, caller, outside_call, refusal, refusal_status};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, RaftNode};
 use e2l_identity::LogLimit;
-use e2l_ledger::{Canonical, Certificate, Envelope, InForce, Member, Role, SignedBatch, Signer, StateKey};
+use e2l_ledger::{
+    Canonical, Certificate, Envelope, InForce, KeyPrefix, Member, Role, SignedBatch, Signer, StateKey,
+};
 use e2l_store::StoreError;
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
@@ -320,6 +322,9 @@ impl Peering for PeeringApi {
     async fn fetch_log(&self, request: Request<FetchLogRequest>) -> Result<Response<FetchLogReply>, Status> {
         self.caller(&request)?;
         let FetchLogRequest { log, from, limit } = request.into_inner();
+        if log.first() != Some(&(KeyPrefix::Log as u8)) {
+            return Err(Status::invalid_argument("`log` is not the state key of a log"));
+        }
         let (node, key) = (self.node.clone(), StateKey::from_bytes(log.to_vec()));
         let limit = limit.min(MAX_REFERENCES) as usize;
         let read = blocking(move || node.newest().view.log_references(&key, from, limit));
