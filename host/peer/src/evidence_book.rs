@@ -11,7 +11,8 @@ use parking_lot::Mutex;
 const MESSAGE_BYTES: usize = 8 << 10;
 /// Pieces kept about one member: one is enough to act on, and a liar must not fill the disk.
 const MAX_PER_MEMBER: usize = 16;
-/// Pieces kept about all members of one actor, which can make as many as it likes.
+/// Pieces kept about all members of one actor in one role. An actor can issue as many members as it likes. Roles count separately,
+/// because disputes depend on evidence against a peer, and an actor's collectors could crowd that out.
 const MAX_PER_ACTOR: usize = 128;
 /// Pieces that an alarm names.
 const NAMED: usize = 3;
@@ -56,7 +57,11 @@ fn height_of(evidence: &Evidence) -> Option<u64> {
 }
 
 fn has_room(pieces: &[Piece], guilty: &Member) -> bool {
-    let of_actor = || pieces.iter().filter(|known| known.guilty.actor == guilty.actor);
+    let of_actor = || {
+        pieces
+            .iter()
+            .filter(|known| known.guilty.actor == guilty.actor && known.guilty.role == guilty.role)
+    };
     of_actor().count() < MAX_PER_ACTOR
         && of_actor().filter(|known| known.guilty == *guilty).count() < MAX_PER_MEMBER
 }
@@ -202,6 +207,23 @@ mod tests {
             all.ends_with("and 125 more contradictions of liar's members"),
             "{all}"
         );
+    }
+
+    #[test]
+    fn an_actors_collectors_leave_room_for_evidence_against_its_peer() {
+        let book = EvidenceBook::default();
+        for member in 0..MAX_PER_ACTOR {
+            assert!(kept(&book, piece("liar", &member.to_string(), 0)));
+        }
+        let guilty = Member::peer("liar", "peer");
+        assert!(kept(
+            &book,
+            Piece {
+                guilty,
+                ..piece("liar", "peer", 0)
+            }
+        ));
+        assert!(book.convicts_peer_of("liar"));
     }
 
     #[test]

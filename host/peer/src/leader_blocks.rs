@@ -4,6 +4,8 @@
 //! unacceptable, or the block cannot be proven. Nothing would ever be final again. So a follower that has waited long fetches the
 //! leader's blocks without proofs. It checks each proposal like one of a committed entry, cross-check included. A leader therefore gains
 //! nothing that it could not do with entries (docs/decisions/0041-the-ledger-has-the-last-word.md).
+//!
+//! If the leader lacks the block too, a peer that has executed it takes the leader's place here (`holder` in mend_log.rs).
 
 use crate::application::execute;
 use crate::block_time::check_time;
@@ -31,7 +33,7 @@ const TAKING: Duration = Duration::from_secs(60);
 /// The blocks that a leader has above this peer's newest one.
 pub struct LeaderBlocks {
     link: Arc<Link>,
-    /// The term in which it leads.
+    /// This peer's Raft term. No block of a later term is taken.
     term: u64,
     /// The proposals that are fetched and not executed yet, each with the entry that it was signed for.
     run: Vec<(OrderedAt, Bytes)>,

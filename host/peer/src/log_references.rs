@@ -70,10 +70,14 @@ impl Pages<'_> {
             let ends = from + page.len() as u64;
             return Err(format!("its log ends at {ends} of {length} entries"));
         }
-        let page: Vec<Vec<u8>> = page.iter().map(|reference| reference.to_vec()).collect();
+        let mut page: Vec<Vec<u8>> = page.iter().map(|reference| reference.to_vec()).collect();
         let mut head = before;
         match self.view.append_references(&mut head, &page) {
-            Ok(true) => Ok((page, head)),
+            Ok(true) => {
+                // The rest is asked for again, so the work ends soon after a liar has gone.
+                page.truncate((head.length - from) as usize);
+                Ok((page, head))
+            }
             Ok(false) => Err("its log refers to what is not on this ledger".to_owned()),
             Err(error) => Err(error.to_string()),
         }

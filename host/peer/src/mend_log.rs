@@ -7,7 +7,7 @@ use crate::chain_thread::ChainThread;
 use crate::cross_check::{Rival, ask_all};
 use crate::join::fetch_new;
 use crate::leader_blocks::LeaderBlocks;
-use crate::links::Links;
+use crate::links::{Link, Links};
 use crate::node::{Executed, Node};
 use e2l_consensus::{ConsensusError, Participation, RaftNode};
 use e2l_ledger::{Canonical, PackedProposal};
@@ -69,7 +69,7 @@ pub async fn mend_log(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, c
                 && let Err(error) = blocks.execute(&node, &links, &chain).await
             {
                 node.stopping
-                    .demand(format!("a block of the leader cannot be executed: {error}"));
+                    .demand(format!("a block of another peer cannot be executed: {error}"));
             }
         };
         raft.rewind_after(take_blocks).await;
@@ -81,7 +81,7 @@ pub async fn mend_log(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, c
     }
 }
 
-/// Waits until the ledger stands still because the log lacks a block, and says which. `awaited` is the height of a block that a leader has.
+/// Waits until the ledger stands still because the log lacks a block, and says which. `awaited` is the height of a block that another peer has.
 async fn missed_block(node: &Node, raft: &RaftNode, links: &Links, awaited: &mut Waiting<u64>) -> Mending {
     // Comparing a large block takes time, and an idle ledger has the same newest block all the time.
     let (mut compared, mut short_log) = (None, Waiting::default());
@@ -122,7 +122,7 @@ async fn missed_block(node: &Node, raft: &RaftNode, links: &Links, awaited: &mut
         }
         if let Some(blocks) = overdue_blocks(node, raft, links, &next, awaited).await {
             return (
-                format!("the leader's block {} did not come through Raft", height + 1),
+                format!("block {} did not come through Raft", height + 1),
                 Some(blocks),
             );
         }
@@ -147,7 +147,20 @@ fn or_log(found: Result<Option<String>, ConsensusError>) -> Option<String> {
     })
 }
 
-/// The leader's blocks, if it has executed one of these next blocks and this peer has waited long for it.
+/// The peer from which one of these next blocks may be taken, and that block. The leader comes first.
+///
+/// An earlier leader may have committed a block only at a peer that cannot be elected, for example because it is rejoining. All
+/// others give way to that block, so they must get it. Only the leader is believed about a block that it has proposed itself.
+fn holder<'a>(links: &Links, leader: Option<u64>, next: &'a [Rival]) -> Option<(Arc<Link>, &'a Rival)> {
+    let leads = |link: &Link| Some(link.peer.raft_id) == leader;
+    let holders = links.all().into_iter().filter_map(|link| {
+        let block = next.iter().find(|rival| rival.is_executed_by(&link.actor))?;
+        (leads(&link) || !block.is_self_proposed()).then_some((link, block))
+    });
+    holders.max_by_key(|(link, _)| leads(link))
+}
+
+/// Another peer's blocks, if it has executed one of these next blocks and this peer has waited long for it.
 async fn overdue_blocks(
     node: &Node,
     raft: &RaftNode,
@@ -156,18 +169,16 @@ async fn overdue_blocks(
     awaited: &mut Waiting<u64>,
 ) -> Option<LeaderBlocks> {
     let leadership = raft.leadership().borrow().clone();
-    let link = links.get(leadership.leader?)?;
-    let header = next
-        .iter()
-        .find(|rival| rival.is_executed_by(&link.actor))?
-        .header();
+    let (link, block) = holder(links, leadership.leader, next)?;
+    let (header, is_from_leader) = (block.header(), Some(link.peer.raft_id) == leadership.leader);
     // A proposal that is cleared is being executed, however long that takes.
     let is_coming =
         || node.intentions.is_cleared(&header.digest()) || node.newest().header.height >= header.height;
     if is_coming() || !awaited.is_stuck(header.height, raft) {
         return None;
     }
-    let is_needed = || !is_coming() && *raft.leadership().borrow() == leadership;
+    // While only a follower has the block, leaders change all the time. That must not end a long transfer.
+    let is_needed = || !is_coming() && (!is_from_leader || *raft.leadership().borrow() == leadership);
     let needless = async {
         while is_needed() {
             tokio::time::sleep(STANDSTILL).await;
@@ -183,7 +194,7 @@ async fn overdue_blocks(
             tracing::warn!(
                 height = header.height,
                 why,
-                "the leader has a block that does not come here"
+                "another peer has a block that does not come here"
             );
             None
         }

@@ -5,7 +5,7 @@ use crate::columns::{LOGS, TX_INDEX, half, log_key, log_node_key, log_prefix, pa
 use crate::error::StoreError;
 use crate::ledger_store::LedgerStore;
 use crate::log_node::LogNode;
-use crate::log_read::LogReference;
+use crate::log_read::{LastRead, LogReference};
 use crate::log_run::{self, LogItem};
 use crate::origins;
 use crate::records::Skeleton;
@@ -17,18 +17,26 @@ use rocksdb::WriteBatch;
 
 /// Log entries read at a time.
 const STRIDE: usize = 1024;
+/// Bytes of arguments and values that one answer of another peer can make this peer read.
+const REFERRED_BYTES: usize = 64 << 20;
 
 impl View {
     /// Appends to `head` the entries that another peer's references stand for. Returns false if one of them stands for none.
     ///
+    /// A reference of 13 bytes can name megabytes. So this stops early after 64 MiB, and the length of `head` says where.
+    ///
     /// # Errors
     /// The database cannot be read.
     pub fn append_references(&self, head: &mut LogHead, references: &[Vec<u8>]) -> Result<bool, StoreError> {
+        let mut last = LastRead::default();
         for record in references {
-            let Some((_, digest)) = self.follow_reference(head.length, record)? else {
+            let Some((_, digest)) = self.follow_reference(head.length, record, &mut last)? else {
                 return Ok(false);
             };
             head.append_with(digest, |_, _| {});
+            if last.total_bytes >= REFERRED_BYTES {
+                break;
+            }
         }
         Ok(true)
     }
@@ -38,11 +46,12 @@ impl View {
         &self,
         position: u64,
         record: &[u8],
+        last: &mut LastRead,
     ) -> Result<Option<(LogReference, Digest)>, StoreError> {
         let Ok(reference) = LogReference::try_from_slice(record) else {
             return Ok(None);
         };
-        match self.resolve_reference(position, reference.clone()) {
+        match self.resolve_reference(position, reference.clone(), last) {
             Ok(entry) => Ok(Some((reference, entry.own_digest()))),
             Err(error) if error.is_damage() => Ok(None),
             Err(error) => Err(error),
@@ -227,9 +236,9 @@ impl LedgerStore {
         let head = view.log_head(log)?;
         let mut found = LogHead::default();
         let mut runs: Vec<(u64, u64, Vec<LogItem>)> = Vec::new();
-        let mut nodes = Vec::new();
+        let (mut nodes, mut last) = (Vec::new(), LastRead::default());
         for (record, position) in references.iter().zip(0..) {
-            let Some((reference, digest)) = view.follow_reference(position, record)? else {
+            let Some((reference, digest)) = view.follow_reference(position, record, &mut last)? else {
                 return Ok(false);
             };
             found.append_with(digest, |level, root| {

@@ -18,9 +18,11 @@ pub(crate) struct LogReference {
 
 /// The records that were read for the previous entry. Neighbours in a log mostly share them.
 #[derive(Default)]
-struct LastRead {
+pub(crate) struct LastRead {
     page: Option<OriginPage>,
     chunk: Option<TransactionChunk>,
+    /// Bytes of all records that were unpacked so far, and of all entries' values.
+    pub total_bytes: usize,
 }
 
 impl View {
@@ -118,10 +120,11 @@ impl View {
         &self,
         position: u64,
         reference: LogReference,
+        last: &mut LastRead,
     ) -> Result<LogEntry, StoreError> {
         let name = format!("position {position}");
         let LogReference { height, item } = reference;
-        self.resolve(position, height, item, &mut LastRead::default(), |why| {
+        self.resolve(position, height, item, last, |why| {
             self.database().corrupt(LOGS, &name, why)
         })
     }
@@ -146,18 +149,18 @@ impl View {
                 "height {height} index {index} is no executed transaction"
             ))
         })?;
-        let chunk = &mut last.chunk;
         let value = match value {
             LogValue::Inline(bytes) => bytes,
-            LogValue::Whole => self.argument(&provenance, chunk)?.to_vec(),
+            LogValue::Whole => self.argument(&provenance, last)?.to_vec(),
             LogValue::Range { offset, length } => {
                 let range = offset as usize..offset as usize + length as usize;
-                let part = self.argument(&provenance, chunk)?.get(range);
+                let part = self.argument(&provenance, last)?.get(range);
                 let part = part
                     .ok_or_else(|| corrupt("it refers to more than its transaction's argument".to_owned()))?;
                 part.to_vec()
             }
         };
+        last.total_bytes += value.len();
         Ok(LogEntry {
             position,
             provenance,
@@ -166,19 +169,18 @@ impl View {
     }
 
     /// A transaction's argument, from the record that was read last if it is there.
-    fn argument<'a>(
-        &self,
-        place: &Provenance,
-        chunk: &'a mut Option<TransactionChunk>,
-    ) -> Result<&'a [u8], StoreError> {
+    fn argument<'a>(&self, place: &Provenance, last: &'a mut LastRead) -> Result<&'a [u8], StoreError> {
         let (height, index) = (place.height, place.index);
-        let known = chunk
+        let known = last
+            .chunk
             .as_ref()
             .is_some_and(|chunk| chunk.get(height, index).is_some());
         if !known {
-            *chunk = Some(self.transaction_chunk(height, index)?);
+            let chunk = self.transaction_chunk(height, index)?;
+            last.total_bytes += chunk.bytes();
+            last.chunk = Some(chunk);
         }
-        let stored = chunk.as_ref().and_then(|chunk| chunk.get(height, index));
+        let stored = last.chunk.as_ref().and_then(|chunk| chunk.get(height, index));
         match stored.map(|stored| stored.calls.as_slice()) {
             Some([call]) => Ok(&call.argument),
             _ => {

@@ -61,6 +61,13 @@ impl TransactionChunk {
         }
     }
 
+    /// Size of its calls and outputs.
+    pub(crate) fn bytes(&self) -> usize {
+        let size =
+            |one: &StoredTransaction| one.output.len() + one.calls.iter().map(Call::size).sum::<usize>();
+        self.transactions.iter().map(size).sum()
+    }
+
     /// A transaction by its place, if it is one of these.
     pub(crate) fn get(&self, height: u64, index: u32) -> Option<&StoredTransaction> {
         let number = index.checked_sub(self.first).filter(|_| height == self.height)?;

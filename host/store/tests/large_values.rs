@@ -1,7 +1,7 @@
 //! Large values have files of their own, so that they do not slow down reads of the keys beside them.
 
-use crate::common::{Chain, bytes_read, genesis, open};
-use e2l_ledger::{Domain, StateKey};
+use crate::common::{Chain, all_log, bytes_read, genesis, open};
+use e2l_ledger::{Domain, LogHead, StateKey};
 use std::path::Path;
 
 const LARGE: usize = 4 << 20;
@@ -67,4 +67,18 @@ fn a_changed_cut_or_missing_blob_file_is_damage() {
             assert!(error.is_damage(), "{error}");
         }
     }
+}
+
+#[test]
+fn a_page_of_references_to_a_large_value_is_followed_only_in_part() {
+    let dir = tempfile::tempdir().unwrap();
+    let (store, genesis) = (open(dir.path()).unwrap(), genesis("test"));
+    store.initialize(&genesis).unwrap();
+    Chain::new(&genesis)
+        .events(&store.tip().unwrap(), 1, 1 << 20)
+        .write(&store);
+    let (view, mut head) = (store.view(), LogHead::default());
+    let reference = view.log_references(&all_log(), 0, 1).unwrap().remove(0);
+    assert!(view.append_references(&mut head, &vec![reference; 1000]).unwrap());
+    assert!((1..=64).contains(&head.length), "{}", head.length);
 }

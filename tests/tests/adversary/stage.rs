@@ -49,15 +49,20 @@ impl Stage {
 
     /// Like [`set`](Self::set), but passes these arguments to `e2l network init`.
     pub async fn set_with(arguments: &[&str]) -> Self {
+        Self::set_among(&[], arguments).await
+    }
+
+    /// Like [`set_with`](Self::set_with), but with further honest actors.
+    pub async fn set_among(further: &[&str], arguments: &[&str]) -> Self {
         for _ in 0..3 {
-            if let Some(stage) = Self::try_set(arguments).await {
+            if let Some(stage) = Self::try_set(further, arguments).await {
                 return stage;
             }
         }
         panic!("the malicious peer has lost the first election of three networks");
     }
 
-    async fn try_set(arguments: &[&str]) -> Option<Self> {
+    async fn try_set(further: &[&str], arguments: &[&str]) -> Option<Self> {
         let ports: [u16; 3] = free_ports();
         let [listen, one, other] = ports.map(|port| format!("127.0.0.1:{port}"));
         let between = [&one, &other].map(|address| Relay::to(address.clone(), Line::SHORT));
@@ -67,11 +72,18 @@ impl Stage {
             listen.clone(),
             between[1].address.clone(),
         ];
-        let mut network = Network::laid_out(&named, 2, arguments);
-        let behind: BTreeMap<String, String> =
+        let mut behind: BTreeMap<String, String> =
             HONEST.map(str::to_owned).into_iter().zip([one, other]).collect();
-        for actor in HONEST {
-            network.listen_at(actor, &behind[actor]);
+        for actor in further {
+            behind.insert((*actor).to_owned(), format!("127.0.0.1:{}", free_ports::<1>()[0]));
+        }
+        let further = further
+            .iter()
+            .flat_map(|actor| ["--actors", actor, "--addresses", &behind[*actor]]);
+        let arguments: Vec<&str> = further.chain(arguments.iter().copied()).collect();
+        let mut network = Network::laid_out(&named, 2, &arguments);
+        for (actor, address) in &behind {
+            network.listen_at(actor, address);
             network.start_peer(actor);
         }
         let members = Members::of(&network).unwrap();

@@ -1,11 +1,11 @@
-//! A leader leaves one honest peer with a block above an entry that the other honest peer never takes.
+//! A leader leaves one honest peer with a block that Raft cannot bring to the others.
 
 use super::malicious_peer::{Story, now_nano};
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::{MessageKind, forge};
 use e2l_ledger::{Block, Canonical, Header, PackedProposal};
-use e2l_tests::{HostClock, PATIENCE};
+use e2l_tests::{HostClock, PATIENCE, eventually};
 
 const HOUR: i64 = 3_600;
 
@@ -113,5 +113,37 @@ async fn a_block_that_the_next_leaders_log_leaves_out_is_taken_from_it() {
         .await;
     stage.liar.stop().await;
     both_reach(&stage, 3).await;
+    stage.the_honest_order_a_request().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_that_only_a_rejoining_peer_has_is_taken_from_that_peer() {
+    let mut stage = Stage::set_among(&["fourth", "fifth"], &[]).await;
+    stage.liar.sign_no_votes();
+    // This peer never stands for election, because the liar says that it is rejoining too.
+    stage.network.stop_peer(HONEST[0]);
+    stage.network.try_start_peer(HONEST[0], &["--rejoin"]).unwrap();
+    let (mut story, batch) = (stage.liar.beginning.clone(), stage.batch(0));
+    let block = Some(stage.liar.continue_story(&mut story, batch));
+    let (term, me) = (stage.liar.term(), stage.liar.raft_id);
+    let append = forge::append(
+        (term, me),
+        (term, me, stage.liar.beginning.entry),
+        vec![block],
+        true,
+    )
+    .unwrap();
+    eventually("it has executed the block", PATIENCE, || async {
+        stage
+            .liar
+            .send(HONEST[0], me, MessageKind::AppendEntries, append.clone())
+            .await?;
+        anyhow::ensure!(stage.status(0).await.applied_height == 1);
+        Ok(())
+    })
+    .await
+    .unwrap();
+    stage.liar.stop().await;
+    both_reach(&stage, 1).await;
     stage.the_honest_order_a_request().await;
 }
