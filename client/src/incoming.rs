@@ -7,7 +7,7 @@ use crate::connection::TlsConnection;
 use crate::distrust::caller_distrusted;
 use crate::handshakes::Handshakes;
 use crate::tls_reason::{tls_kind, tls_reason};
-use e2l_identity::LogLimit;
+use e2l_identity::{LogLimit, Trust};
 use e2l_ledger::{Certificate, InForce, Member};
 use futures::{FutureExt, Stream};
 use std::io;
@@ -63,6 +63,12 @@ pub struct TlsIncoming {
     admission: Admission,
 }
 
+/// Whom a server trusts, and notice of each change.
+struct Followed {
+    trust: Arc<dyn Trust>,
+    config: watch::Receiver<Arc<InForce>>,
+}
+
 /// Counts established connections.
 #[derive(Debug, Clone)]
 pub struct OpenConnections(Admission);
@@ -101,8 +107,8 @@ impl TlsIncoming {
         Self::trusting(listener, tls, limits, None)
     }
 
-    /// The same, and connections are closed at once when a change of the configuration takes the trust from their
-    /// callers' certificates.
+    /// Like [`new`](Self::new), but closes a connection when its caller's certificate is no longer trusted. `config` reports each change
+    /// of the configuration of `trust`.
     ///
     /// # Errors
     /// As [`TlsIncoming::new`].
@@ -110,16 +116,17 @@ impl TlsIncoming {
         listener: TcpListener,
         tls: Arc<ServerConfig>,
         limits: IncomingLimits,
+        trust: Arc<dyn Trust>,
         config: watch::Receiver<Arc<InForce>>,
     ) -> io::Result<Self> {
-        Self::trusting(listener, tls, limits, Some(config))
+        Self::trusting(listener, tls, limits, Some(Followed { trust, config }))
     }
 
     fn trusting(
         listener: TcpListener,
         tls: Arc<ServerConfig>,
         limits: IncomingLimits,
-        config: Option<watch::Receiver<Arc<InForce>>>,
+        followed: Option<Followed>,
     ) -> io::Result<Self> {
         let address = listener.local_addr()?;
         let (sender, accepted) = mpsc::channel(64);
@@ -129,7 +136,7 @@ impl TlsIncoming {
             admission: admission.clone(),
             handshake_timeout: limits.handshake_timeout,
             accepted: sender,
-            config,
+            followed,
             log: LogLimit::default(),
         });
         let handshakes = Handshakes::new(limits.handshakes, limits.handshakes_per_source);
@@ -173,7 +180,7 @@ struct Door {
     admission: Admission,
     handshake_timeout: Duration,
     accepted: mpsc::Sender<TlsConnection>,
-    config: Option<watch::Receiver<Arc<InForce>>>,
+    followed: Option<Followed>,
     log: LogLimit,
 }
 
@@ -272,9 +279,9 @@ impl Door {
         let admitted = self
             .admit(member)
             .map_err(|why| Refused::new("connections", why))?;
-        let distrust = match (&certificate, &self.config) {
-            (Some(certificate), Some(config)) => {
-                caller_distrusted(certificate.clone(), config.clone()).boxed()
+        let distrust = match (&certificate, &self.followed) {
+            (Some(certificate), Some(Followed { trust, config })) => {
+                caller_distrusted(certificate.clone(), trust.clone(), config.clone()).boxed()
             }
             _ => std::future::pending().boxed(),
         };
@@ -287,7 +294,7 @@ impl Door {
     }
 
     fn admit(&self, member: Option<Member>) -> Result<Admitted, String> {
-        let config = self.config.as_ref().map(|config| config.borrow().clone());
+        let config = self.followed.as_ref().map(|followed| followed.trust.config());
         let actors = config.iter().flat_map(|config| &config.actors);
         self.admission
             .admit(member, actors.map(|actor| actor.name.as_str()))

@@ -152,10 +152,11 @@ impl MemberVerifier {
     fn judge(&self, der: &CertificateDer<'_>, now: UnixTime) -> Result<(), CertificateRefused> {
         let certificate = Certificate::parse(der).map_err(|error| CertificateRefused::malformed(&error))?;
         let seconds = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
-        if let Some(trust) = &self.trust {
-            certificate
-                .check(&trust.config(), seconds.saturating_mul(1_000_000_000))
-                .map_err(|error| CertificateRefused::untrusted(&certificate, &error, seconds))?;
+        if let Some(trust) = &self.trust
+            && let Err(error) = certificate.check(&trust.config(), seconds.saturating_mul(1_000_000_000))
+            && !trust.awaits_endorsement(&certificate)
+        {
+            return Err(CertificateRefused::untrusted(&certificate, &error, seconds));
         }
         let member = certificate.member();
         match &self.accepts {

@@ -9,6 +9,7 @@ mod leaving;
 mod leftovers;
 mod malicious_peer;
 mod messages;
+mod outgoing;
 mod outvoted;
 mod restarts;
 mod split_logs;

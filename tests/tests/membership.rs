@@ -1,5 +1,6 @@
 //! Actors and their peers come and go while events flow, with the command line.
 
+mod five_voters;
 mod moves;
 
 use crate::governance::propose_removal;

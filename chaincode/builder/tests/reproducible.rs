@@ -1,7 +1,7 @@
 //! The same source gives the same bytes, wherever it lies; and the bytes import nothing but our interface.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-use e2l_chaincode_builder::{BuildError, build};
+use e2l_chaincode_builder::{BuildError, build, build_once};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -92,7 +92,7 @@ fn what_is_no_contract_is_refused_with_a_reason() {
     let source = checkout(empty.path());
     let main = source.join("src/lib.rs");
     std::fs::write(&main, "this is not Rust").unwrap();
-    match build(&source) {
+    match build_once(&source, Path::new(env!("CARGO_TARGET_TMPDIR"))) {
         Err(BuildError::Compile(output)) => assert!(output.contains("src/lib.rs"), "{output}"),
         other => panic!("{other:?}"),
     }

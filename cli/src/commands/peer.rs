@@ -5,7 +5,7 @@ mod view;
 
 pub use status::objects;
 
-use crate::commands::proposal::{Lifetime, authority_digest, propose};
+use crate::commands::proposal::{Lifetime, authority_digest, propose, propose_removal};
 use crate::error::{CliError, CliResult};
 use crate::peer_address::peer_address;
 use crate::session::Session;
@@ -39,17 +39,19 @@ pub enum PeerCommand {
     ///
     /// All the others must approve, or as many of them as the lifecycle policy demands, and never fewer than a majority of
     /// all. Its own approval is not needed.
+    ///
+    /// If several actors are gone, name them all at once. Otherwise the removal of one may wait for the approval of another.
     Remove {
-        /// The actor
-        #[arg(value_name = "ACTOR")]
-        leaving: String,
+        /// The actors that leave
+        #[arg(value_name = "ACTOR", required = true)]
+        leaving: Vec<String>,
         #[command(flatten)]
         life: Lifetime,
     },
     /// Replace the actor's own peer by a new one with an empty disk; needs no other actor's approval
     ///
     /// For a disk that is lost together with what its peer has promised. Issue the new peer's certificate under another
-    /// name, and revoke the old one.
+    /// name, and revoke the old one when this command has ended. If the old peer still runs, let it: it stops by itself.
     Replace {
         /// Name in the new peer's certificate
         #[arg(long, value_name = "NAME")]
@@ -96,10 +98,7 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
             }
             propose(session, Change::AddActor(actor), Vec::new(), life).await
         }
-        PeerCommand::Remove { leaving, life } => {
-            let change = Change::RemoveActor(leaving.clone());
-            propose(session, change, Vec::new(), life).await
-        }
+        PeerCommand::Remove { leaving, life } => propose_removal(session, leaving, life).await,
         PeerCommand::Replace { name, address, life } => {
             let peer = PeerPlace {
                 name: name.clone(),

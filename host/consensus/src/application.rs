@@ -97,11 +97,10 @@ impl OrderedAt {
         self.index > earlier.index && (self.term > earlier.term || has_same_leader)
     }
 
-    /// Whether the leader of a term could send this entry to a follower whose newest block has come of `newest`.
-    pub fn could_be_sent(&self, newest: &Self, term: u64, leader: u64) -> bool {
-        self.follows(newest)
-            && self.index - newest.index <= MAX_ABOVE_BLOCK
-            && (self.term < term || (self.term, self.leader) == (term, leader))
+    /// Whether a leader could send this entry to a follower that accepts terms up to `highest_term`, and whose newest block has the
+    /// entry `newest`.
+    pub fn could_be_sent(&self, newest: &Self, highest_term: u64) -> bool {
+        self.follows(newest) && self.index - newest.index <= MAX_ABOVE_BLOCK && self.term <= highest_term
     }
 }
 

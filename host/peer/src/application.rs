@@ -1,7 +1,7 @@
 //! What Raft drives: validates what a leader wants to append, applies what is committed.
 
 use crate::admission::inspect;
-use crate::block_time::{check_time, slowest_clock_nano};
+use crate::block_time::{TimeError, check_time, slowest_clock_nano};
 use crate::catch_up::{catch_up, ordered_at};
 use crate::chain::{ChainError, check_calls, leader_certificate};
 use crate::chain_thread::ChainThread;
@@ -222,9 +222,12 @@ impl LedgerApplication {
     fn check_time(&self, leader: u64, time_nano: i64) -> Result<(), Objection> {
         let newest_nano = self.node.newest().header.time_nano;
         let reached_nano = newest_nano.max(self.latest_nano.load(Ordering::Acquire));
-        check_time(&self.node, leader, time_nano, reached_nano).map_err(|why| Objection {
-            why,
-            retry: Retry::Later,
+        check_time(&self.node, leader, time_nano, reached_nano).map_err(|error| Objection {
+            why: error.to_string(),
+            retry: match error {
+                TimeError::Ahead(_) => Retry::Later,
+                TimeError::ClocksUnknown => Retry::Soon,
+            },
         })?;
         self.latest_nano.fetch_max(time_nano, Ordering::AcqRel);
         Ok(())

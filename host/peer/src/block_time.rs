@@ -9,12 +9,23 @@ use std::time::Instant;
 /// Cause of the alarm.
 const CLOCKS_DIFFER: &str = "clocks differ";
 
-/// Checks that the leader with this Raft id has not sent a proposal that is dated too far ahead. `reached_nano` is the latest time that was
-/// accepted before.
+/// Why a block time is not accepted.
+#[derive(Debug, thiserror::Error)]
+pub enum TimeError {
+    /// It is too far ahead. The text names the clocks.
+    #[error("{0}")]
+    Ahead(String),
+    /// This peer has just started, and cannot check its own clock yet.
+    #[error("the other peers have not told their time yet")]
+    ClocksUnknown,
+}
+
+/// Checks that the leader with this Raft id does not date a proposal too far ahead. That leader may be this peer. `reached_nano` is the
+/// latest time that was accepted before.
 ///
 /// # Errors
-/// Whose clocks it is ahead of.
-pub fn check_time(node: &Node, leader: u64, time_nano: i64, reached_nano: i64) -> Result<(), String> {
+/// See [`TimeError`].
+pub fn check_time(node: &Node, leader: u64, time_nano: i64, reached_nano: i64) -> Result<(), TimeError> {
     // If the clocks were put back, blocks keep the ledger's time until the clocks have reached it.
     if time_nano <= reached_nano.max(node.clocks.accepted_nano()) {
         return Ok(());
@@ -22,27 +33,36 @@ pub fn check_time(node: &Node, leader: u64, time_nano: i64, reached_nano: i64) -
     let config = node.config();
     let earliest_clock = time_nano.saturating_sub(drift_nano(&config));
     if now_nano() < earliest_clock {
-        return Err(format!(
+        return Err(TimeError::Ahead(format!(
             "its time {} is more than {} ms ahead of this peer's clock: check both clocks, and see \"A clock was ahead\" in \
              docs/operations/recovery.md",
             rfc3339(time_nano),
             config.limits.clock_drift_ms
-        ));
+        )));
     }
-    // The leader accepts this time, whatever it says of its clock.
+    // This peer's own clock may be ahead, so a majority must accept the time. The leader does, whatever it says of its clock.
     let leader = config
         .actor_of_raft_id(leader)
         .map(|(actor, _)| actor.name.as_str());
-    let followers = other_voters(node, &config).filter(|actor| Some(*actor) != leader);
-    let refusing = node.clocks.before(followers, earliest_clock, Instant::now());
-    if 2 * refusing.len() >= config.voters().count() {
-        return Err(format!(
-            "its time {} is ahead of the clocks of {}, so no majority would accept it: check this peer's clock",
-            rfc3339(time_nano),
-            refusing.join(", ")
-        ));
+    let followers = || other_voters(node, &config).filter(|actor| Some(*actor) != leader);
+    let (now, voters) = (Instant::now(), config.voters().count());
+    let refusing = node.clocks.before(followers(), earliest_clock, now);
+    let unknown = followers().filter(|actor| node.clocks.of(actor, now).is_none());
+    if 2 * (refusing.len() + unknown.count()) < voters {
+        return Ok(());
     }
-    Ok(())
+    if node.clocks.has_just_started(now) && 2 * refusing.len() < voters {
+        return Err(TimeError::ClocksUnknown);
+    }
+    // A follower that reaches only its leader has to rely on its own clock.
+    if refusing.is_empty() {
+        return Ok(());
+    }
+    Err(TimeError::Ahead(format!(
+        "its time {} is ahead of the clocks of {}, and no majority is known to accept it: check this peer's clock",
+        rfc3339(time_nano),
+        refusing.join(", ")
+    )))
 }
 
 /// The slowest of this peer's clock and the other voters', in nanoseconds since the Unix epoch.

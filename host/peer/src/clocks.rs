@@ -80,11 +80,15 @@ impl Clocks {
         })
     }
 
+    /// Whether the other peers may have had no time to answer since this one started.
+    pub fn has_just_started(&self, now: Instant) -> bool {
+        now.saturating_duration_since(self.started) < FRESH
+    }
+
     /// The slowest of these actors' clocks, or `i64::MAX` if none is known. Shortly after the start an unknown clock counts as 0, because
     /// its peer has had no time to answer.
     pub fn slowest_nano<'a>(&self, actors: impl Iterator<Item = &'a str>, now: Instant) -> i64 {
-        let has_just_started = now.saturating_duration_since(self.started) < FRESH;
-        let unknown = if has_just_started { 0 } else { i64::MAX };
+        let unknown = if self.has_just_started(now) { 0 } else { i64::MAX };
         let clocks = actors.map(|actor| self.of(actor, now).map_or(unknown, |clock| clock.latest_nano));
         clocks.min().unwrap_or(i64::MAX)
     }

@@ -2,6 +2,7 @@
 
 use crate::chain::leader_certificate;
 use crate::evidence_book::Piece;
+use crate::finality::Finality;
 use crate::node::Node;
 use crate::votes_in::now_nano;
 use bytes::Bytes;
@@ -264,11 +265,34 @@ pub fn receive(node: &Node, pieces: &[Bytes]) -> Result<(), StoreError> {
     decoded.try_for_each(|evidence| convict(node, &evidence))
 }
 
-/// Keeps evidence that holds for anybody who has the genesis; anything else convicts nobody.
+/// Whether evidence against a peer is signed with a key whose revocation all actors have endorsed.
+///
+/// Anybody may hold such a key by now, and it cannot have split the chain. If it convicted an honest peer, that peer would never count again
+/// when a dispute is to end. Evidence that was kept before the revocation stays.
+fn uses_retired_peer_key(node: &Node, evidence: &Evidence) -> bool {
+    let certificates = match evidence {
+        Evidence::Votes(one, other) => [&one.certificate, &other.certificate],
+        Evidence::Proposals(one, other) => [&one.certificate, &other.certificate],
+        Evidence::Batches(..) => return false,
+    };
+    let sealed = node.with_finality(Finality::sealed_height);
+    let config = node.anchor.config_at(sealed.saturating_add(1));
+    let is_revoked =
+        |der: &Vec<u8>| Certificate::parse(der).is_ok_and(|certificate| config.revokes(&certificate));
+    certificates.into_iter().any(is_revoked)
+}
+
+/// Keeps evidence that anybody can verify with the genesis, unless it comes of a peer's revoked key.
+///
+/// # Errors
+/// The store cannot be written.
 pub fn convict(node: &Node, evidence: &Evidence) -> Result<(), StoreError> {
     let Some(piece) = Piece::of(evidence, &node.anchor) else {
         return Ok(());
     };
+    if uses_retired_peer_key(node, evidence) {
+        return Ok(());
+    }
     let actor = piece.guilty.actor.clone();
     let keep = |piece: &Piece| node.store.save_evidence(&piece.name, &piece.bytes);
     if node.evidence.admit(piece, keep)? {

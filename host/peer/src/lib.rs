@@ -7,7 +7,7 @@
 //! | `node` | what the parts share |
 //! | `admission`, `pool`, `forwarder`, `proposer` | an envelope's way to the leader's proposal |
 //! | `application`, `chain`, `chain_thread`, `catch_up` | a proposal's way to a block |
-//! | `cross_check`, `mend_log`, `leader_blocks`, `unfinal`, `proposal_budget` | what a leader that lies cannot leave behind |
+//! | `cross_check`, `mend_log`, `unproven_blocks`, `unfinal`, `proposal_budget` | what a leader that lies cannot leave behind |
 //! | `finality`, `vote_log`, `votes_in`, `announcer`, `standpoint` | a block's way to finality |
 //! | `inquiry`, `evidence`, `evidence_book`, `dispute`, `dispute_book`, `lone_dispute` | who told two stories, and what comes of it |
 //! | `api`, `waiters`, `chain_query` | what callers see |
@@ -58,7 +58,6 @@ mod inquiry;
 #[doc(hidden)]
 pub mod inside;
 mod join;
-mod leader_blocks;
 mod left_out;
 mod link;
 mod links;
@@ -104,6 +103,7 @@ mod take_part;
 mod told_standing;
 mod unfinal;
 mod unfinal_changes;
+mod unproven_blocks;
 mod vote_copies;
 mod vote_log;
 mod votes_in;

@@ -21,9 +21,9 @@ use tokio::task::AbortHandle;
 const TICK: Duration = Duration::from_millis(250);
 /// Longest time for which the old voters go on after a block that has changed them. They tell each other that it is committed.
 const HAND_OVER: Duration = Duration::from_secs(2);
-/// How long a peer that was removed goes on telling the others what it has signed before.
+/// How long a removed peer keeps running after the others last needed it.
 const LINGER: Duration = Duration::from_secs(5);
-/// How long it waits to hear that they are final.
+/// How long it waits to hear that its removal is final.
 const FAREWELL: Duration = Duration::from_secs(30);
 /// How long a peer knows no leader before it asks the others for what became final without it.
 const LEADERLESS: Duration = Duration::from_secs(2);
@@ -182,8 +182,8 @@ async fn until(node: &Node, holds: impl Fn() -> bool) {
     }
 }
 
-/// Stops a peer that is its actor's no more when what it has signed before is final.
-pub async fn leave_when_removed(node: Arc<Node>) {
+/// Stops a peer that was removed or replaced, once the others do not need it any more.
+pub async fn leave_when_removed(node: Arc<Node>, links: Arc<Links>) {
     let mut config = node.configs.watch_next();
     let removed = config.wait_for(|config| node.me.raft_id_in(config) != node.me.raft_id());
     if removed.await.is_err() {
@@ -191,17 +191,31 @@ pub async fn leave_when_removed(node: Arc<Node>) {
     }
     let removal = last_change(&node);
     if node.me.votes_under(&node.anchor.config_at(removal)) {
-        // Peers that have executed its removal take it for a stranger, and need not tell it. Peers that still answer may need it.
-        let is_needed = || {
-            node.config()
-                .voters()
-                .any(|(actor, _)| node.heard_peers.is_linked(&actor.name))
-        };
-        let reached = || tokio::time::timeout(FAREWELL, node.until_final(removal));
-        while reached().await.is_err() && is_needed() {}
-        tokio::time::sleep(LINGER).await;
+        let _ = tokio::time::timeout(FAREWELL, node.until_final(removal)).await;
+        let mut needed = Instant::now();
+        while needed.elapsed() < LINGER {
+            tokio::time::sleep(TICK).await;
+            if is_needed(&node, &links, removal) {
+                needed = Instant::now();
+            }
+        }
     }
     node.stopping.demand(no_peer_since(&node, removal + 1));
+}
+
+/// Whether another voter may still need this peer's endorsement of its removal, or that block itself.
+///
+/// Voters answer this peer until the removal is final for them. One that is down may need it later, unless two others have the block: one
+/// of those may be a liar.
+fn is_needed(node: &Node, links: &Links, removal: u64) -> bool {
+    let mut holders = node.with_finality(|finality| finality.endorsed_by(removal));
+    holders.retain(|actor| *actor != node.me.member().actor);
+    let may_return =
+        |link: &Link| holders.len() < 2 && !holders.contains(&link.actor) && link.target().is_down();
+    links
+        .all()
+        .iter()
+        .any(|link| node.heard_peers.is_linked(&link.actor) || may_return(link))
 }
 
 /// A peer that votes and finds no leader may have missed who does by now: it asks the others for what is final. Runs until

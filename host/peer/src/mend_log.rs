@@ -6,9 +6,9 @@ use crate::catch_up::ordered_at;
 use crate::chain_thread::ChainThread;
 use crate::cross_check::{Rival, ask_all};
 use crate::join::fetch_new;
-use crate::leader_blocks::LeaderBlocks;
 use crate::links::{Link, Links};
 use crate::node::{Executed, Node};
+use crate::unproven_blocks::UnprovenBlocks;
 use e2l_consensus::{ConsensusError, Participation, RaftNode};
 use e2l_ledger::{Canonical, PackedProposal};
 use std::sync::Arc;
@@ -26,20 +26,44 @@ const IN_VAIN: u64 = 4;
 const REWOUND: &str = "log rewound";
 
 /// Why the log must be rewound, and the blocks to execute before that.
-type Mending = (String, Option<LeaderBlocks>);
+type Mending = (String, Option<UnprovenBlocks>);
 
-/// Where this peer waits for the leader, since when, and how many of the leaders' messages had come by then.
+/// Where this peer waits for the leader.
 #[derive(Default)]
-struct Waiting<T>(Option<(T, Instant, u64)>);
+struct Waiting<T>(Option<Wait<T>>);
+
+struct Wait<T> {
+    place: T,
+    began: Instant,
+    /// How many messages of leaders had come when the wait began.
+    messages: u64,
+    /// When this peer last followed a leader.
+    followed: Instant,
+}
 
 impl<T: PartialEq> Waiting<T> {
-    /// Whether this peer has waited at `place` for [`STUCK`], although messages have come. If none has, the line is merely slow. After a
-    /// yes the time begins anew.
+    /// Whether this peer has waited at `place` for [`STUCK`]. If it follows a leader whose messages have not come, the line is merely slow.
+    /// After a yes the time begins anew.
     fn is_stuck(&mut self, place: T, raft: &RaftNode) -> bool {
-        let known = self.0.take().filter(|(known, ..)| *known == place);
-        let (place, since, messages) = known.unwrap_or((place, Instant::now(), raft.log_messages()));
-        let is_stuck = since.elapsed() >= STUCK && raft.log_messages() >= messages + IN_VAIN;
-        self.0 = (!is_stuck).then_some((place, since, messages));
+        let (now, messages) = (Instant::now(), raft.log_messages());
+        let known = self.0.take().filter(|wait| wait.place == place);
+        let mut wait = known.unwrap_or(Wait {
+            place,
+            began: now,
+            messages,
+            followed: now,
+        });
+        let leadership = raft.leadership().borrow().clone();
+        if leadership.leader.is_some() && !leadership.is_leader() {
+            wait.followed = now;
+        }
+        let since = if messages >= wait.messages + IN_VAIN {
+            wait.began
+        } else {
+            wait.followed
+        };
+        let is_stuck = now - since >= STUCK;
+        self.0 = (!is_stuck).then_some(wait);
         is_stuck
     }
 }
@@ -149,13 +173,13 @@ fn or_log(found: Result<Option<String>, ConsensusError>) -> Option<String> {
 
 /// The peer from which one of these next blocks may be taken, and that block. The leader comes first.
 ///
-/// An earlier leader may have committed a block only at a peer that cannot be elected, for example because it is rejoining. All
-/// others give way to that block, so they must get it. Only the leader is believed about a block that it has proposed itself.
+/// An earlier leader may have committed a block only at a peer that cannot be elected, for example because it is rejoining, or because
+/// the block has changed the voters. All others give way to that block, so they must get it.
 fn holder<'a>(links: &Links, leader: Option<u64>, next: &'a [Rival]) -> Option<(Arc<Link>, &'a Rival)> {
     let leads = |link: &Link| Some(link.peer.raft_id) == leader;
     let holders = links.all().into_iter().filter_map(|link| {
         let block = next.iter().find(|rival| rival.is_executed_by(&link.actor))?;
-        (leads(&link) || !block.is_self_proposed()).then_some((link, block))
+        Some((link, block))
     });
     holders.max_by_key(|(link, _)| leads(link))
 }
@@ -167,7 +191,7 @@ async fn overdue_blocks(
     links: &Links,
     next: &[Rival],
     awaited: &mut Waiting<u64>,
-) -> Option<LeaderBlocks> {
+) -> Option<UnprovenBlocks> {
     let leadership = raft.leadership().borrow().clone();
     let (link, block) = holder(links, leadership.leader, next)?;
     let (header, is_from_leader) = (block.header(), Some(link.peer.raft_id) == leadership.leader);
@@ -185,7 +209,7 @@ async fn overdue_blocks(
         }
     };
     let fetched = tokio::select! {
-        fetched = LeaderBlocks::fetch(node, link, leadership.term) => fetched,
+        fetched = UnprovenBlocks::fetch(node, raft, links, link) => fetched,
         () = needless => return None,
     };
     match fetched {

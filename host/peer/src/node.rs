@@ -8,6 +8,7 @@ mod finality;
 mod heard_peers;
 mod heights;
 mod me;
+mod outgoing;
 mod start;
 mod stopping;
 
@@ -128,10 +129,14 @@ pub struct Node {
     pub stopping: Stopping,
 }
 
-/// Whoever is behind trusts what the others do by now: it could not come to the height where it would learn it.
+/// A peer that lags trusts the newest proven configuration. Otherwise it could not reach the others to catch up.
 impl Trust for Node {
     fn config(&self) -> Arc<InForce> {
         self.configs.trusted()
+    }
+
+    fn awaits_endorsement(&self, certificate: &Certificate) -> bool {
+        self.outgoing_config(certificate).is_some()
     }
 }
 

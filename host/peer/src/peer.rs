@@ -173,8 +173,9 @@ impl Peer {
         let address = listener.local_addr()?.to_string();
         let incoming = TlsIncoming::following(
             listener,
-            server_config(&identity, trust)?,
+            server_config(&identity, trust.clone())?,
             options.connections.limits().within_open_files(open_files),
+            trust,
             node.configs.watch_trusted(),
         )?;
         let routes = Routes::new(ledger_server(LedgerApi::new(
@@ -296,7 +297,7 @@ pub fn open_ledger(options: &PeerOptions) -> Result<OpenLedger> {
 fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(keep_company(node.clone(), links.clone(), raft.leadership()));
     node.run(follow_voters(node.clone(), raft.clone()));
-    node.run(leave_when_removed(node.clone()));
+    node.run(leave_when_removed(node.clone(), links.clone()));
     node.run(report_divergence(node.clone(), links.clone()));
     node.run(end_lone_disputes(node.clone(), links.clone()));
     node.run(look_out(node.clone(), raft.clone()));

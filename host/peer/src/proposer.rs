@@ -4,6 +4,7 @@ mod brought;
 mod pace;
 
 use crate::admission::is_request_on_ledger;
+use crate::block_time::{TimeError, check_time};
 use crate::forwarder::refuse;
 use crate::node::Node;
 use crate::pool::{Load, Pooled};
@@ -148,7 +149,20 @@ async fn lead(
             // The old voters must not commit a block that the new ones vote about.
             Cut::Soon
         } else {
-            cut(node, next, in_flight.len(), &head, &mut oldest, pace)
+            // A proposal with a wrong time would stay in this peer's log, and a later leader could commit it here alone.
+            match check_time(
+                node,
+                node.me.raft_id().unwrap_or_default(),
+                next.time_nano,
+                head.time_nano,
+            ) {
+                Ok(()) => cut(node, next, in_flight.len(), &head, &mut oldest, pace),
+                Err(TimeError::ClocksUnknown) => Cut::Soon,
+                Err(TimeError::Ahead(why)) => {
+                    tracing::warn!(term, why, "this peer cannot date a block: it gives up the lead");
+                    return raft.give_up_lead().await;
+                }
+            }
         };
         if let Cut::Now(envelopes) = cut {
             if !has_quota(node, next) {

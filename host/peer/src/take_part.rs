@@ -164,7 +164,10 @@ async fn follow_until_whole(node: &Node, raft: &RaftNode, links: &Links) -> Resu
         tokio::time::sleep(PAUSE).await;
         let answers = ask_all(node, links).await;
         let others: Vec<&Standing> = answers.iter().filter(|answer| !answer.rejoining).collect();
-        if others.len() < links.count() {
+        // Several peers may rejoin at once, if a majority has kept its logs.
+        let voting = others.iter().filter(|answer| answer.voting).count();
+        let are_enough = others.len() == answers.len() || voting > majority_of_others(node);
+        if answers.len() < links.count() || !are_enough {
             continue;
         }
         if needs_every_vote(node) {

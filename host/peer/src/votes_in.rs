@@ -6,6 +6,7 @@ use bytes::Bytes;
 use e2l_ledger::{
     Canonical, Certificate, CertificateError, DecodeError, Digest, Domain, SignatureError, SignedVote,
 };
+use std::cell::LazyCell;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Most votes in one message.
@@ -64,9 +65,8 @@ pub fn now_nano() -> i64 {
     i64::try_from(since.as_nanos()).unwrap_or(i64::MAX)
 }
 
-/// Who votes about a height the configuration of that height says: one who has left votes about those before. Whether its
-/// certificate holds the newest says, unless that does not know its actor any more: a vote may be signed again, with a
-/// certificate that was not trusted then.
+/// Checks that the signer is the actor's voting peer at a height. The newest configuration judges the certificate, because a peer signs
+/// its last votes again when it has a new one. The exceptions are removed actors and [outgoing](Node::outgoing_config) voters.
 fn check_signer(node: &Node, actor: &str, certificate: &Certificate, height: u64) -> Result<(), VotesError> {
     let (signer, config) = (certificate.member(), node.anchor.config_at(height));
     if signer.actor != actor || !config.is_voting_peer(signer) {
@@ -77,6 +77,7 @@ fn check_signer(node: &Node, actor: &str, certificate: &Certificate, height: u64
     }
     match certificate.check(&node.configs.trusted(), now_nano()) {
         Err(CertificateError::UnknownActor(_)) => Ok(certificate.check(&config, now_nano())?),
+        Err(_) if node.outgoing_config(certificate).is_some() => Ok(()),
         checked => Ok(checked?),
     }
 }
@@ -100,13 +101,14 @@ pub fn take_votes(node: &Node, actor: &str, certificate: &Bytes, votes: &[Bytes]
         Some(known) => known,
         None => Certificate::parse(certificate)?,
     };
-    let horizon = node.newest().header.height.saturating_add(AHEAD);
+    // It is computed after the first vote was verified. A made-up certificate would be compared with every configuration.
+    let horizon = LazyCell::new(|| horizon(node, &certificate));
     let mut highest = None;
     for some in news.chunks(AT_ONCE) {
         let mut verified = Vec::with_capacity(some.len());
         for bytes in some {
             let vote = verify(node, actor, &certificate, bytes)?;
-            if vote.vote.height() <= horizon {
+            if vote.vote.height() <= *horizon {
                 want_proof_if_needed(node, &certificate, vote.vote.height());
                 highest = highest.max(Some(vote.vote.height()));
                 verified.push((*bytes, vote));
@@ -119,6 +121,20 @@ pub fn take_votes(node: &Node, actor: &str, certificate: &Bytes, votes: &[Bytes]
     }
     node.advance();
     Ok(())
+}
+
+/// The highest height at which a vote with this certificate is counted. Higher votes are ignored.
+fn horizon(node: &Node, certificate: &Certificate) -> u64 {
+    let ahead = node.newest().header.height.saturating_add(AHEAD);
+    if certificate.check_trusted(&node.configs.trusted()).is_ok() {
+        return ahead;
+    }
+    // It may still endorse the block that has ended its trust.
+    let newest_first = node.anchor.epochs().into_iter().rev();
+    let distrusting = newest_first.take_while(|epoch| certificate.check_trusted(&epoch.config).is_err());
+    distrusting
+        .last()
+        .map_or(0, |epoch| ahead.min(epoch.from.saturating_sub(1)))
 }
 
 /// Decodes a vote, and checks that the peer of `actor` has signed it with this certificate.

@@ -244,7 +244,7 @@ impl LedgerStore {
             found.append_with(digest, |level, root| {
                 nodes.extend(LogNode::kept(level, position, root));
             });
-            let LogReference { height, item } = reference;
+            let LogReference { height, item } = view.without_copy(reference, &mut last)?;
             match runs.last_mut().filter(|(_, last, _)| *last == height) {
                 Some((_, _, items)) => items.push(item),
                 None => runs.push((position, height, vec![item])),

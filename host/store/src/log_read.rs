@@ -168,6 +168,22 @@ impl View {
         })
     }
 
+    /// Replaces a copy of a transaction's argument by a reference to it. Both give the same entry, so another peer could send copies to
+    /// make a repaired log take far more disk.
+    pub(crate) fn without_copy(
+        &self,
+        mut reference: LogReference,
+        last: &mut LastRead,
+    ) -> Result<LogReference, StoreError> {
+        if let LogValue::Inline(bytes) = &reference.item.value
+            && let Some(place) = self.provenance(reference.height, reference.item.index, &mut last.page)?
+            && self.argument(&place, last)? == bytes.as_slice()
+        {
+            reference.item.value = LogValue::Whole;
+        }
+        Ok(reference)
+    }
+
     /// A transaction's argument, from the record that was read last if it is there.
     fn argument<'a>(&self, place: &Provenance, last: &'a mut LastRead) -> Result<&'a [u8], StoreError> {
         let (height, index) = (place.height, place.index);

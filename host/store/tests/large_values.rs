@@ -2,6 +2,7 @@
 
 use crate::common::{Chain, all_log, bytes_read, genesis, open};
 use e2l_ledger::{Domain, LogHead, StateKey};
+use e2l_store::{LogItem, LogValue};
 use std::path::Path;
 
 const LARGE: usize = 4 << 20;
@@ -81,4 +82,20 @@ fn a_page_of_references_to_a_large_value_is_followed_only_in_part() {
     let reference = view.log_references(&all_log(), 0, 1).unwrap().remove(0);
     assert!(view.append_references(&mut head, &vec![reference; 1000]).unwrap());
     assert!((1..=64).contains(&head.length), "{}", head.length);
+}
+
+#[test]
+fn a_repair_stores_no_copy_of_an_argument() {
+    let dir = tempfile::tempdir().unwrap();
+    let (store, genesis) = (open(dir.path()).unwrap(), genesis("test"));
+    store.initialize(&genesis).unwrap();
+    Chain::new(&genesis)
+        .events(&store.tip().unwrap(), 1, 1000)
+        .write(&store);
+    let references = || store.view().log_references(&all_log(), 0, 1).unwrap();
+    let (view, before) = (store.view(), references());
+    let value = LogValue::Inline(view.log_read(&all_log(), 0, 1).unwrap().remove(0).value);
+    let copy = borsh::to_vec(&(1_u64, LogItem { index: 0, value })).unwrap();
+    assert!(store.rewrite_log(&view, &all_log(), &[copy]).unwrap());
+    assert_eq!(references(), before);
 }

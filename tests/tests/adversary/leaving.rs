@@ -10,8 +10,8 @@ use e2l_ledger::governance::{
 use e2l_ledger::{Call, Canonical, Envelope, PeerPlace, Role, SignedRequest, Signer};
 use e2l_tests::{PATIENCE, wait_until};
 
-const STAYING: usize = 0;
-const LEAVING: usize = 1;
+pub const STAYING: usize = 0;
+pub const LEAVING: usize = 1;
 
 fn loss_of_vote() -> Change {
     Change::Vote {
@@ -20,7 +20,7 @@ fn loss_of_vote() -> Change {
     }
 }
 
-fn has_change(stage: &Stage, peer: usize) -> bool {
+pub fn has_change(stage: &Stage, peer: usize) -> bool {
     stage
         .network
         .peer_log(HONEST[peer])
@@ -40,9 +40,15 @@ fn request(stage: &Stage, actor: &str, function: &str, argument: Vec<u8>) -> (En
 }
 
 /// The leader orders a change that these actors approve. The story ends with the deciding block.
-async fn decide(stage: &Stage, change: Change, approvers: &[&str]) -> Story {
+pub async fn decide(stage: &Stage, change: Change, approvers: &[&str]) -> Story {
+    decide_as(stage, ACTOR, vec![change], approvers).await
+}
+
+/// Like [`decide`], but for any proposer and for several changes.
+pub async fn decide_as(stage: &Stage, proposer: &str, changes: Vec<Change>, approvers: &[&str]) -> Story {
+    let proposed = |change| ProposedChange::of(stage.members.config(), change);
     let proposal = GovernanceProposal {
-        changes: vec![ProposedChange::of(stage.members.config(), change)],
+        changes: changes.into_iter().map(proposed).collect(),
         expires_at: 100,
         note: String::new(),
     };
@@ -53,7 +59,7 @@ async fn decide(stage: &Stage, change: Change, approvers: &[&str]) -> Story {
         proposal,
         components: Vec::new(),
     };
-    let mut requests = vec![request(stage, ACTOR, function::PROPOSE, proposing.encode())];
+    let mut requests = vec![request(stage, proposer, function::PROPOSE, proposing.encode())];
     let approval = |actor: &&str| request(stage, actor, function::APPROVE, decision.encode());
     requests.extend(approvers.iter().map(approval));
     let mut story = stage.liar.beginning.clone();

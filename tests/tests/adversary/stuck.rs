@@ -4,8 +4,8 @@ use super::malicious_peer::{Story, now_nano};
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::{MessageKind, forge};
-use e2l_ledger::{Block, Canonical, Header, PackedProposal};
-use e2l_tests::{HostClock, PATIENCE, eventually};
+use e2l_ledger::{Block, Canonical, Header, PackedProposal, SignedProposal};
+use e2l_tests::{HostClock, PATIENCE, eventually, wait_until};
 
 const HOUR: i64 = 3_600;
 
@@ -42,6 +42,22 @@ async fn block_above_a_bad_entry(endorses: bool) -> (Stage, HostClock) {
         .until_one(0, "it is executed", |status| status.applied_height == 2)
         .await;
     (stage, clock)
+}
+
+/// An answer with this proposal's block, without results and proof.
+fn unproven(stage: &Stage, proposal: SignedProposal) -> GetBlockReply {
+    let block = Block {
+        header: Header {
+            height: proposal.header.height,
+            ..stage.genesis_header()
+        },
+        proposal,
+        results: Vec::new(),
+    };
+    GetBlockReply {
+        block: block.encode().into(),
+        ..GetBlockReply::default()
+    }
 }
 
 async fn both_reach(stage: &Stage, height: u64) {
@@ -93,20 +109,7 @@ async fn a_block_that_the_next_leaders_log_leaves_out_is_taken_from_it() {
     stage.liar.append(HONEST[0], entries, false).await;
     // The first peer takes all three from the liar. Its log still has an empty entry in the place of the second.
     stage.liar.claim(proposals[0].clone());
-    let blocks = proposals.into_iter().map(|proposal| {
-        let block = Block {
-            header: Header {
-                height: proposal.header.height,
-                ..stage.genesis_header()
-            },
-            proposal,
-            results: Vec::new(),
-        };
-        GetBlockReply {
-            block: block.encode().into(),
-            ..GetBlockReply::default()
-        }
-    });
+    let blocks = proposals.into_iter().map(|proposal| unproven(&stage, proposal));
     stage.liar.show_blocks(blocks.collect());
     stage
         .until_one(0, "they are executed", |status| status.applied_height == 3)
@@ -120,7 +123,7 @@ async fn a_block_that_the_next_leaders_log_leaves_out_is_taken_from_it() {
 async fn a_block_that_only_a_rejoining_peer_has_is_taken_from_that_peer() {
     let mut stage = Stage::set_among(&["fourth", "fifth"], &[]).await;
     stage.liar.sign_no_votes();
-    // This peer never stands for election, because the liar says that it is rejoining too.
+    // This peer never stands for election, because it never hears a leader and all other voters.
     stage.network.stop_peer(HONEST[0]);
     stage.network.try_start_peer(HONEST[0], &["--rejoin"]).unwrap();
     let (mut story, batch) = (stage.liar.beginning.clone(), stage.batch(0));
@@ -146,4 +149,39 @@ async fn a_block_that_only_a_rejoining_peer_has_is_taken_from_that_peer() {
     stage.liar.stop().await;
     both_reach(&stage, 1).await;
     stage.the_honest_order_a_request().await;
+}
+
+/// An honest peer is in this position if it has led, executed its block, and then lost its Raft log.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_that_only_its_proposer_has_is_taken_although_another_peer_leads() {
+    let mut stage = Stage::set("majority").await;
+    let batch = stage.batch(0);
+    let proposal = stage.liar.sign(&stage.liar.beginning, now_nano(), batch);
+    stage.liar.raft.shutdown().await;
+    stage.network.wait_for_leader();
+    stage.liar.show_blocks(vec![unproven(&stage, proposal.clone())]);
+    stage.liar.claim(proposal);
+    both_reach(&stage, 1).await;
+    stage.the_honest_order_a_request().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_reaches_no_majority_takes_no_block_from_a_follower() {
+    let mut stage = Stage::set_among(&["fourth"], &[]).await;
+    for actor in [HONEST[1], "fourth"] {
+        stage.network.stop_peer(actor);
+    }
+    let batch = stage.batch(0);
+    let proposal = stage.liar.sign(&stage.liar.beginning, now_nano(), batch);
+    stage.liar.raft.shutdown().await;
+    stage.liar.show_blocks(vec![unproven(&stage, proposal.clone())]);
+    stage.liar.claim(proposal);
+    wait_until("it declines", PATIENCE, || {
+        stage
+            .network
+            .peer_log(HONEST[0])
+            .contains("no majority of the present voters")
+            .then_some(())
+    });
+    assert_eq!(stage.status(0).await.applied_height, 0);
 }

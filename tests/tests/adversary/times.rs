@@ -120,3 +120,30 @@ async fn an_operator_accepts_the_time_of_a_block_that_only_a_fast_clock_has_allo
     stage.network.start_peer(HONEST[1]);
     stage.the_honest_go_on(1).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_fast_clock_takes_no_early_block_when_one_of_five_is_away() {
+    let (mut stage, clock) = (
+        Stage::set_among(&["fourth", "fifth"], &[]).await,
+        HostClock::new(),
+    );
+    stage.network.stop_peer("fifth");
+    stage.network.stop_peer(HONEST[0]);
+    clock.set(2 * HOUR / SECOND);
+    stage.network.start_peer_with_clock(HONEST[0], &clock);
+    let batch = stage.batch(0);
+    let (liar, term, me) = (&stage.liar, stage.liar.term(), stage.liar.raft_id);
+    let block = liar.sign(&liar.beginning, now_nano() + HOUR, batch);
+    let entries = vec![Some(PackedProposal::pack(&block).encode().into())];
+    let append = forge::append((term, me), (term, me, liar.beginning.entry), entries, true).unwrap();
+    eventually("it is refused", PATIENCE, || async {
+        let answer = liar
+            .send(HONEST[0], me, MessageKind::AppendEntries, append.clone())
+            .await;
+        assert_eq!(stage.status(0).await.applied_height, 0);
+        anyhow::ensure!(answer.is_err_and(|status| status.message().contains("no majority")));
+        Ok(())
+    })
+    .await
+    .unwrap();
+}

@@ -1,20 +1,44 @@
 //! Clocks that jump.
 
-use e2l_tests::{HostClock, Members, Network, event, free_addresses, now_nano};
+use e2l_tests::{HostClock, Members, Network, PATIENCE, event, free_addresses, now_nano, wait_until};
 use std::collections::BTreeMap;
 
 const HOUR: i64 = 3_600;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_majority_whose_clocks_were_a_day_ahead_goes_on_when_they_are_right_again() {
-    let clocks: BTreeMap<&str, HostClock> = Network::actors()
-        .into_iter()
-        .map(|actor| (actor, HostClock::new()))
-        .collect();
+fn with_clocks() -> (Network, BTreeMap<&'static str, HostClock>) {
+    let clocks = BTreeMap::from(Network::actors().map(|actor| (actor, HostClock::new())));
     let mut network = Network::laid_out(&free_addresses(), 1, &[]);
     for (actor, clock) in &clocks {
         network.start_peer_with_clock(actor, clock);
     }
+    (network, clocks)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_whose_clock_is_ahead_signs_no_proposal() {
+    let (network, clocks) = with_clocks();
+    let leader = network.wait_for_leader();
+    let mut collector = Members::of(&network).unwrap().collector(1, &leader).unwrap();
+    collector.submit(vec![event("before", "start")]).await.unwrap();
+    clocks[&*leader].set(HOUR);
+    wait_until("it knows", PATIENCE, || {
+        network
+            .peer_log(&leader)
+            .contains("synchronise the clocks")
+            .then_some(())
+    });
+    collector.submit(vec![event("after", "start")]).await.unwrap();
+    for actor in Network::actors() {
+        assert!(
+            !network.peer_log(actor).contains("ahead of this peer's clock"),
+            "{actor} was sent one"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_majority_whose_clocks_were_a_day_ahead_goes_on_when_they_are_right_again() {
+    let (network, clocks) = with_clocks();
     let leader = network.wait_for_leader();
     let members = Members::of(&network).unwrap();
     let mut collector = members.collector(1, &leader).unwrap();

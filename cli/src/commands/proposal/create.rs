@@ -3,7 +3,7 @@
 use super::authorities::{self, check_newcomer, read_certificate};
 use super::decide::conclude;
 use super::holders::Holders;
-use super::readable::sole_change;
+use super::readable::{only_removes, sole_change};
 use crate::component::engine;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
@@ -205,10 +205,31 @@ pub(crate) async fn propose(
     components: Vec<Vec<u8>>,
     life: &Lifetime,
 ) -> CliResult<()> {
+    propose_changes(session, vec![change], components, life).await
+}
+
+/// Proposes that these actors leave together, and prints the proposal's id.
+pub(crate) async fn propose_removal(session: &Session, actors: &[String], life: &Lifetime) -> CliResult<()> {
+    let changes = BTreeSet::from_iter(actors)
+        .into_iter()
+        .cloned()
+        .map(Change::RemoveActor);
+    propose_changes(session, changes.collect(), Vec::new(), life).await
+}
+
+async fn propose_changes(
+    session: &Session,
+    changes: Vec<Change>,
+    components: Vec<Vec<u8>>,
+    life: &Lifetime,
+) -> CliResult<()> {
     let config = session.current_config().await?;
     let height = session.status().await?.final_height;
     let mut proposal = GovernanceProposal {
-        changes: vec![ProposedChange::of(&config, change)],
+        changes: changes
+            .into_iter()
+            .map(|change| ProposedChange::of(&config, change))
+            .collect(),
         expires_at: height.saturating_add(life.expires_in.max(1)),
         note: life.note.clone(),
     };
@@ -219,7 +240,9 @@ pub(crate) async fn propose(
     proposal
         .apply(&config)
         .map_err(|why| CliError::usage(why, "correct the proposal"))?;
-    check_newcomer(session, sole_change(&proposal)?).await?;
+    if !only_removes(&proposal) {
+        check_newcomer(session, sole_change(&proposal)?).await?;
+    }
     follow_unfinal_changes(session, &mut proposal).await?;
     let id = proposal.id();
     let call = Call {

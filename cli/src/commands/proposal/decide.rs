@@ -1,7 +1,7 @@
 //! Approvals and rejections.
 
 use super::read::{Seen, arrived, listed, seen};
-use super::readable::sole_change;
+use super::readable::{only_removes, sole_change};
 use super::show::awaited;
 use super::{authorities, executable};
 use crate::error::{CliError, CliResult, Exit};
@@ -40,10 +40,12 @@ pub(crate) async fn approve(session: &Session, id: &Digest, own_authorities: &[P
         .map(|file| authorities::read_certificate(file));
     let named = named.collect::<CliResult<Vec<_>>>()?;
     let proposal = arrived(session, id).await?;
-    let change = sole_change(&proposal)?;
-    authorities::check_newcomer(session, change).await?;
-    authorities::check_own(session, change, &named).await?;
-    executable::check(session, change).await?;
+    if !only_removes(&proposal) {
+        let change = sole_change(&proposal)?;
+        authorities::check_newcomer(session, change).await?;
+        authorities::check_own(session, change, &named).await?;
+        executable::check(session, change).await?;
+    }
     conclude(session, id, decision(function::APPROVE, id), ("approved", true)).await
 }
 

@@ -12,7 +12,7 @@ mod show;
 
 pub(crate) use authorities::authority_digest;
 pub use create::CreateCommand;
-pub(crate) use create::{Lifetime, parse_policy, propose};
+pub(crate) use create::{Lifetime, parse_policy, propose, propose_removal};
 pub(crate) use decide::{approve, reject, resolve};
 pub(crate) use read::record;
 pub(crate) use readable::sole_change;
@@ -35,7 +35,7 @@ pub enum ProposalCommand {
     ///
     /// What is signed is the digest of all that the proposal says: look at it first with `e2l proposal show`. Exit code 1
     /// if its validation code is not VALID, if this release could not execute what would come into force, or if the proposal
-    /// has several changes or could let somebody else sign in an actor's name.
+    /// has several changes (other than removals of actors) or could let somebody else sign in an actor's name.
     Approve(ApproveArgs),
     /// Reject a proposal in the name of the actor, signed by its admin
     ///

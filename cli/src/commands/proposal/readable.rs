@@ -6,7 +6,13 @@ use e2l_ledger::governance::{Change, GovernanceProposal};
 /// The longest version of a contract that is approved, in bytes.
 const MAX_VERSION: usize = 64;
 
-/// The one change of a proposal. `e2l` never proposes more than one, although the ledger allows it.
+/// Whether a proposal removes actors and does nothing else. Such a proposal may have several changes: if two actors are gone and all must
+/// approve, neither can be removed alone.
+pub(crate) fn only_removes(proposal: &GovernanceProposal) -> bool {
+    !proposal.removed_alone().is_empty()
+}
+
+/// The one change of a proposal. The ledger allows several, but `e2l` does so only for [removals](only_removes).
 ///
 /// # Errors
 /// The proposal has several changes, or its contract's version is not one short word of ASCII.

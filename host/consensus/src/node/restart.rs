@@ -7,6 +7,7 @@ use crate::instance::Instance;
 use crate::log_standing::step_down;
 use crate::members::Members;
 use crate::rewind::{holds, rewind};
+use crate::terms::highest_term;
 use crate::types::log_id;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -56,6 +57,12 @@ impl RaftNode {
     pub fn refuses_leader_in_office(&self, time: Duration) -> bool {
         let term = self.lasting.leadership.borrow().term;
         self.guard.refused().is_any_in_office(term, time, Instant::now())
+    }
+
+    /// The highest term that this node accepts from another one now.
+    pub fn highest_term(&self) -> u64 {
+        let own = self.lasting.leadership.borrow().term;
+        highest_term(own, self.lasting.application.slowest_clock_nano())
     }
 
     /// Index of the last entry that the application has executed or passed over.

@@ -1,10 +1,10 @@
-//! What a role may do (DESIGN section 3).
+//! What a role may do.
 
 use crate::node::Node;
 use crate::votes_in::now_nano;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::{caller, refusal, refusal_status};
-use e2l_ledger::{Certificate, Role};
+use e2l_ledger::{Certificate, InForce, Member, Role};
 use tonic::{Request, Status};
 
 /// What a call does.
@@ -74,4 +74,42 @@ pub fn permit(node: &Node, certificate: &Certificate, action: Action) -> Result<
         action.who()
     );
     Err(refusal_status(&refusal(Reason::Forbidden, message)))
+}
+
+/// The Raft id of a calling peer. It must be its actor's peer in the newest executed configuration.
+///
+/// # Errors
+/// As [`authorize`] and [`peer_in`].
+pub fn current_peer(node: &Node, certificate: &Certificate) -> Result<u64, Status> {
+    permit(node, certificate, Action::Peer)?;
+    peer_in(node, &node.config(), certificate.member())
+}
+
+/// Like [`current_peer`], but also accepts an [outgoing](Node::outgoing_config) voter. Use it for the calls that a peer needs to get and
+/// endorse a block, and not for those that order blocks.
+///
+/// # Errors
+/// As [`current_peer`].
+pub fn endorsing_peer(node: &Node, certificate: &Certificate) -> Result<u64, Status> {
+    current_peer(node, certificate).or_else(|refused| {
+        let config = node.outgoing_config(certificate).ok_or(refused)?;
+        peer_in(node, &config, certificate.member())
+    })
+}
+
+/// The Raft id of a member in a configuration.
+///
+/// # Errors
+/// It is not its actor's peer there, or the operator has left its actor out.
+pub fn peer_in(node: &Node, config: &InForce, member: &Member) -> Result<u64, Status> {
+    if node.is_left_out(&member.actor) {
+        return Err(Status::unavailable(
+            "this peer's operator has left your actor out",
+        ));
+    }
+    let (_, peer) = config.peer_of(member).ok_or_else(|| {
+        let message = format!("{member} is not the peer that actor `{}` runs", member.actor);
+        refusal_status(&refusal(Reason::Forbidden, message))
+    })?;
+    Ok(peer.raft_id)
 }

@@ -1,6 +1,6 @@
 //! What another peer tells of its votes, and the answers: one stream as long as the link holds.
 
-use super::access::{Action, permit};
+use super::access::endorsing_peer;
 use crate::evidence::{MAX_PASSED_ON, receive};
 use crate::node::Node;
 use crate::outlook::outlook;
@@ -67,8 +67,8 @@ impl Announcements {
 
     fn answer(&self, announced: &AnnounceRequest) -> Result<AnnounceReply, Status> {
         let node = &self.node;
-        // It was checked when the stream began, and may have expired since.
-        permit(node, &self.certificate, Action::Peer)?;
+        // It was checked when the stream began, but it may have expired, or its peer may have left.
+        endorsing_peer(node, &self.certificate)?;
         let actor = &self.certificate.member().actor;
         take_votes(node, actor, &announced.certificate, &announced.votes).map_err(|error| {
             if let Some(suppressed) = self.log.admit("votes") {

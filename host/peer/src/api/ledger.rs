@@ -23,7 +23,7 @@ use e2l_client::wire::{
     GetStateReply, GetStateRequest, IncidentsReply, IncidentsRequest, QueryReply, QueryRequest,
     SenderHeadReply, SenderHeadRequest, StatusReply, StatusRequest, SubmitReply, SubmitRequest,
 };
-use e2l_client::{blocking, refusal, refusal_status, spawn_for_call};
+use e2l_client::{blocking, caller, refusal, refusal_status, spawn_for_call};
 use e2l_consensus::RaftNode;
 use e2l_execution::QueryCall;
 use e2l_ledger::{Canonical, Digest, Envelope, InvalidName, Member, SenderHead, StateKey};
@@ -430,7 +430,10 @@ impl Ledger for LedgerApi {
         &self,
         request: Request<ConfigChangesRequest>,
     ) -> Result<Response<ConfigChangesReply>, Status> {
-        authorize(&self.node, &request, Action::Ask)?;
+        // An outgoing voter may have to catch up before it can endorse.
+        if self.node.outgoing_config(&caller(&request)?).is_none() {
+            authorize(&self.node, &request, Action::Ask)?;
+        }
         let (node, after) = (self.node.clone(), request.into_inner().after);
         let found = blocking(move || proofs::config_changes(&node, after)).await;
         let found = found.map_err(|error| internal(&error))?;

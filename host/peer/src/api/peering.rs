@@ -1,6 +1,6 @@
 //! The `Peering` service: what peers say to each other.
 
-use super::access::{Action, authorize};
+use super::access::{current_peer, endorsing_peer, peer_in};
 use super::announcements::Announcements;
 use super::ledger::{block_reply, unsound};
 use crate::admission::{self, Brought};
@@ -23,9 +23,7 @@ use e2l_client::wire::{
 use e2l_client::{blocking, caller, outside_call, refusal, refusal_status};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, RaftNode};
 use e2l_identity::LogLimit;
-use e2l_ledger::{
-    Canonical, Certificate, Envelope, InForce, KeyPrefix, Member, Role, SignedBatch, Signer, StateKey,
-};
+use e2l_ledger::{Canonical, Certificate, Envelope, KeyPrefix, Role, SignedBatch, Signer, StateKey};
 use e2l_store::StoreError;
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
@@ -56,43 +54,19 @@ impl PeeringApi {
         }
     }
 
-    /// The calling peer, which must be the one its actor has in the configuration; its Raft id.
-    fn caller<T>(&self, request: &Request<T>) -> Result<(String, u64), Status> {
-        let certificate = authorize(&self.node, request, Action::Peer)?;
-        self.peer_in(&self.node.config(), certificate.member())
-    }
-
     /// The Raft id of the peer that asks a cross-check about a height.
     ///
     /// A peer that gets no answer executes its block unchecked, so this refuses as little as possible. It answers a peer that was
     /// replaced at that height or later, and one whose certificate has expired since the handshake.
     fn cross_checker(&self, request: &Request<CrossCheckRequest>) -> Result<u64, Status> {
-        let found = self.caller(request).or_else(|refused| {
-            let certificate = caller(request)?;
+        let certificate = caller(request)?;
+        endorsing_peer(&self.node, &certificate).or_else(|refused| {
             if certificate.member().role != Role::Peer {
                 return Err(refused);
             }
             let config = self.node.anchor.config_at(request.get_ref().height);
-            self.peer_in(&config, certificate.member())
-        });
-        found.map(|(_, raft_id)| raft_id)
-    }
-
-    /// The actor and the Raft id of a member, if it is its actor's peer in this configuration.
-    fn peer_in(&self, config: &InForce, member: &Member) -> Result<(String, u64), Status> {
-        if self.node.is_left_out(&member.actor) {
-            return Err(Status::unavailable(
-                "this peer's operator has left your actor out",
-            ));
-        }
-        let configured = config.actor(&member.actor).and_then(|actor| actor.peer.as_ref());
-        match configured.filter(|peer| peer.name == member.name) {
-            Some(peer) => Ok((member.actor.clone(), peer.raft_id)),
-            None => {
-                let message = format!("{member} is not the peer that actor `{}` runs", member.actor);
-                Err(refusal_status(&refusal(Reason::Forbidden, message)))
-            }
-        }
+            peer_in(&self.node, &config, certificate.member())
+        })
     }
 }
 
@@ -194,7 +168,7 @@ impl Peering for PeeringApi {
     type FetchBlocksStream = BoxStream<'static, Result<GetBlockReply, Status>>;
 
     async fn raft(&self, request: Request<RaftRequest>) -> Result<Response<RaftReply>, Status> {
-        let (_, authenticated) = self.caller(&request)?;
+        let authenticated = current_peer(&self.node, &caller(&request)?)?;
         let RaftRequest {
             sender,
             target,
@@ -245,7 +219,7 @@ impl Peering for PeeringApi {
     }
 
     async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardReply>, Status> {
-        self.caller(&request)?;
+        current_peer(&self.node, &caller(&request)?)?;
         if !self.raft.leadership().borrow().is_leader() {
             return Err(refusal_status(&refusal(
                 Reason::Unavailable,
@@ -275,7 +249,7 @@ impl Peering for PeeringApi {
         &self,
         request: Request<Streaming<AnnounceRequest>>,
     ) -> Result<Response<Self::AnnounceStream>, Status> {
-        self.caller(&request)?;
+        endorsing_peer(&self.node, &caller(&request)?)?;
         let announcements = Announcements {
             node: self.node.clone(),
             raft: self.raft.clone(),
@@ -289,7 +263,7 @@ impl Peering for PeeringApi {
         &self,
         request: Request<FetchBlocksRequest>,
     ) -> Result<Response<Self::FetchBlocksStream>, Status> {
-        self.caller(&request)?;
+        endorsing_peer(&self.node, &caller(&request)?)?;
         let FetchBlocksRequest {
             from_height,
             limit,
@@ -320,7 +294,7 @@ impl Peering for PeeringApi {
     }
 
     async fn fetch_log(&self, request: Request<FetchLogRequest>) -> Result<Response<FetchLogReply>, Status> {
-        self.caller(&request)?;
+        current_peer(&self.node, &caller(&request)?)?;
         let FetchLogRequest { log, from, limit } = request.into_inner();
         if log.first() != Some(&(KeyPrefix::Log as u8)) {
             return Err(Status::invalid_argument("`log` is not the state key of a log"));
@@ -336,8 +310,9 @@ impl Peering for PeeringApi {
     }
 
     async fn standing(&self, request: Request<StandingRequest>) -> Result<Response<StandingReply>, Status> {
-        let (actor, raft_id) = self.caller(&request)?;
-        let reply = standing::reply(&self.node, &self.raft, (&actor, raft_id));
+        let certificate = caller(&request)?;
+        let raft_id = endorsing_peer(&self.node, &certificate)?;
+        let reply = standing::reply(&self.node, &self.raft, (&certificate.member().actor, raft_id));
         Ok(Response::new(
             reply.map_err(|error| Status::internal(error.to_string()))?,
         ))
@@ -357,7 +332,7 @@ impl Peering for PeeringApi {
         &self,
         request: Request<FetchProposalRequest>,
     ) -> Result<Response<FetchProposalReply>, Status> {
-        self.caller(&request)?;
+        endorsing_peer(&self.node, &caller(&request)?)?;
         let FetchProposalRequest { height, votes } = request.into_inner();
         let passed_on =
             inquiry::decode(&votes).map_err(|error| Status::invalid_argument(error.to_string()))?;

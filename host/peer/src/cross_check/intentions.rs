@@ -177,7 +177,7 @@ impl Intentions {
     }
 
     /// Whether a peer is not waited for.
-    pub(super) fn is_silent(&self, peer: u64) -> bool {
+    pub fn is_silent(&self, peer: u64) -> bool {
         self.answers.lock().get(&peer) == Some(&false)
     }
 

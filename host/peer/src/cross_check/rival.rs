@@ -32,11 +32,6 @@ impl Rival {
         self.is_executed && self.actor == actor
     }
 
-    /// Whether the peer that names it has also proposed it.
-    pub fn is_self_proposed(&self) -> bool {
-        self.header().leader.actor == self.actor
-    }
-
     /// What its leader is said to have signed.
     pub fn header(&self) -> &ProposalHeader {
         &self.proposal.statement

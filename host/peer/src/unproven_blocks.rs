@@ -1,22 +1,21 @@
-//! Takes blocks directly from the leader, when neither its Raft log nor a proof brings them.
+//! Takes blocks directly from a peer that has executed them, when neither Raft nor a proof brings them.
 //!
-//! An earlier leader that lied can leave one honest peer with a block that the other cannot get: the log below the block is
-//! unacceptable, or the block cannot be proven. Nothing would ever be final again. So a follower that has waited long fetches the
-//! leader's blocks without proofs. It checks each proposal like one of a committed entry, cross-check included. A leader therefore gains
-//! nothing that it could not do with entries (docs/decisions/0041-the-ledger-has-the-last-word.md).
-//!
-//! If the leader lacks the block too, a peer that has executed it takes the leader's place here (`holder` in mend_log.rs).
+//! A leader that lied can leave one honest peer with a block that the others cannot get. They give way to that block, so nothing would ever
+//! be final again. A peer that has waited long therefore fetches the block without a proof. It checks the proposal like one of a committed
+//! entry, cross-check included. The sender gains nothing that it could not do as a leader
+//! (docs/decisions/0041-the-ledger-has-the-last-word.md).
 
 use crate::application::execute;
 use crate::block_time::check_time;
 use crate::catch_up::ordered_at;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
+use crate::cross_check::ask_all;
 use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::unfinal::check_pile;
 use bytes::Bytes;
-use e2l_consensus::{Committed, OrderedAt};
+use e2l_consensus::{Committed, OrderedAt, Participation, RaftNode};
 use e2l_ledger::{Block, Canonical, PackedProposal};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -30,28 +29,40 @@ const RUN_TIMEOUT: Duration = Duration::from_secs(5);
 /// After this time no further run is fetched.
 const TAKING: Duration = Duration::from_secs(60);
 
-/// The blocks that a leader has above this peer's newest one.
-pub struct LeaderBlocks {
+/// The blocks that another peer has above this peer's newest one.
+pub struct UnprovenBlocks {
     link: Arc<Link>,
-    /// This peer's Raft term. No block of a later term is taken.
-    term: u64,
+    /// Whether that peer is the elected leader.
+    is_leader: bool,
+    /// Whether this peer votes in elections.
+    votes: bool,
+    /// No block of a later Raft term is taken.
+    highest_term: u64,
     /// The proposals that are fetched and not executed yet, each with the entry that it was signed for.
     run: Vec<(OrderedAt, Bytes)>,
 }
 
-impl LeaderBlocks {
-    /// Fetches the first block from the leader of a term. It waits for as long as the block keeps coming.
+impl UnprovenBlocks {
+    /// Fetches the first block. It waits for as long as the block keeps coming.
     ///
     /// # Errors
-    /// The leader does not send it, or it is not acceptable.
-    pub async fn fetch(node: &Node, link: Arc<Link>, term: u64) -> Result<Self, String> {
-        let run = Vec::new();
-        let mut this = Self { link, term, run };
+    /// The other peer does not send it, it is not acceptable, or too few voters answer.
+    pub async fn fetch(node: &Node, raft: &RaftNode, links: &Links, link: Arc<Link>) -> Result<Self, String> {
+        let mut this = Self {
+            is_leader: raft.reach().leader == Some(link.peer.raft_id),
+            link,
+            votes: raft.participation() == Participation::Voting,
+            highest_term: raft.highest_term(),
+            run: Vec::new(),
+        };
+        if !this.may_take(node, links).await {
+            return Err("that peer does not lead, and no majority of the present voters answers".to_owned());
+        }
         this.fetch_run(node, 1).await?;
         Ok(this)
     }
 
-    /// Executes the leader's blocks for as long as they come. Raft must be stopped, and its log must be rewound afterwards.
+    /// Executes the other peer's blocks for as long as they come. Raft must be stopped, and its log must be rewound afterwards.
     ///
     /// # Errors
     /// This peer's store or engine failed.
@@ -64,7 +75,7 @@ impl LeaderBlocks {
         // As with every fetched block, Raft's place stays where it is.
         let marker = node.store.tip()?.raft_applied.unwrap_or_default();
         let began = Instant::now();
-        loop {
+        while self.may_take(node, links).await {
             let before = node.newest().header.height;
             let entries = self.run.drain(..).map(|(ordered, proposal)| Committed {
                 ordered,
@@ -81,6 +92,23 @@ impl LeaderBlocks {
             // Whatever ends the run, the blocks that have come are executed.
             let _ = tokio::time::timeout(RUN_TIMEOUT, self.fetch_run(node, RUN)).await;
         }
+        Ok(())
+    }
+
+    /// Whether the sender may give this peer blocks now. Unless it was elected, a majority must answer cross-checks. One liar could
+    /// otherwise fork a peer that is cut off from the rest.
+    async fn may_take(&self, node: &Node, links: &Links) -> bool {
+        if self.is_leader {
+            return true;
+        }
+        let config = node.config();
+        let mut voters = links.all();
+        voters.retain(|link| config.voters().any(|(_, peer)| peer.raft_id == link.peer.raft_id));
+        ask_all(node, &voters, 0, &[]).await;
+        voters.retain(|link| !node.intentions.is_silent(link.peer.raft_id));
+        // Below a proven change every block has a proof, and the sender may have left long ago.
+        let is_behind = node.anchor.newest_from() > node.newest().header.height + 1;
+        !is_behind && 2 * (voters.len() + usize::from(self.votes)) > config.voters().count()
     }
 
     /// Fetches at most `limit` proposals after the newest block, up to the first that is not acceptable.
@@ -113,11 +141,12 @@ impl LeaderBlocks {
         below: &OrderedAt,
     ) -> Result<OrderedAt, String> {
         let header = &proposal.header;
-        let (entry, leader) = (ordered_at(&node.anchor, header), self.link.peer.raft_id);
-        if header.height != height || !entry.could_be_sent(below, self.term, leader) {
+        let (entry, sender) = (ordered_at(&node.anchor, header), self.link.peer.raft_id);
+        if header.height != height || !entry.could_be_sent(below, self.highest_term) {
             return Err(format!("block {} of {entry} does not come next", header.height));
         }
-        check_time(node, leader, header.time_nano, node.newest().header.time_nano)?;
-        check_pile(node, leader, proposal).map(|()| entry)
+        check_time(node, sender, header.time_nano, node.newest().header.time_nano)
+            .map_err(|error| error.to_string())?;
+        check_pile(node, sender, proposal).map(|()| entry)
     }
 }

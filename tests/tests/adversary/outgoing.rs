@@ -1,0 +1,162 @@
+//! A block ends a peer's place or key, and cannot become final without that peer. The others talk to it until then, and no longer.
+
+use super::leaving::{LEAVING, STAYING, decide, decide_as, has_change};
+use super::malicious_peer::ACTOR;
+use super::stage::{HONEST, Stage};
+use super::unprovable::{endorsement_of, tell};
+use e2l_client::wire::{AnnounceRequest, ForwardRequest, StandingRequest};
+use e2l_identity::{Identity, Validity};
+use e2l_ledger::governance::Change;
+use e2l_ledger::proof::{Evidence, Signed};
+use e2l_ledger::{Acknowledgement, Canonical, Digest, PeerPlace, Role, SignedVote, Signer, Vote};
+use e2l_tests::{PATIENCE, announce, wait_until};
+use std::time::Duration;
+
+fn replacement() -> Change {
+    let peer = PeerPlace {
+        name: "successor".to_owned(),
+        address: "127.0.0.1:1".to_owned(),
+    };
+    let actor = HONEST[LEAVING].to_owned();
+    Change::ReplacePeer { actor, peer }
+}
+
+fn revocation(key: &Identity) -> Change {
+    Change::Revoke([key.certificate().key_digest()].into())
+}
+
+async fn becomes_final(stage: &Stage, height: u64) {
+    stage
+        .until_one(STAYING, "the change is final", |status| {
+            status.final_height == height
+        })
+        .await;
+}
+
+/// The leader hides a change from the leaving peer, endorses nothing, and goes. The change must still become final.
+async fn hide_from_leaver(stage: &mut Stage, proposer: &str, changes: Vec<Change>, approvers: &[&str]) {
+    stage.liar.sign_no_votes();
+    stage.liar.be_silent_to(HONEST[LEAVING]);
+    let story = decide_as(stage, proposer, changes, approvers).await;
+    wait_until("it is executed", PATIENCE, || {
+        has_change(stage, STAYING).then_some(())
+    });
+    // The old voters could still elect a leader for 2 s.
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    stage.liar.stop().await;
+    becomes_final(stage, story.height).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removed_peer_endorses_its_removal_when_one_of_four_is_away() {
+    let mut stage = Stage::set_among(&["fourth"], &[]).await;
+    let removal = Change::RemoveActor(HONEST[LEAVING].to_owned());
+    hide_from_leaver(&mut stage, ACTOR, vec![removal], &[HONEST[STAYING], "fourth"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replaced_peer_fetches_and_endorses_its_replacement_although_nobody_leads() {
+    let mut stage = Stage::set("majority").await;
+    hide_from_leaver(&mut stage, HONEST[LEAVING], vec![replacement()], &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replaced_peer_endorses_the_block_that_also_revokes_its_key() {
+    let mut stage = Stage::set_among(&["fourth"], &[]).await;
+    let key = stage
+        .members
+        .identity(HONEST[LEAVING], Role::Peer, "peer")
+        .unwrap();
+    let changes = vec![replacement(), revocation(&key)];
+    hide_from_leaver(
+        &mut stage,
+        HONEST[LEAVING],
+        changes,
+        &[ACTOR, HONEST[STAYING], "fourth"],
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replaced_peer_stays_while_it_alone_has_its_final_replacement() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.be_silent_to(HONEST[STAYING]);
+    let heartbeats = stage.liar.heartbeats_to(HONEST[STAYING]);
+    let story = decide_as(&stage, HONEST[LEAVING], vec![replacement()], &[]).await;
+    // Longer than a replaced peer lingers.
+    tokio::time::sleep(Duration::from_secs(8)).await;
+    heartbeats.abort();
+    stage.liar.stop().await;
+    becomes_final(&stage, story.height).await;
+    wait_until("it stops", PATIENCE, || {
+        (!stage.network.is_running(HONEST[LEAVING])).then_some(())
+    });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revoked_key_can_endorse_its_revocation_and_nothing_after_it() {
+    let stage = Stage::set("all").await;
+    let (liar, honest) = (&stage.liar, HONEST[STAYING]);
+    liar.sign_no_votes();
+    let height = decide(&stage, revocation(&liar.identity), &HONEST).await.height;
+    let endorsement = endorsement_of(&stage, honest, height);
+    let forwarded = liar.stub(honest).forward(ForwardRequest::default()).await;
+    assert!(forwarded.unwrap_err().message().contains("revoked"));
+    // If these counted, they would convict the key's holder.
+    for byte in [7, 8] {
+        tell(
+            &stage,
+            honest,
+            &liar.identity,
+            &acknowledgement(&stage, height + 1, byte),
+        )
+        .await;
+    }
+    tell(&stage, honest, &liar.identity, &endorsement).await;
+    becomes_final(&stage, height).await;
+    assert!(liar.stub(honest).standing(StandingRequest {}).await.is_err());
+    stage.nobody_is_convicted();
+}
+
+fn acknowledgement(stage: &Stage, height: u64, byte: u8) -> Vote {
+    Vote::Acknowledgement(Acknowledgement {
+        network: stage.members.digest(),
+        height,
+        proposal: Digest([byte; 32]),
+    })
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peers_old_key_does_not_convict_it_once_the_revocation_is_sealed() {
+    let stage = Stage::set("majority").await;
+    let old = stage.peer_identity(
+        HONEST[LEAVING],
+        Validity::days(time::OffsetDateTime::now_utc(), 1),
+    );
+    let height = decide(&stage, revocation(&old), &HONEST).await.height;
+    stage
+        .until("it is sealed", PATIENCE, |all| {
+            all.iter().all(|one| one.sealed_height == height)
+        })
+        .await;
+    let contradiction = |key: &Identity| {
+        let [one, other] = [7, 8].map(|byte| {
+            let SignedVote { vote, signature } = SignedVote::sign(acknowledgement(&stage, 1, byte), key);
+            let certificate = key.certificate().der().to_vec();
+            Signed {
+                statement: vote,
+                signature,
+                certificate,
+            }
+        });
+        Evidence::Votes(one, other).encode().into()
+    };
+    let request = AnnounceRequest {
+        evidence: vec![contradiction(&old), contradiction(&stage.liar.identity)],
+        ..AnnounceRequest::default()
+    };
+    announce(&mut stage.liar.stub(HONEST[STAYING]), request)
+        .await
+        .unwrap();
+    stage.only_the_guilty_is_convicted(&HONEST);
+}

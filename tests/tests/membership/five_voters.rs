@@ -1,0 +1,50 @@
+//! Five voters can lose two peers at once.
+
+use e2l_tests::{Members, Network, PATIENCE, event, free_addresses, free_ports, wait_until};
+
+const LOST: [&str; 2] = ["fourth", "fifth"];
+
+/// Five voters with one block, of which two are stopped.
+async fn without_two() -> Network {
+    let addresses = free_ports::<2>()
+        .map(|port| format!("127.0.0.1:{port}"))
+        .join(",");
+    let further = ["--actors", &LOST.join(","), "--addresses", &addresses];
+    let mut network = Network::laid_out(&free_addresses(), 1, &further);
+    LOST.iter().for_each(|actor| network.start_peer(actor));
+    network.start_peers();
+    let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
+    collector.submit(vec![event("web", "start")]).await.unwrap();
+    LOST.iter().for_each(|actor| network.stop_peer(actor));
+    network
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_actors_that_are_gone_are_removed_together() {
+    let network = without_two().await;
+    network.decide(&["peer", "remove", LOST[0], LOST[1]]);
+    let peers = network.json("user", &["peer", "status", "--all"]);
+    assert_eq!(peers.as_array().unwrap().len(), 3, "{peers}");
+    network.decide(&["proposal", "create", "labels", "team"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_peers_that_rejoin_together_vote_again() {
+    let mut network = without_two().await;
+    // Neither can finish before both have said that they rejoin.
+    network.stop_peer("user");
+    for actor in LOST {
+        network.try_start_peer(actor, &["--rejoin"]).unwrap();
+    }
+    both_log(&network, "does not vote until");
+    network.start_peer("user");
+    both_log(&network, "votes again");
+}
+
+fn both_log(network: &Network, words: &str) {
+    for actor in LOST {
+        wait_until(words, PATIENCE, || {
+            network.peer_log(actor).contains(words).then_some(())
+        });
+    }
+}
