@@ -2,8 +2,6 @@
 
 use crate::binaries::{binary, component};
 use crate::host_clock::HostClock;
-use e2l_identity::{Authority, Validity};
-use e2l_ledger::{Member, Role};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
@@ -240,18 +238,11 @@ impl Network {
                 std::fs::remove_file(path).expect("it can be removed");
             }
         }
-        let authority = Authority::load(actor, &home.join("ca")).expect("its authority");
-        let member = Member {
-            actor: actor.to_owned(),
-            role: Role::Peer,
-            name: name.to_owned(),
-        };
-        let validity = Validity::days(time::OffsetDateTime::now_utc(), 30);
-        authority
-            .issue("event2ledger", &member, validity, &["127.0.0.1".to_owned()])
-            .expect("a certificate")
-            .write(&peer, "peer")
-            .expect("it can be written");
+        let out = peer.to_string_lossy();
+        self.run(
+            actor,
+            &["cert", "issue", "--role", "peer", "--name", name, "--out", &out],
+        );
     }
 
     /// Sets a stopped peer's ledger aside, as docs/operations/recovery.md says. The peer restores it at its next start.

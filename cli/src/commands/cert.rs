@@ -79,7 +79,7 @@ pub struct IssueArgs {
     pub authority: Option<PathBuf>,
 }
 
-/// Roles that can be issued at any time. A peer is part of the configuration that all actors agree on.
+/// The role of a new member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum IssuedRole {
     /// Submits events of one engine
@@ -88,6 +88,8 @@ pub enum IssuedRole {
     Client,
     /// Signs calls and governance for its actor
     Admin,
+    /// Takes the place of the actor's peer, after `e2l peer replace`
+    Peer,
 }
 
 impl IssuedRole {
@@ -96,6 +98,7 @@ impl IssuedRole {
             Self::Collector => Role::Collector,
             Self::Client => Role::Client,
             Self::Admin => Role::Admin,
+            Self::Peer => Role::Peer,
         }
     }
 }
@@ -284,6 +287,10 @@ fn add_context(out: &Path, home: &Home, role: Role) -> CliResult<()> {
     let genesis = out.join("genesis.json");
     if !genesis.exists() {
         std::fs::copy(&home.genesis, &genesis).map_err(|error| CliError::file("write", &genesis, &error))?;
+    }
+    // A new peer takes over the peer.toml of the one that it replaces.
+    if role == Role::Peer {
+        return Ok(());
     }
     if role != Role::Collector {
         return write_profile(out, &home.actor, role, home.joined.clone()).map(|_: Profile| ());

@@ -50,8 +50,8 @@ pub enum PeerCommand {
     },
     /// Replace the actor's own peer by a new one with an empty disk; needs no other actor's approval
     ///
-    /// For a disk that is lost together with what its peer has promised. Issue the new peer's certificate under another
-    /// name, and revoke the old one when this command has ended. If the old peer still runs, let it: it stops by itself.
+    /// First issue the new peer's certificate under another name: `e2l cert issue --role peer`. If the old peer still runs, let it
+    /// stop by itself. Revoke its key when this command has ended. The steps are in docs/operations/governance.md.
     Replace {
         /// Name in the new peer's certificate
         #[arg(long, value_name = "NAME")]

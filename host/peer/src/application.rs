@@ -61,9 +61,14 @@ fn comes_next(header: &ProposalHeader, newest: u64) -> bool {
 pub(crate) async fn execute(
     (node, links, chain): (&Node, &Links, &ChainThread),
     mut entries: Vec<Committed>,
-    upcoming: Vec<Committed>,
+    mut upcoming: Vec<Committed>,
 ) -> Result<Applied, ChainError> {
     loop {
+        // Nobody cross-checks with a peer that has lost its vote, so a leader could fork it. It takes further blocks only with their proofs.
+        if !node.me.votes_under(&node.config()) {
+            entries.iter_mut().for_each(|entry| entry.proposal = None);
+            upcoming.clear();
+        }
         let contested = cross_check(node, links, &entries, &upcoming).await;
         let executed = chain.run(move |chain| chain.apply(entries));
         match executed.await.map_err(|_| ChainError::Stopped)?? {

@@ -141,9 +141,19 @@ impl Finality {
         height <= self.applied && !self.own.contains_key(&height)
     }
 
-    /// Another actor's peer voted. The signature was checked by the caller, who also says what this peer got at that
+    /// Another peer voted. The signature was checked by the caller, who also says what this peer got at that
     /// height if it [has forgotten](Self::has_forgotten).
     pub fn voted(&mut self, actor: &str, vote: &Vote, own: Option<Own>) {
+        // The peer that this one has replaced is no witness, but the blocks of its time may need its endorsements.
+        if let Vote::Endorsement(vote) = vote
+            && actor == self.me
+            && own
+                .as_ref()
+                .or(self.own.get(&vote.height))
+                .is_some_and(|own| own.header == vote.header)
+        {
+            self.has_endorsed(actor, vote.height);
+        }
         let Some(witness) = self.witnesses.get_mut(actor) else {
             return;
         };

@@ -40,7 +40,7 @@ pub async fn join(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Resul
             tracing::warn!(
                 peer = %node.me.member(),
                 height = node.newest().header.height,
-                "the network does not have this peer: waiting until a proposal that admits it is in force (`e2l peer join`)"
+                "this peer's ledger does not admit it yet: it fetches blocks until `e2l peer join` or `e2l peer replace` is in force"
             );
         }
         links.follow_configuration();

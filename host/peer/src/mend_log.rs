@@ -153,8 +153,11 @@ async fn missed_block(node: &Node, raft: &RaftNode, links: &Links, awaited: &mut
     }
 }
 
-/// The blocks that other peers say they have after this peer's newest one.
+/// The blocks that other peers say they have after this peer's newest one. A peer without a vote waits for proofs instead.
 async fn next_blocks(node: &Node, links: &Links, newest: &Executed) -> Vec<Rival> {
+    if !node.me.votes_under(&node.config()) {
+        return Vec::new();
+    }
     let height = newest.header.height + 1;
     let mut next = ask_all(node, &links.all(), height, &[]).await;
     next.retain(|rival| {

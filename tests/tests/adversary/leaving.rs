@@ -13,7 +13,7 @@ use e2l_tests::{PATIENCE, wait_until};
 pub const STAYING: usize = 0;
 pub const LEAVING: usize = 1;
 
-fn loss_of_vote() -> Change {
+pub fn loss_of_vote() -> Change {
     Change::Vote {
         actor: HONEST[LEAVING].to_owned(),
         votes: false,

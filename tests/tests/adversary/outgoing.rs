@@ -1,6 +1,6 @@
 //! A block ends a peer's place or key, and cannot become final without that peer. The others talk to it until then, and no longer.
 
-use super::leaving::{LEAVING, STAYING, decide, decide_as, has_change};
+use super::leaving::{LEAVING, STAYING, decide, decide_as, has_change, loss_of_vote};
 use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
 use super::unprovable::{endorsement_of, tell};
@@ -159,4 +159,22 @@ async fn a_peers_old_key_does_not_convict_it_once_the_revocation_is_sealed() {
         .await
         .unwrap();
     stage.only_the_guilty_is_convicted(&HONEST);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_has_lost_its_vote_executes_no_block_without_a_proof() {
+    let mut stage = Stage::set("all").await;
+    stage.liar.sign_no_votes();
+    let mut story = decide(&stage, loss_of_vote(), &HONEST).await;
+    let change = story.height;
+    stage.order(&mut story, 1).await;
+    endorsement_of(&stage, HONEST[STAYING], change + 1);
+    // Time to execute what Raft has committed.
+    tokio::time::sleep(Duration::from_secs(4)).await;
+    stage
+        .until_one(LEAVING, "it has the change", |status| {
+            status.applied_height >= change
+        })
+        .await;
+    assert_eq!(stage.status(LEAVING).await.applied_height, change);
 }

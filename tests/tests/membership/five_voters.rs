@@ -48,3 +48,25 @@ fn both_log(network: &Network, words: &str) {
         });
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_peer_counts_the_endorsements_of_the_one_that_it_replaces() {
+    let mut network = without_two().await;
+    let config = Members::of(&network).unwrap().config().clone();
+    let address = &config.actor("user").unwrap().peer.as_ref().unwrap().address;
+    // Only three endorse this block, and the old peer is one of them.
+    network.run(
+        "user",
+        &["peer", "replace", "--name", "peer-2", "--address", address],
+    );
+    wait_until("the old peer stops", PATIENCE, || {
+        (!network.is_running("user")).then_some(())
+    });
+    network.replace_peer_files("user", "peer-2");
+    network.start_peer("user");
+    network.run(
+        "provider",
+        &["--timeout", "60s", "proposal", "create", "labels", "team"],
+    );
+    network.wait_for_agreement(3);
+}

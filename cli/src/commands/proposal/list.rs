@@ -18,6 +18,14 @@ const FIELDS: [&str; 9] = [
     "note",
 ];
 
+/// Several changes begin with their number, because a narrow column shows only the first.
+fn summary(changes: &[String]) -> String {
+    match changes {
+        [only] => only.clone(),
+        several => format!("{} changes: {}", several.len(), several.join("; ")),
+    }
+}
+
 pub(super) async fn list(session: &Session) -> CliResult<()> {
     let (ids, block) = listed(session).await?;
     session.current_config().await?;
@@ -48,7 +56,7 @@ pub(super) async fn list(session: &Session) -> CliResult<()> {
         table.push(vec![
             Cell::new(id.to_string().get(..12).unwrap_or_default(), Style::Bold),
             Cell::new(record.status_at(height), style),
-            changes.collect::<Vec<_>>().join("; ").into(),
+            summary(&changes.collect::<Vec<_>>()).into(),
             record.proposer.to_string().into(),
             approved.join(" ").into(),
             awaited(session, &record, height).unwrap_or_default().into(),
