@@ -80,7 +80,7 @@ async fn a_fourth_actor_joins_and_a_dead_one_is_removed_while_events_flow() {
     let mut auditor = Newcomer::of(&network, "auditor", &[]);
     auditor.start_peer();
     wait_until("the newcomer waits", PATIENCE, || {
-        auditor.log().contains("waiting until a proposal").then_some(())
+        auditor.log().contains("does not admit it yet").then_some(())
     });
 
     let id = proposed(&network, "provider", &["peer", "join", &auditor.file()]);

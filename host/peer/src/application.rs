@@ -21,6 +21,7 @@ use e2l_consensus::{
 use e2l_execution::{VoidProposal, check_proposal, is_preparing};
 use e2l_ledger::{
     Canonical, Certificate, Digest, InForce, NetworkConfig, PackedProposal, ProposalHeader, SignedProposal,
+    Signer,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -28,7 +29,10 @@ use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
+
+/// How often a peer whose key is revoked looks whether it has a new one.
+const KEY_PAUSE: Duration = Duration::from_millis(250);
 
 /// Why a proposal must not be appended.
 struct Objection {
@@ -54,6 +58,14 @@ fn comes_next(header: &ProposalHeader, newest: u64) -> bool {
     header.height == newest.saturating_add(1)
 }
 
+/// Whether the newest block has ended the trust in this peer's certificate. Its endorsement of the next block would be worthless, and
+/// at the next start that block would look forged.
+fn needs_new_key(node: &Node) -> bool {
+    let (signer, height) = (node.me.signer(), node.newest().header.height);
+    let trusts = |config: Arc<InForce>| signer.certificate().check_trusted(&config).is_ok();
+    !trusts(node.config()) && trusts(node.anchor.config_at(height))
+}
+
 /// Executes committed entries, each proposal after the other peers were asked about it. It may never return once the peer is stopping.
 ///
 /// # Errors
@@ -68,6 +80,9 @@ pub(crate) async fn execute(
         if !node.me.votes_under(&node.config()) {
             entries.iter_mut().for_each(|entry| entry.proposal = None);
             upcoming.clear();
+        }
+        while needs_new_key(node) && entries.iter().any(|entry| entry.proposal.is_some()) {
+            tokio::time::sleep(KEY_PAUSE).await;
         }
         let contested = cross_check(node, links, &entries, &upcoming).await;
         let executed = chain.run(move |chain| chain.apply(entries));

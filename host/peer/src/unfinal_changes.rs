@@ -39,6 +39,7 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
         let change = unfinal_changes(&node, known).next();
         let change = change.filter(|height| *height <= node.newest().header.height);
         if change.is_some() && final_height() == known && !node.is_disputed() {
+            count_known_proofs(&node);
             let links = links.all();
             off_workers(join_all(links.iter().map(|link| learn_from(&node, link, known)))).await;
         }
@@ -46,6 +47,20 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
         if change.is_some_and(|height| height <= known) {
             // Endorsements with certificates of a new authority were ignored, and count now.
             node.count_stored_endorsements();
+        }
+    }
+}
+
+/// Counts the proofs of changes that this peer was shown before it had executed them. The peer that showed them may be gone.
+fn count_known_proofs(node: &Node) {
+    for change in node
+        .anchor
+        .epochs()
+        .iter()
+        .filter_map(|epoch| epoch.proof.as_ref())
+    {
+        if let Err(error) = count(node, change) {
+            tracing::error!(%error, "endorsements cannot be kept");
         }
     }
 }

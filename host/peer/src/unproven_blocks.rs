@@ -106,9 +106,7 @@ impl UnprovenBlocks {
         voters.retain(|link| config.voters().any(|(_, peer)| peer.raft_id == link.peer.raft_id));
         ask_all(node, &voters, 0, &[]).await;
         voters.retain(|link| !node.intentions.is_silent(link.peer.raft_id));
-        // Below a proven change every block has a proof, and the sender may have left long ago.
-        let is_behind = node.anchor.newest_from() > node.newest().header.height + 1;
-        !is_behind && 2 * (voters.len() + usize::from(self.votes)) > config.voters().count()
+        2 * (voters.len() + usize::from(self.votes)) > config.voters().count()
     }
 
     /// Fetches at most `limit` proposals after the newest block, up to the first that is not acceptable.

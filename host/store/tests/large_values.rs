@@ -45,7 +45,8 @@ fn a_small_value_is_read_without_its_large_neighbour() {
 
 #[test]
 fn a_changed_cut_or_missing_blob_file_is_damage() {
-    let edits: [fn(&Path, Vec<u8>) -> std::io::Result<()>; 3] = [
+    type Edit = fn(&Path, Vec<u8>) -> std::io::Result<()>;
+    let edits: [Edit; 3] = [
         |path, mut bytes| {
             bytes[LARGE / 2] ^= 1;
             std::fs::write(path, bytes)

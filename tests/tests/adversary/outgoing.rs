@@ -168,7 +168,12 @@ async fn a_peer_that_has_lost_its_vote_executes_no_block_without_a_proof() {
     let mut story = decide(&stage, loss_of_vote(), &HONEST).await;
     let change = story.height;
     stage.order(&mut story, 1).await;
-    endorsement_of(&stage, HONEST[STAYING], change + 1);
+    stays_at(&stage, change).await;
+}
+
+/// Asserts that the leaving peer does not execute the block after a change, although the other peer has.
+async fn stays_at(stage: &Stage, change: u64) {
+    endorsement_of(stage, HONEST[STAYING], change + 1);
     // Time to execute what Raft has committed.
     tokio::time::sleep(Duration::from_secs(4)).await;
     stage
@@ -177,4 +182,46 @@ async fn a_peer_that_has_lost_its_vote_executes_no_block_without_a_proof() {
         })
         .await;
     assert_eq!(stage.status(LEAVING).await.applied_height, change);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_whose_key_is_revoked_executes_the_next_block_when_it_has_a_new_key() {
+    let mut stage = Stage::set("all").await;
+    stage.liar.sign_no_votes();
+    let key = stage
+        .members
+        .identity(HONEST[LEAVING], Role::Peer, "peer")
+        .unwrap();
+    let mut story = decide(&stage, revocation(&key), &HONEST).await;
+    stage.order(&mut story, 1).await;
+    stays_at(&stage, story.height - 1).await;
+    stage.renew_peer(
+        HONEST[LEAVING],
+        Validity::days(time::OffsetDateTime::now_utc(), 1),
+    );
+    endorsement_of(&stage, HONEST[LEAVING], story.height);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replaced_peer_frees_its_address_although_a_voter_is_down() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.stop().await;
+    let actor = HONEST[LEAVING];
+    let peer = stage.members.config().actor(actor).unwrap().peer.clone().unwrap();
+    stage.network.run(
+        actor,
+        &[
+            "--timeout",
+            "60s",
+            "peer",
+            "replace",
+            "--name",
+            "successor",
+            "--address",
+            &peer.address,
+        ],
+    );
+    wait_until("it stops", PATIENCE, || {
+        (!stage.network.is_running(actor)).then_some(())
+    });
 }
