@@ -187,7 +187,7 @@ fn with_session(
         run(&session).await?;
         if let Some(peer) = session.client().passed_over() {
             session.note(&format!(
-                "{}'s peer at {} does not answer: another actor's did",
+                "{}'s peer at {} does not answer, or lags: another actor's peer answered",
                 peer.actor, peer.address
             ));
         }

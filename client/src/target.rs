@@ -147,6 +147,12 @@ impl Target {
         self.trouble.is_down()
     }
 
+    /// Whether the last attempt to connect has failed, for whatever reason. A peer that refuses this side's certificate counts as
+    /// reachable, because TLS 1.3 sends that refusal after the handshake.
+    pub fn is_unreachable(&self) -> bool {
+        self.trouble.is_unreachable()
+    }
+
     /// What the connection noticed last.
     pub(crate) fn trouble(&self) -> Trouble {
         self.trouble.clone()
@@ -169,7 +175,7 @@ impl Target {
         let opened = self.handshake().await;
         match &opened {
             Ok(_) => self.trouble.clear(),
-            Err(why) => self.trouble.set(why.clone()),
+            Err(why) => self.trouble.set_unreachable(why.clone()),
         }
         opened
     }

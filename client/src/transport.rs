@@ -24,6 +24,7 @@ struct Noted {
     why: Option<String>,
     untrusted: bool,
     is_down: bool,
+    is_unreachable: bool,
 }
 
 impl Trouble {
@@ -52,6 +53,16 @@ impl Trouble {
 
     pub(crate) fn is_down(&self) -> bool {
         self.noted().is_down
+    }
+
+    /// Notes why an attempt to connect has failed.
+    pub(crate) fn set_unreachable(&self, why: String) {
+        let mut noted = self.noted();
+        (noted.why, noted.is_unreachable) = (Some(why), true);
+    }
+
+    pub(crate) fn is_unreachable(&self) -> bool {
+        self.noted().is_unreachable
     }
 
     pub(crate) fn clear(&self) {

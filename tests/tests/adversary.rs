@@ -11,6 +11,7 @@ mod malicious_peer;
 mod messages;
 mod outgoing;
 mod outvoted;
+mod proven_change;
 mod restarts;
 mod split_logs;
 mod stage;

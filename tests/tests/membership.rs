@@ -245,7 +245,7 @@ fn a_lost_peer_is_replaced_by_its_actor_alone() {
     network.kill_peer("developer");
     let address = other(&network, "provider", "developer").unwrap()["address"].clone();
     network.replace_peer_files("developer", "peer-2");
-    let replace = [
+    let mut replace = [
         "peer",
         "replace",
         "--name",
@@ -255,8 +255,11 @@ fn a_lost_peer_is_replaced_by_its_actor_alone() {
     ];
     let output = network.e2l("developer", &replace);
     assert!(said(&output).contains("active from height"), "{}", said(&output));
-    let same = network.e2l("developer", &replace);
-    assert_eq!(same.status.code(), Some(2), "{}", said(&same));
+    for used in ["peer-2", "peer"] {
+        replace[3] = used;
+        let again = network.e2l("developer", &replace);
+        assert_eq!(again.status.code(), Some(2), "{}", said(&again));
+    }
     assert!(
         collector.wait().unwrap().success(),
         "{}",

@@ -1,5 +1,6 @@
 //! `e2l peer`: what a peer knows of itself and of the others, and which peers the network has.
 
+mod replace;
 mod status;
 mod view;
 
@@ -51,7 +52,7 @@ pub enum PeerCommand {
     /// Replace the actor's own peer by a new one with an empty disk; needs no other actor's approval
     ///
     /// First issue the new peer's certificate under another name: `e2l cert issue --role peer`. If the old peer still runs, let it
-    /// stop by itself. Revoke its key when this command has ended. The steps are in docs/operations/governance.md.
+    /// stop by itself. Revoke its key when the new peer has caught up. The steps are in docs/operations/governance.md.
     Replace {
         /// Name in the new peer's certificate
         #[arg(long, value_name = "NAME")]
@@ -104,8 +105,7 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
                 name: name.clone(),
                 address: address.clone(),
             };
-            let actor = own_actor(session);
-            propose(session, Change::ReplacePeer { actor, peer }, Vec::new(), life).await
+            replace::run(session, peer, life).await
         }
         PeerCommand::Move { address, life } => {
             let next = format!(

@@ -13,6 +13,7 @@ use crate::links::Links;
 use crate::node::{Executed, Node};
 use crate::proposal_budget::{Charge, Progress, ProposalBudgets, charged_bytes};
 use crate::proposal_cache::Kept;
+use crate::rotation::wait_for_new_key;
 use crate::unfinal::{FullPile, check_pile, peers_of_actor};
 use e2l_consensus::{
     Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal, Retry,
@@ -21,7 +22,6 @@ use e2l_consensus::{
 use e2l_execution::{VoidProposal, check_proposal, is_preparing};
 use e2l_ledger::{
     Canonical, Certificate, Digest, InForce, NetworkConfig, PackedProposal, ProposalHeader, SignedProposal,
-    Signer,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -29,10 +29,7 @@ use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::time::{Duration, Instant};
-
-/// How often a peer whose key is revoked looks whether it has a new one.
-const KEY_PAUSE: Duration = Duration::from_millis(250);
+use std::time::Instant;
 
 /// Why a proposal must not be appended.
 struct Objection {
@@ -58,14 +55,6 @@ fn comes_next(header: &ProposalHeader, newest: u64) -> bool {
     header.height == newest.saturating_add(1)
 }
 
-/// Whether the newest block has ended the trust in this peer's certificate. Its endorsement of the next block would be worthless, and
-/// at the next start that block would look forged.
-fn needs_new_key(node: &Node) -> bool {
-    let (signer, height) = (node.me.signer(), node.newest().header.height);
-    let trusts = |config: Arc<InForce>| signer.certificate().check_trusted(&config).is_ok();
-    !trusts(node.config()) && trusts(node.anchor.config_at(height))
-}
-
 /// Executes committed entries, each proposal after the other peers were asked about it. It may never return once the peer is stopping.
 ///
 /// # Errors
@@ -81,8 +70,8 @@ pub(crate) async fn execute(
             entries.iter_mut().for_each(|entry| entry.proposal = None);
             upcoming.clear();
         }
-        while needs_new_key(node) && entries.iter().any(|entry| entry.proposal.is_some()) {
-            tokio::time::sleep(KEY_PAUSE).await;
+        if entries.iter().any(|entry| entry.proposal.is_some()) {
+            wait_for_new_key(node).await;
         }
         let contested = cross_check(node, links, &entries, &upcoming).await;
         let executed = chain.run(move |chain| chain.apply(entries));

@@ -209,26 +209,13 @@ pub async fn leave_when_removed(node: Arc<Node>, links: Arc<Links>) {
 
 /// Whether another voter may still need this peer's endorsement of its removal, or that block itself.
 ///
-/// Voters answer this peer until the removal is final for them. One that is down may need it later, unless two others have the block: one
-/// of those may be a liar. A peer whose successor needs its address does not wait for that.
+/// Voters answer this peer until the removal is final for them. One that is unreachable may need it later, unless two others have the block: one
+/// of those may be a liar.
 fn is_needed(node: &Node, links: &Links, removal: u64) -> bool {
     let mut holders = node.with_finality(|finality| finality.endorsed_by(removal));
     holders.retain(|actor| *actor != node.me.member().actor);
-    let address_at = |height| {
-        let config = node.anchor.config_at(height);
-        Some(
-            config
-                .actor(&node.me.member().actor)?
-                .peer
-                .as_ref()?
-                .address
-                .clone(),
-        )
-    };
-    let is_in_the_way = address_at(removal) == address_at(removal + 1);
-    let may_return = |link: &Link| {
-        !is_in_the_way && holders.len() < 2 && !holders.contains(&link.actor) && link.target().is_down()
-    };
+    let may_return =
+        |link: &Link| holders.len() < 2 && !holders.contains(&link.actor) && link.target().is_unreachable();
     links
         .all()
         .iter()

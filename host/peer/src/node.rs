@@ -181,6 +181,16 @@ impl Node {
             }
             Err(error) => return Err(error.to_string()),
         }
+        // The other peers were silent only because they refused the old certificate.
+        if self
+            .me
+            .signer()
+            .certificate()
+            .check(&self.config(), now_nano())
+            .is_err()
+        {
+            self.intentions.forget_answers();
+        }
         self.me.identity.publish(successor);
         self.votes.sign_with(self.me.signer());
         Ok(true)

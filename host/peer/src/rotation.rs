@@ -5,12 +5,17 @@ use crate::node::Node;
 use crate::off_workers::off_workers;
 use e2l_client::introduce;
 use e2l_identity::{EndsIn, Expiry, IdentitySource, unix_now, watch_expiry};
+use e2l_ledger::{InForce, Signer};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::ClientConfig;
 
 /// Between two attempts to learn why a peer is not trusted.
 const INTRODUCTION_PAUSE: Duration = Duration::from_secs(1);
+/// How often a peer whose key is revoked looks whether it has a new one.
+const KEY_PAUSE: Duration = Duration::from_millis(250);
+/// Cause of the alarm that blocks wait for a new key.
+const REVOKED: &str = "key revoked";
 
 /// Takes every new identity that fits, until the process ends: what is signed and which connections are made from then on
 /// is with the new one. Connections that others have made go on.
@@ -22,6 +27,32 @@ pub async fn rotate(node: Arc<Node>, links: Arc<Links>, source: IdentitySource) 
         Ok(())
     };
     source.follow(take).await;
+}
+
+/// Whether an executed block has ended the trust in this peer's certificate.
+fn needs_new_key(node: &Node) -> bool {
+    let (signer, height) = (node.me.signer(), node.newest().header.height);
+    let trusts = |config: &InForce| signer.certificate().check_trusted(config).is_ok();
+    !trusts(&node.config())
+        && node
+            .anchor
+            .epochs()
+            .iter()
+            .any(|epoch| epoch.from <= height && trusts(&epoch.config))
+}
+
+/// Waits while this peer's key is revoked or its authority retired. Call it before executing a block without a proof. No honest peer
+/// answers the cross-checks of such a key, and a block that it has endorsed would look forged at the next start.
+pub async fn wait_for_new_key(node: &Node) {
+    if !needs_new_key(node) {
+        return;
+    }
+    let alarm = "this peer's certificate is not trusted any more: blocks wait until you renew it with `e2l cert renew`";
+    node.alarms.tell(REVOKED, alarm.to_owned());
+    while needs_new_key(node) {
+        tokio::time::sleep(KEY_PAUSE).await;
+    }
+    node.alarms.end(REVOKED);
 }
 
 /// Cause of the alarm that this peer's certificate is about to end.

@@ -13,12 +13,15 @@ use crate::chain_thread::ChainThread;
 use crate::cross_check::ask_all;
 use crate::links::{Link, Links};
 use crate::node::Node;
-use crate::unfinal::check_pile;
+use crate::unfinal::{SURPLUS, check_pile};
 use bytes::Bytes;
+use e2l_client::wire::GetBlockReply;
 use e2l_consensus::{Committed, OrderedAt, Participation, RaftNode};
-use e2l_ledger::{Block, Canonical, PackedProposal};
+use e2l_ledger::{Block, Canonical, Digest, Header, PackedProposal};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tonic::Streaming;
 
 /// Most blocks that are fetched and cross-checked together.
 const RUN: u32 = 64;
@@ -38,6 +41,8 @@ pub struct UnprovenBlocks {
     votes: bool,
     /// No block of a later Raft term is taken.
     highest_term: u64,
+    /// Digests of the proposals that lead to the next proven change, by height.
+    proven: BTreeMap<u64, Digest>,
     /// The proposals that are fetched and not executed yet, each with the entry that it was signed for.
     run: Vec<(OrderedAt, Bytes)>,
 }
@@ -53,11 +58,13 @@ impl UnprovenBlocks {
             link,
             votes: raft.participation() == Participation::Voting,
             highest_term: raft.highest_term(),
+            proven: BTreeMap::new(),
             run: Vec::new(),
         };
         if !this.may_take(node, links).await {
             return Err("that peer does not lead, and no majority of the present voters answers".to_owned());
         }
+        this.trace_proven_change(node).await?;
         this.fetch_run(node, 1).await?;
         Ok(this)
     }
@@ -109,6 +116,48 @@ impl UnprovenBlocks {
         2 * (voters.len() + usize::from(self.votes)) > config.voters().count()
     }
 
+    /// If this peer knows the proof of a change above its newest block, follows that block's ancestors down to the newest block.
+    /// A liar may have shown the proof to this peer alone, so the sender need not have a proof of any of them.
+    async fn trace_proven_change(&mut self, node: &Node) -> Result<(), String> {
+        let newest = node.newest().header.height;
+        let Some(change) = proven_change_from(node, newest + 1) else {
+            return Ok(());
+        };
+        if change.height - newest > node.config().limits.max_unfinal_blocks.saturating_add(SURPLUS) {
+            return Err(format!(
+                "it is far below the final block {}, so it needs a proof",
+                change.height
+            ));
+        }
+        let mut digest = change.proposal;
+        for height in (newest + 1..=change.height).rev() {
+            let blocks = self.link.fetch_unproven(height, 1).await;
+            let mut blocks = blocks.map_err(|status| status.message().to_owned())?;
+            let (block, _) = self.next_block(&mut blocks, height).await?;
+            if block.proposal.header.digest() != digest {
+                return Err(format!(
+                    "its block {height} contradicts the final block {}",
+                    change.height
+                ));
+            }
+            self.proven.insert(height, digest);
+            digest = block.proposal.header.previous;
+        }
+        Ok(())
+    }
+
+    /// The next block of a stream, and its size in bytes.
+    async fn next_block(
+        &self,
+        blocks: &mut Streaming<GetBlockReply>,
+        height: u64,
+    ) -> Result<(Block, usize), String> {
+        let reply = self.link.next_block(blocks, RUN_TIMEOUT).await?;
+        let reply = reply.ok_or_else(|| format!("it has no block {height}"))?;
+        let block = Block::decode(&reply.block).map_err(|error| error.to_string())?;
+        Ok((block, reply.block.len()))
+    }
+
     /// Fetches at most `limit` proposals after the newest block, up to the first that is not acceptable.
     async fn fetch_run(&mut self, node: &Node, limit: u32) -> Result<(), String> {
         let newest = node.newest();
@@ -116,13 +165,11 @@ impl UnprovenBlocks {
         let blocks = self.link.fetch_unproven(first, limit).await;
         let mut blocks = blocks.map_err(|status| status.message().to_owned())?;
         for height in first..first + u64::from(limit) {
-            let reply = self.link.next_block(&mut blocks, RUN_TIMEOUT).await?;
-            let reply = reply.ok_or_else(|| format!("it has no block {height}"))?;
-            let block = Block::decode(&reply.block).map_err(|error| error.to_string())?;
+            let (block, size) = self.next_block(&mut blocks, height).await?;
             let proposal = PackedProposal::pack(&block.proposal);
             below = self.check(node, &proposal, height, &below)?;
             self.run.push((below, proposal.encode().into()));
-            bytes += reply.block.len();
+            bytes += size;
             if bytes >= RUN_BYTES {
                 break;
             }
@@ -143,8 +190,20 @@ impl UnprovenBlocks {
         if header.height != height || !entry.could_be_sent(below, self.highest_term) {
             return Err(format!("block {} of {entry} does not come next", header.height));
         }
+        if proven_change_from(node, height).is_some() && self.proven.get(&height) != Some(&header.digest()) {
+            return Err(format!(
+                "its block {height} is not known to lead to the next final change"
+            ));
+        }
         check_time(node, sender, header.time_nano, node.newest().header.time_nano)
             .map_err(|error| error.to_string())?;
         check_pile(node, sender, proposal).map(|()| entry)
     }
+}
+
+/// The lowest header at or above a height that this peer knows from the proof of a change.
+fn proven_change_from(node: &Node, height: u64) -> Option<Header> {
+    let mut proofs = node.anchor.epochs().into_iter().filter_map(|epoch| epoch.proof);
+    let change = proofs.find(|change| change.finality.header.height >= height)?;
+    Some(change.finality.header.clone())
 }

@@ -1,5 +1,6 @@
 //! A peer that orders with our own Raft, and lies: to each follower another proposal, and to each its own votes back.
 
+mod changes;
 mod lines;
 mod no_ledger;
 mod service;
@@ -78,6 +79,8 @@ struct Lies {
     away: Mutex<Option<usize>>,
     /// Blocks that it shows to whoever asks for any.
     blocks: Mutex<Vec<GetBlockReply>>,
+    /// The proof of a change that it shows once, by the actor that is to get it.
+    changes: Mutex<BTreeMap<String, Bytes>>,
     /// Votes that it claims to have heard.
     votes: Mutex<Option<Vec<Bytes>>>,
     /// What it says of its log instead of its usual claims, and how often it has.
@@ -180,7 +183,8 @@ impl MaliciousPeer {
             raft: raft.clone(),
             identity: identity.clone(),
             lies: lies.clone(),
-        }));
+        }))
+        .add_service(changes::Changes(lies.clone()));
         let (stop, stopped) = oneshot::channel::<()>();
         let until = async {
             let _ = stopped.await;
@@ -355,6 +359,15 @@ impl MaliciousPeer {
     /// Shows these blocks to whoever asks for any.
     pub fn show_blocks(&self, blocks: Vec<GetBlockReply>) {
         *self.lies.blocks.lock().unwrap() = blocks;
+    }
+
+    /// Answers an actor's next `ConfigChanges` request with this proof.
+    pub fn show_change(&self, actor: &str, change: Bytes) {
+        self.lies.changes.lock().unwrap().insert(actor.to_owned(), change);
+    }
+
+    pub fn has_shown_changes(&self) -> bool {
+        self.lies.changes.lock().unwrap().is_empty()
     }
 
     /// Answers every `FetchProposal` request with these votes.

@@ -1,7 +1,7 @@
 //! A block ends a peer's place or key, and cannot become final without that peer. The others talk to it until then, and no longer.
 
 use super::leaving::{LEAVING, STAYING, decide, decide_as, has_change, loss_of_vote};
-use super::malicious_peer::ACTOR;
+use super::malicious_peer::{ACTOR, Story};
 use super::stage::{HONEST, Stage};
 use super::unprovable::{endorsement_of, tell};
 use e2l_client::wire::{AnnounceRequest, ForwardRequest, StandingRequest};
@@ -9,7 +9,7 @@ use e2l_identity::{Identity, Validity};
 use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{Evidence, Signed};
 use e2l_ledger::{Acknowledgement, Canonical, Digest, PeerPlace, Role, SignedVote, Signer, Vote};
-use e2l_tests::{PATIENCE, announce, wait_until};
+use e2l_tests::{PATIENCE, announce, said, wait_until};
 use std::time::Duration;
 
 fn replacement() -> Change {
@@ -202,26 +202,110 @@ async fn a_peer_whose_key_is_revoked_executes_the_next_block_when_it_has_a_new_k
     endorsement_of(&stage, HONEST[LEAVING], story.height);
 }
 
+/// The leaving peer's key is revoked, and that is final. Only the liar still answers that peer. Its Raft sends that peer nothing more.
+async fn revoked_and_alone() -> (Stage, Story) {
+    let stage = Stage::set("majority").await;
+    let key = stage
+        .members
+        .identity(HONEST[LEAVING], Role::Peer, "peer")
+        .unwrap();
+    let story = decide(&stage, revocation(&key), &HONEST).await;
+    super::stuck::both_reach(&stage, story.height).await;
+    stage.liar.be_silent_to(HONEST[LEAVING]);
+    (stage, story)
+}
+
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replaced_peer_frees_its_address_although_a_voter_is_down() {
+async fn a_peer_whose_key_is_revoked_still_waits_after_it_has_fetched_a_block() {
+    let (mut stage, mut story) = revoked_and_alone().await;
+    let entry = story.entry;
+    let blocks = [stage.batch(0), stage.batch(0)].map(|batch| stage.liar.continue_story(&mut story, batch));
+    let fetched = story.height - 1;
+    stage.liar.raft.propose(blocks[0].clone()).await.unwrap();
+    becomes_final(&stage, fetched).await;
+    stage
+        .liar
+        .show_blocks(vec![stage.liar.fetch_block(HONEST[STAYING], fetched).await]);
+    stage
+        .until_one(LEAVING, "it has fetched it", |status| {
+            status.applied_height == fetched
+        })
+        .await;
+    stage.liar.raft.propose(blocks[1].clone()).await.unwrap();
+    stage
+        .liar
+        .append_after(entry, HONEST[LEAVING], blocks.map(Some).into(), true)
+        .await;
+    stays_at(&stage, fetched).await;
+    let alarms = stage.status(LEAVING).await.alarms;
+    assert!(alarms.concat().contains("e2l cert renew"), "{alarms:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_with_a_new_key_waits_for_the_peers_that_refused_its_old_one() {
+    let (mut stage, story) = revoked_and_alone().await;
+    // The peer asks the other one in vain, and stops waiting for it.
+    tokio::time::sleep(Duration::from_secs(8)).await;
+    let [block, fork] =
+        [stage.batch(0), stage.batch(1)].map(|batch| stage.liar.continue_story(&mut story.clone(), batch));
+    stage
+        .liar
+        .append_after(story.entry, HONEST[LEAVING], vec![Some(fork)], true)
+        .await;
+    stage.liar.raft.propose(block).await.unwrap();
+    becomes_final(&stage, story.height + 1).await;
+    stage.liar.stop().await;
+    // The first answer is late, as on a slow line.
+    stage.network.freeze_peer(HONEST[STAYING], true);
+    stage.renew_peer(
+        HONEST[LEAVING],
+        Validity::days(time::OffsetDateTime::now_utc(), 1),
+    );
+    tokio::time::sleep(Duration::from_secs(4)).await;
+    stage.network.freeze_peer(HONEST[STAYING], false);
+    stage
+        .until("both have the same block", PATIENCE, |[one, other]| {
+            one.header == other.header
+        })
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_is_replaced_at_its_address_waits_for_a_voter_that_is_down() {
+    let mut stage = Stage::set("majority").await;
+    stage.network.stop_peer(HONEST[STAYING]);
+    let actor = HONEST[LEAVING];
+    let peer = PeerPlace {
+        name: "successor".to_owned(),
+        address: stage.members.address(actor).unwrap(),
+    };
+    let change = Change::ReplacePeer {
+        actor: actor.to_owned(),
+        peer,
+    };
+    let height = decide_as(&stage, actor, vec![change], &[]).await.height;
+    stage
+        .until_one(LEAVING, "it is final there", |status| {
+            status.final_height == height
+        })
+        .await;
+    stage.liar.stop().await;
+    // Longer than a replaced peer lingers.
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    assert!(stage.network.is_running(actor));
+    stage.network.start_peer(HONEST[STAYING]);
+    becomes_final(&stage, height).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn e2l_gives_no_successor_an_address_that_the_old_peer_would_keep() {
     let mut stage = Stage::set("majority").await;
     stage.liar.stop().await;
-    let actor = HONEST[LEAVING];
-    let peer = stage.members.config().actor(actor).unwrap().peer.clone().unwrap();
-    stage.network.run(
-        actor,
-        &[
-            "--timeout",
-            "60s",
-            "peer",
-            "replace",
-            "--name",
-            "successor",
-            "--address",
-            &peer.address,
-        ],
+    let address = stage.members.address(HONEST[LEAVING]).unwrap();
+    let output = stage.network.e2l(
+        HONEST[LEAVING],
+        &["peer", "replace", "--name", "successor", "--address", &address],
     );
-    wait_until("it stops", PATIENCE, || {
-        (!stage.network.is_running(actor)).then_some(())
-    });
+    assert!(said(&output).contains("another port"), "{}", said(&output));
+    assert_eq!(stage.status(LEAVING).await.applied_height, 0);
 }

@@ -45,7 +45,7 @@ async fn block_above_a_bad_entry(endorses: bool) -> (Stage, HostClock) {
 }
 
 /// An answer with this proposal's block, without results and proof.
-fn unproven(stage: &Stage, proposal: SignedProposal) -> GetBlockReply {
+pub fn unproven(stage: &Stage, proposal: SignedProposal) -> GetBlockReply {
     let block = Block {
         header: Header {
             height: proposal.header.height,
@@ -60,7 +60,7 @@ fn unproven(stage: &Stage, proposal: SignedProposal) -> GetBlockReply {
     }
 }
 
-async fn both_reach(stage: &Stage, height: u64) {
+pub async fn both_reach(stage: &Stage, height: u64) {
     stage
         .until("both have it", PATIENCE, |all| {
             all.iter().all(|one| one.final_height == height)

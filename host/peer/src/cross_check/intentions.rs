@@ -176,6 +176,11 @@ impl Intentions {
         self.answers.lock().insert(peer, has_answered);
     }
 
+    /// Waits for every peer's next answer as long as for the first one after a start.
+    pub fn forget_answers(&self) {
+        self.answers.lock().clear();
+    }
+
     /// Whether a peer is not waited for.
     pub fn is_silent(&self, peer: u64) -> bool {
         self.answers.lock().get(&peer) == Some(&false)

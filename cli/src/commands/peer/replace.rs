@@ -1,0 +1,64 @@
+//! `e2l peer replace`, and the slips that it refuses.
+
+use super::own_actor;
+use crate::commands::proposal::{Lifetime, propose};
+use crate::error::{CliError, CliResult};
+use crate::session::Session;
+use e2l_client::LedgerClient;
+use e2l_ledger::governance::Change;
+use e2l_ledger::{Member, PeerPlace};
+use futures::future::join_all;
+
+/// Replaces the actor's own peer.
+///
+/// # Errors
+/// The new peer could not start under that name or at that address, or the proposal fails.
+pub(super) async fn run(session: &Session, peer: PeerPlace, life: &Lifetime) -> CliResult<()> {
+    let (actor, client) = (own_actor(session), session.current_client().await?);
+    check_name(session, &Member::peer(&actor, &peer.name))?;
+    if client
+        .peers()
+        .any(|old| old.actor == actor && old.address == peer.address)
+    {
+        check_address_gets_free(&client, &actor).await?;
+    }
+    propose(session, Change::ReplacePeer { actor, peer }, Vec::new(), life).await?;
+    session.note("next: start the new peer, and let the old one end by itself. See \"Replacing a peer\" in docs/operations/governance.md");
+    Ok(())
+}
+
+/// A peer with an earlier peer's name would stop at the block that replaced that peer.
+fn check_name(session: &Session, new: &Member) -> CliResult<()> {
+    if session
+        .anchor()
+        .epochs()
+        .iter()
+        .any(|epoch| epoch.config.peer_of(new).is_some())
+    {
+        return Err(CliError::usage(
+            format!("{} already has or had a peer named `{}`", new.actor, new.name),
+            "a new peer needs a new name: e2l cert issue --role peer --name NAME",
+        ));
+    }
+    Ok(())
+}
+
+/// A replaced peer keeps running for a voter that is down, unless two other voters have the block.
+async fn check_address_gets_free(client: &LedgerClient, actor: &str) -> CliResult<()> {
+    let silent = join_all(client.peers().map(async |peer| {
+        let status = client.only(&peer.actor)?.status().await;
+        status.is_err().then_some(peer.actor)
+    }));
+    let silent: Vec<String> = silent.await.into_iter().flatten().collect();
+    let is_running = !silent.iter().any(|name| name == actor);
+    if is_running && !silent.is_empty() && client.peers().count() - silent.len() < 3 {
+        return Err(CliError::usage(
+            format!(
+                "the old peer would keep this address until it reaches {}",
+                silent.join(" or ")
+            ),
+            "give the new peer another port, or wait until `e2l peer status --all` shows every peer",
+        ));
+    }
+    Ok(())
+}
