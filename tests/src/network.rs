@@ -497,9 +497,15 @@ pub fn free_ports<const COUNT: usize>() -> [u16; COUNT] {
     static GIVEN: std::sync::Mutex<std::collections::BTreeSet<u16>> =
         std::sync::Mutex::new(std::collections::BTreeSet::new());
     let mut given = GIVEN.lock().expect("no search has failed");
+    // `scripts/suites.sh` runs two test processes at once. Each has its own ports.
+    let range = match std::env::var("E2L_LANE").as_deref() {
+        Ok("0") => 10_000..21_000,
+        Ok("1") => 21_000..32_000,
+        _ => 10_000..32_000,
+    };
     let listeners = [(); COUNT].map(|()| {
         let mut ports =
-            std::iter::repeat_with(|| fastrand::u16(10_000..32_000)).filter(|port| given.insert(*port));
+            std::iter::repeat_with(|| fastrand::u16(range.clone())).filter(|port| given.insert(*port));
         let bound = ports.find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok());
         bound.expect("a free port")
     });

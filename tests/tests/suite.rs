@@ -1,5 +1,5 @@
 //! All suites but one are one program: each would link the client and a peer for itself, which takes longer than many of them.
-//! `scripts/test.sh` runs them one after the other.
+//! `scripts/suites.sh` runs two of them at a time.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod adversary;
