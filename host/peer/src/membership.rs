@@ -209,8 +209,8 @@ pub async fn leave_when_removed(node: Arc<Node>, links: Arc<Links>) {
 
 /// Whether another voter may still need this peer's endorsement of its removal, or that block itself.
 ///
-/// Voters answer this peer until the removal is final for them. One that is unreachable may need it later, unless two others have the block: one
-/// of those may be a liar.
+/// Voters answer this peer until the removal is final for them. An unreachable voter may need the block later.
+/// This peer waits for that voter until two other voters have the block. A single holder could be a liar who withholds it.
 fn is_needed(node: &Node, links: &Links, removal: u64) -> bool {
     let mut holders = node.with_finality(|finality| finality.endorsed_by(removal));
     holders.retain(|actor| *actor != node.me.member().actor);

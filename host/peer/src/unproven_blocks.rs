@@ -116,8 +116,8 @@ impl UnprovenBlocks {
         2 * (voters.len() + usize::from(self.votes)) > config.voters().count()
     }
 
-    /// If this peer knows the proof of a change above its newest block, follows that block's ancestors down to the newest block.
-    /// A liar may have shown the proof to this peer alone, so the sender need not have a proof of any of them.
+    /// Collects the digests of the proposals up to the next proven change, by following their links backwards from that change.
+    /// The sender may have these blocks without proofs, because a liar can show a proof to this peer alone.
     async fn trace_proven_change(&mut self, node: &Node) -> Result<(), String> {
         let newest = node.newest().header.height;
         let Some(change) = proven_change_from(node, newest + 1) else {

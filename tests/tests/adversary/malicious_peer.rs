@@ -79,7 +79,7 @@ struct Lies {
     away: Mutex<Option<usize>>,
     /// Blocks that it shows to whoever asks for any.
     blocks: Mutex<Vec<GetBlockReply>>,
-    /// The proof of a change that it shows once, by the actor that is to get it.
+    /// Proofs of changes, by the actor that receives them. Each is shown once.
     changes: Mutex<BTreeMap<String, Bytes>>,
     /// Votes that it claims to have heard.
     votes: Mutex<Option<Vec<Bytes>>>,

@@ -27,7 +27,7 @@ pub(super) async fn run(session: &Session, peer: PeerPlace, life: &Lifetime) -> 
     Ok(())
 }
 
-/// A peer with an earlier peer's name would stop at the block that replaced that peer.
+/// Refuses a name that was used before. The new peer would mistake the earlier peer's replacement for its own, and stop.
 fn check_name(session: &Session, new: &Member) -> CliResult<()> {
     if session
         .anchor()

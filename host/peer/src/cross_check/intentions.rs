@@ -176,7 +176,7 @@ impl Intentions {
         self.answers.lock().insert(peer, has_answered);
     }
 
-    /// Waits for every peer's next answer as long as for the first one after a start.
+    /// Forgets which peers were silent. The next cross-check then waits for every peer, as it does after a start.
     pub fn forget_answers(&self) {
         self.answers.lock().clear();
     }
