@@ -64,6 +64,7 @@ pub(crate) async fn execute(
     mut entries: Vec<Committed>,
     mut upcoming: Vec<Committed>,
 ) -> Result<Applied, ChainError> {
+    let mut block_time_nano = i64::MIN;
     loop {
         // Nobody cross-checks with a peer that has lost its vote, so a leader could fork it. It takes further blocks only with their proofs.
         if !node.me.votes_under(&node.config()) {
@@ -71,7 +72,7 @@ pub(crate) async fn execute(
             upcoming.clear();
         }
         if entries.iter().any(|entry| entry.proposal.is_some()) {
-            wait_for_new_key(node).await;
+            wait_for_new_key(node, block_time_nano).await;
         }
         let contested = cross_check(node, links, &entries, &upcoming).await;
         let executed = chain.run(move |chain| chain.apply(entries));
@@ -80,7 +81,7 @@ pub(crate) async fn execute(
             // The rest is executed after the next start.
             Some(_) if node.stopping.has_begun() => return std::future::pending().await,
             Some(rest) if contested == Some(rest.first) => return Ok(Applied::Contested),
-            Some(rest) => entries = rest.entries,
+            Some(rest) => (entries, block_time_nano) = (rest.entries, rest.time_nano),
         }
         // What is still cleared is not what comes next.
         node.intentions.withdraw(node.newest().header.height);

@@ -5,6 +5,7 @@ use crate::admission::inspect;
 use crate::catch_up::ordered_at;
 use crate::evidence::check_ledger_batch;
 use crate::node::{Executed, HeadError, Node};
+use crate::rotation::needs_new_key;
 use e2l_consensus::{Committed, OrderedAt};
 use e2l_execution::{
     ChainTip, Execution, ExecutionError, Executor, VoidProposal, check_chain, check_proposal, is_preparing,
@@ -12,7 +13,8 @@ use e2l_execution::{
 use e2l_ledger::proof::MapProof;
 use e2l_ledger::{
     Acknowledgement, Block, Canonical, Certificate, Digest, Domain, Endorsement, Envelope, Header, InForce,
-    InspectedProposal, PackedProposal, PackedProposalError, SignedProposal, SignedVote, StateKey, Vote,
+    InspectedProposal, PackedProposal, PackedProposalError, ProposalHeader, SignedProposal, SignedVote,
+    StateKey, Vote,
 };
 use e2l_store::{ActorVote, BlockWrite, SignOnceError, Statement, StoreError, View};
 use std::cell::Cell;
@@ -84,10 +86,12 @@ pub(crate) fn check_calls(inspected: &InspectedProposal) -> Result<(), Void> {
     }
 }
 
-/// Committed entries that are not applied, because the first is a valid proposal that the other peers were not asked about.
+/// Committed entries that are not applied, because the first is a valid proposal that this peer may not execute now.
 pub struct Unchecked {
     /// Digest of that proposal.
     pub first: Digest,
+    /// Time of that proposal, in nanoseconds since the Unix epoch.
+    pub time_nano: i64,
     /// The entries.
     pub entries: Vec<Committed>,
 }
@@ -127,8 +131,7 @@ impl Chain {
         })
     }
 
-    /// Executes committed entries in order. Stops before the first valid proposal that the cross-check has not cleared, and before
-    /// any when the peer is stopping.
+    /// Executes committed entries in order. Stops before the first valid proposal that this peer may not execute now.
     ///
     /// # Errors
     /// The store or the engine failed; the peer must stop.
@@ -136,13 +139,13 @@ impl Chain {
         let (mut entries, mut saved, mut unchecked) = (entries.into_iter(), true, None);
         while let Some(entry) = entries.next() {
             let valid = self.valid_proposal(&entry)?;
-            let digest = valid.as_ref().map(|valid| valid.proposal.header.digest());
-            // A stopping peer has closed its port. The others then assume that it executes nothing more.
-            let may_execute =
-                |digest| self.node.intentions.is_cleared(digest) && !self.node.stopping.has_begun();
-            if let Some(first) = digest.as_ref().filter(|digest| !may_execute(digest)).copied() {
-                let entries = [entry].into_iter().chain(entries).collect();
-                unchecked = Some(Unchecked { first, entries });
+            let header = valid.as_ref().map(|valid| &valid.proposal.header);
+            if let Some(header) = header.filter(|header| !self.may_execute(header)) {
+                unchecked = Some(Unchecked {
+                    first: header.digest(),
+                    time_nano: header.time_nano,
+                    entries: [entry].into_iter().chain(entries).collect(),
+                });
                 break;
             }
             self.marker = entry.marker;
@@ -156,6 +159,15 @@ impl Chain {
             self.node.store.save_raft_applied(&self.marker)?;
         }
         Ok(unchecked)
+    }
+
+    /// Whether a proposal may become a block without a proof. The cross-check must have cleared it, and the other peers must still
+    /// cross-check with this one. They do not if it has closed its port, has lost its vote, or has no valid certificate.
+    fn may_execute(&self, header: &ProposalHeader) -> bool {
+        self.node.intentions.is_cleared(&header.digest())
+            && !self.node.stopping.has_begun()
+            && self.node.me.votes_under(&self.config)
+            && !needs_new_key(&self.node, header.time_nano)
     }
 
     /// The proposal of an entry, if the next block can come of it.

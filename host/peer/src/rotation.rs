@@ -29,8 +29,14 @@ pub async fn rotate(node: Arc<Node>, links: Arc<Links>, source: IdentitySource) 
     source.follow(take).await;
 }
 
+/// Whether this peer cannot endorse a block of this time (nanoseconds since the Unix epoch), or the others refuse its certificate now.
+pub fn needs_new_key(node: &Node, block_time_nano: i64) -> bool {
+    let needed_until = unix_now().max(block_time_nano.div_euclid(1_000_000_000));
+    node.me.signer().certificate().not_after() < needed_until || is_revoked(node)
+}
+
 /// Whether an executed block has ended the trust in this peer's certificate.
-fn needs_new_key(node: &Node) -> bool {
+fn is_revoked(node: &Node) -> bool {
     let (signer, height) = (node.me.signer(), node.newest().header.height);
     let trusts = |config: &InForce| signer.certificate().check_trusted(config).is_ok();
     !trusts(&node.config())
@@ -41,15 +47,15 @@ fn needs_new_key(node: &Node) -> bool {
             .any(|epoch| epoch.from <= height && trusts(&epoch.config))
 }
 
-/// Waits while this peer's key is revoked or its authority retired. Call it before executing a block without a proof. No honest peer
+/// Waits while this peer [needs a new key](needs_new_key). Call it before executing a block without a proof. No honest peer
 /// answers the cross-checks of such a key, and a block that it has endorsed would look forged at the next start.
-pub async fn wait_for_new_key(node: &Node) {
-    if !needs_new_key(node) {
+pub async fn wait_for_new_key(node: &Node, block_time_nano: i64) {
+    if !needs_new_key(node, block_time_nano) {
         return;
     }
-    let alarm = "this peer's certificate is not trusted any more: blocks wait until you renew it with `e2l cert renew`";
+    let alarm = "this peer's certificate is not trusted any more, or ends before the next block: blocks wait until you renew it with `e2l cert renew`";
     node.alarms.tell(REVOKED, alarm.to_owned());
-    while needs_new_key(node) {
+    while needs_new_key(node, block_time_nano) {
         tokio::time::sleep(KEY_PAUSE).await;
     }
     node.alarms.end(REVOKED);

@@ -13,7 +13,7 @@ use crate::chain_thread::ChainThread;
 use crate::cross_check::ask_all;
 use crate::links::{Link, Links};
 use crate::node::Node;
-use crate::unfinal::{SURPLUS, check_pile};
+use crate::unfinal::check_pile;
 use bytes::Bytes;
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::{Committed, OrderedAt, Participation, RaftNode};
@@ -123,12 +123,6 @@ impl UnprovenBlocks {
         let Some(change) = proven_change_from(node, newest + 1) else {
             return Ok(());
         };
-        if change.height - newest > node.config().limits.max_unfinal_blocks.saturating_add(SURPLUS) {
-            return Err(format!(
-                "it is far below the final block {}, so it needs a proof",
-                change.height
-            ));
-        }
         let mut digest = change.proposal;
         for height in (newest + 1..=change.height).rev() {
             let blocks = self.link.fetch_unproven(height, 1).await;

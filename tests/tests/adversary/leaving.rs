@@ -27,6 +27,9 @@ pub fn has_change(stage: &Stage, peer: usize) -> bool {
         .contains("configuration changes")
 }
 
+/// Height at which the requests and proposals of these tests expire.
+const EXPIRY: u64 = 500;
+
 /// An administrator's request to the governance, and its certificate.
 fn request(stage: &Stage, actor: &str, function: &str, argument: Vec<u8>) -> (Envelope, Vec<u8>) {
     let admin = stage.members.identity(actor, Role::Admin, "admin").unwrap();
@@ -35,7 +38,8 @@ fn request(stage: &Stage, actor: &str, function: &str, argument: Vec<u8>) -> (En
         function: function.to_owned(),
         argument,
     };
-    let request = SignedRequest::sign(stage.members.digest(), [7; 16], 100, call, &*admin);
+    let nonce = i128::from(super::malicious_peer::now_nano()).to_le_bytes();
+    let request = SignedRequest::sign(stage.members.digest(), nonce, EXPIRY, call, &*admin);
     (Envelope::Request(request), admin.certificate().der().to_vec())
 }
 
@@ -46,10 +50,25 @@ pub async fn decide(stage: &Stage, change: Change, approvers: &[&str]) -> Story 
 
 /// Like [`decide`], but for any proposer and for several changes.
 pub async fn decide_as(stage: &Stage, proposer: &str, changes: Vec<Change>, approvers: &[&str]) -> Story {
+    let mut story = stage.liar.beginning.clone();
+    for payload in deciding_blocks(stage, &mut story, proposer, changes, approvers) {
+        stage.liar.raft.propose(payload).await.unwrap();
+    }
+    story
+}
+
+/// Continues a story with the blocks that propose and approve changes. Sends nothing.
+pub fn deciding_blocks(
+    stage: &Stage,
+    story: &mut Story,
+    proposer: &str,
+    changes: Vec<Change>,
+    approvers: &[&str],
+) -> Vec<bytes::Bytes> {
     let proposed = |change| ProposedChange::of(stage.members.config(), change);
     let proposal = GovernanceProposal {
         changes: changes.into_iter().map(proposed).collect(),
-        expires_at: 100,
+        expires_at: EXPIRY,
         note: String::new(),
     };
     let decision = Decision {
@@ -62,12 +81,8 @@ pub async fn decide_as(stage: &Stage, proposer: &str, changes: Vec<Change>, appr
     let mut requests = vec![request(stage, proposer, function::PROPOSE, proposing.encode())];
     let approval = |actor: &&str| request(stage, actor, function::APPROVE, decision.encode());
     requests.extend(approvers.iter().map(approval));
-    let mut story = stage.liar.beginning.clone();
-    for request in requests {
-        let payload = stage.liar.continue_story(&mut story, request);
-        stage.liar.raft.propose(payload).await.unwrap();
-    }
-    story
+    let block = |request| stage.liar.continue_story(story, request);
+    requests.into_iter().map(block).collect()
 }
 
 /// The leader has the leaving peer execute a change that these actors approve, and goes. That peer is then restarted. Returns the height of

@@ -1,14 +1,16 @@
 //! A block ends a peer's place or key, and cannot become final without that peer. The others talk to it until then, and no longer.
 
-use super::leaving::{LEAVING, STAYING, decide, decide_as, has_change, loss_of_vote};
-use super::malicious_peer::{ACTOR, Story};
+use super::leaving::{LEAVING, STAYING, decide, decide_as, deciding_blocks, has_change, loss_of_vote};
+use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::stage::{HONEST, Stage};
 use super::unprovable::{endorsement_of, tell};
 use e2l_client::wire::{AnnounceRequest, ForwardRequest, StandingRequest};
 use e2l_identity::{Identity, Validity};
 use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{Evidence, Signed};
-use e2l_ledger::{Acknowledgement, Canonical, Digest, PeerPlace, Role, SignedVote, Signer, Vote};
+use e2l_ledger::{
+    Acknowledgement, Canonical, Digest, PackedProposal, PeerPlace, Role, SignedVote, Signer, Vote,
+};
 use e2l_tests::{PATIENCE, announce, said, wait_until};
 use std::time::Duration;
 
@@ -308,4 +310,74 @@ async fn e2l_gives_no_successor_an_address_that_the_old_peer_would_keep() {
     );
     assert!(said(&output).contains("another port"), "{}", said(&output));
     assert_eq!(stage.status(LEAVING).await.applied_height, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_loses_its_vote_while_it_waits_for_a_key_executes_no_block_without_a_proof() {
+    let (mut stage, mut story) = revoked_and_alone().await;
+    let (entry, revoked) = (story.entry, story.height);
+    let blocks = deciding_blocks(&stage, &mut story, ACTOR, vec![loss_of_vote()], &HONEST);
+    let (change, batch) = (story.height, stage.batch(0));
+    let fork = stage.liar.continue_story(&mut story, batch);
+    let entries = blocks.iter().cloned().chain([fork]).map(Some).collect();
+    stage
+        .liar
+        .append_after(entry, HONEST[LEAVING], entries, true)
+        .await;
+    for (height, block) in (revoked + 1..).zip(blocks) {
+        stage.liar.raft.propose(block).await.unwrap();
+        becomes_final(&stage, height).await;
+        stage
+            .liar
+            .show_blocks(vec![stage.liar.fetch_block(HONEST[STAYING], height).await]);
+        stage
+            .until_one(LEAVING, "it has fetched the block", |status| {
+                status.applied_height == height
+            })
+            .await;
+    }
+    stage.renew_peer(
+        HONEST[LEAVING],
+        Validity::days(time::OffsetDateTime::now_utc(), 1),
+    );
+    stage
+        .until_one(LEAVING, "it has the new key", |status| !waits_for_key(status))
+        .await;
+    // Time to execute what Raft has committed.
+    tokio::time::sleep(Duration::from_secs(4)).await;
+    assert_eq!(stage.status(LEAVING).await.applied_height, change);
+}
+
+fn waits_for_key(status: &e2l_client::wire::StatusReply) -> bool {
+    status.alarms.concat().contains("blocks wait")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_executes_a_block_that_is_dated_after_its_certificate_when_it_has_a_new_one() {
+    let (mut stage, actor) = (Stage::set("majority").await, HONEST[LEAVING]);
+    let days = |days| Validity::days(time::OffsetDateTime::now_utc(), days);
+    // With `--accept-time` the test need not hit the last seconds of the certificate.
+    let late = now_nano() + 2 * 86_400 * 1_000_000_000;
+    stage.network.stop_peer(actor);
+    stage.renew_peer(actor, days(1));
+    let accepting = ["--accept-time", &e2l_reader::rfc3339(late)];
+    stage.network.try_start_peer(actor, &accepting).unwrap();
+    stage.liar.others_vote().await;
+    stage.liar.sign_no_votes();
+    let batch = stage.batch(0);
+    let block = PackedProposal::pack(&stage.liar.sign(&stage.liar.beginning, late, batch));
+    stage
+        .liar
+        .append(actor, vec![Some(block.encode().into())], true)
+        .await;
+    stage
+        .until_one(LEAVING, "it executes the block or waits", |status| {
+            status.applied_height > 0 || waits_for_key(status)
+        })
+        .await;
+    stage.renew_peer(actor, days(3));
+    endorsement_of(&stage, actor, 1);
+    stage.network.stop_peer(actor);
+    stage.network.start_peer(actor);
+    assert!(!stage.network.peer_log(actor).contains("neither endorsed"));
 }

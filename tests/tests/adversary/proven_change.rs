@@ -1,8 +1,8 @@
 //! A leader shows one peer the proof of a change, and gives only the other peer the blocks.
 
-use super::leaving::{LEAVING, STAYING, decide, loss_of_vote};
-use super::malicious_peer::now_nano;
-use super::stage::{HONEST, Stage};
+use super::leaving::{LEAVING, STAYING, decide, deciding_blocks, loss_of_vote};
+use super::malicious_peer::{ACTOR, now_nano};
+use super::stage::{FULL_PILE, HONEST, Stage};
 use super::stuck::{both_reach, unproven};
 use super::unprovable::endorsement_of;
 use e2l_client::wire::{FetchBlocksRequest, GetBlockReply};
@@ -20,7 +20,7 @@ async fn proof_of_change(stage: &Stage, height: u64) -> ConfigChange {
     };
     let fetched = stage.liar.stub(HONEST[STAYING]).fetch_blocks(request).await;
     let reply = fetched.unwrap().into_inner().message().await.unwrap().unwrap();
-    let reader = stage.members.reader(HONEST[STAYING]).unwrap();
+    let reader = &stage.readers[STAYING];
     let (config, _) = reader.newest_state_value(&StateKey::config()).await.unwrap();
     // Signatures are deterministic, so this key gives the vote that the liar has heard.
     let honest = stage
@@ -48,7 +48,13 @@ async fn proof_without_blocks() -> (Stage, u64) {
     stage.liar.sign_no_votes();
     stage.liar.be_silent_to(HONEST[LEAVING]);
     let height = decide(&stage, loss_of_vote(), &HONEST).await.height;
-    let change = proof_of_change(&stage, height).await;
+    show_proof(&stage, height).await;
+    (stage, height)
+}
+
+/// Shows the leaving peer the proof of the change at this height, and ends the liar's lead.
+async fn show_proof(stage: &Stage, height: u64) {
+    let change = proof_of_change(stage, height).await;
     // A header with an unknown configuration makes a peer ask for changes.
     let mut bait = change.finality.clone();
     bait.header.height += 1;
@@ -66,7 +72,6 @@ async fn proof_without_blocks() -> (Stage, u64) {
     tokio::time::sleep(std::time::Duration::from_secs(3)).await;
     stage.liar.raft.shutdown().await;
     assert_eq!(stage.status(LEAVING).await.applied_height, 0);
-    (stage, height)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -94,4 +99,27 @@ async fn a_peer_takes_no_block_that_contradicts_a_proven_change() {
         })
         .await;
     assert_eq!(stage.status(LEAVING).await.applied_height, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_takes_more_than_a_full_pile_of_blocks_that_lead_to_a_proven_change() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    stage.liar.be_silent_to(HONEST[LEAVING]);
+    stage.cut(true);
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, FULL_PILE - 1).await;
+    endorsement_of(&stage, HONEST[STAYING], story.height);
+    // Blocks that arrive together are all judged before the pile is full.
+    let entry = story.entry;
+    let blocks = deciding_blocks(&stage, &mut story, ACTOR, vec![loss_of_vote()], &HONEST);
+    let blocks = blocks.into_iter().map(Some).collect();
+    stage
+        .liar
+        .append_after(entry, HONEST[STAYING], blocks, true)
+        .await;
+    show_proof(&stage, story.height).await;
+    stage.liar.stop().await;
+    stage.cut(false);
+    both_reach(&stage, story.height).await;
 }

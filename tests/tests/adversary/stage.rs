@@ -27,7 +27,8 @@ pub struct Stage {
     pub liar: MaliciousPeer,
     pub collectors: [TestCollector; 2],
     between: Vec<Relay>,
-    readers: Vec<LedgerClient>,
+    /// They reach the honest peers also while those are cut apart.
+    pub readers: Vec<LedgerClient>,
 }
 
 /// Where the two honest peers stand.
