@@ -354,6 +354,15 @@ impl Network {
         })
     }
 
+    /// Waits until a height is final at every running peer. A write is answered before that.
+    pub fn wait_until_final(&self, height: u64) {
+        for actor in self.peers.keys() {
+            wait_until("the height is final everywhere", crate::PATIENCE, || {
+                self.view(actor).filter(|view| view.final_height >= height)
+            });
+        }
+    }
+
     /// Waits until every running peer has this many transactions, all final, and the same state.
     pub fn wait_for_agreement(&self, transactions: u64) -> PeerView {
         wait_until("the peers agree", Duration::from_secs(60), || {

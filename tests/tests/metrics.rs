@@ -5,7 +5,6 @@ use e2l_tests::{
     CollectorProcess, Members, Network, PATIENCE, PrivateEngine, event, free_ports, http_get, metric,
     wait_until,
 };
-use std::net::TcpListener;
 
 #[test]
 fn metrics_show_progress_and_damage_on_loopback_only() {
@@ -34,11 +33,7 @@ fn metrics_show_progress_and_damage_on_loopback_only() {
     records[0].value[20] ^= 1;
     intruder.put(&records[0]).unwrap();
     drop(intruder);
-    let port = TcpListener::bind("127.0.0.1:0")
-        .unwrap()
-        .local_addr()
-        .unwrap()
-        .port();
+    let [port] = free_ports();
     let address = format!("127.0.0.1:{port}");
     configure(&address);
     network.start_peer("user");

@@ -170,7 +170,8 @@ async fn finish(network: &Network, members: &Members, collector: CollectorProces
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_certificate_of_an_actor_and_of_the_leader_is_replaced_under_load_and_the_old_ones_revoked() {
-    let network = Network::start(1);
+    // A pause of a busy machine must not cause an election.
+    let network = Network::start_with(1, "[raft]\nelection_max_ms = 3000");
     let members = Members::of(&network).unwrap();
     let leader = network.wait_for_leader();
     let others = Network::actors().into_iter().rev();

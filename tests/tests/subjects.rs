@@ -29,11 +29,13 @@ impl Scene {
     fn provider_records(&mut self, events: Vec<Event>) {
         let done = self.runtime.block_on(self.provider.submit(events)).unwrap();
         assert!(done.codes.iter().all(|code| *code == 0), "{:?}", done.codes);
+        self.network.wait_until_final(done.height);
     }
 
     fn user_records(&mut self, events: Vec<Event>) {
         let done = self.runtime.block_on(self.user.submit(events)).unwrap();
         assert!(done.codes.iter().all(|code| *code == 0), "{:?}", done.codes);
+        self.network.wait_until_final(done.height);
     }
 
     /// What the developer, who has recorded nothing, is shown.

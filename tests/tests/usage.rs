@@ -93,6 +93,7 @@ impl Scene {
                 .block_on(self.provider.submit(batch.to_vec()))
                 .unwrap();
             assert!(done.codes.iter().all(|code| *code == 0), "{:?}", done.codes);
+            self.network.wait_until_final(done.height);
         }
     }
 

@@ -100,8 +100,10 @@ async fn linked_peers_make_nothing_conflicting_final_under_all() {
 async fn both_stop_after_healing(stage: &Stage) -> Duration {
     stage.cut(false);
     let healed = Instant::now();
+    // scripts/suites.sh runs another suite beside this one. The time then says nothing about the peers.
+    let within = std::env::var_os("E2L_LANE").map_or(BAR + SLACK, |_| 10 * BAR);
     stage
-        .until("both have stopped", BAR + SLACK, |all| all.iter().all(disputes))
+        .until("both have stopped", within, |all| all.iter().all(disputes))
         .await;
     healed.elapsed()
 }

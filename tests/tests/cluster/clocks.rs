@@ -38,26 +38,33 @@ async fn a_leader_whose_clock_is_ahead_signs_no_proposal() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_majority_whose_clocks_were_a_day_ahead_goes_on_when_they_are_right_again() {
-    let (network, clocks) = with_clocks();
+    let (mut network, clocks) = with_clocks();
     let leader = network.wait_for_leader();
     let members = Members::of(&network).unwrap();
     let mut collector = members.collector(1, &leader).unwrap();
     collector.submit(vec![event("before", "start")]).await.unwrap();
 
     // The third does not believe the two.
-    let right = clocks.keys().copied().find(|actor| *actor != leader);
+    let right = clocks.keys().copied().find(|actor| *actor != leader).unwrap();
     let set = |seconds| {
-        let wrong = clocks.iter().filter(|(actor, _)| Some(**actor) != right);
+        let wrong = clocks.iter().filter(|(actor, _)| **actor != right);
         wrong.for_each(|(_, clock)| clock.set(seconds));
     };
     set(24 * HOUR);
     collector.submit(vec![event("tomorrow", "start")]).await.unwrap();
+    // The leader resigns if it has not yet heard of the other wrong clock. The third peer may then have been elected.
+    if network.wait_for_leader() == right {
+        network.kill_peer(right);
+        collector.submit(vec![event("without", "start")]).await.unwrap();
+        network.start_peer_with_clock(right, &clocks[right]);
+    }
+    collector.submit(vec![event("still", "start")]).await.unwrap();
     let ahead = members.reader(&leader).unwrap().status().await.unwrap();
     assert!(ahead.time_nano > now_nano() + 23 * HOUR * 1_000_000_000);
 
     set(0);
     let after = collector.submit(vec![event("after", "start")]).await.unwrap();
-    // Nor is it left behind.
+    // The third peer is not left behind.
     members.settled(&Network::actors(), after.height).await.unwrap();
     let now = members.reader(&leader).unwrap().status().await.unwrap();
     assert_eq!(now.time_nano, ahead.time_nano, "time waits for the clocks");

@@ -103,7 +103,7 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
     let last = alone(&network, "user", &["chaincode", "approve", &id]);
     assert_eq!(printed(&last), id);
     assert!(!said(&last).contains("waits for"), "{}", said(&last));
-    let shown = network.json("developer", &["proposal", "show", &id]);
+    let shown = network.json("user", &["proposal", "show", &id]);
     assert!(
         shown["status"]
             .as_str()

@@ -111,7 +111,7 @@ async fn blocks_wait_as_long_as_block_timeout_says() {
     let created = ["proposal", "create", "limits", &limits[0], &limits[1]];
     let id = network.run("provider", &created);
     approve(&network, &["developer", "user"], &id);
-    let shown = network.json("developer", &["proposal", "show", &id]);
+    let shown = network.json("user", &["proposal", "show", &id]);
     let from = shown["outcome"]["from_height"].as_u64().unwrap();
     members.settled(&Network::actors(), from - 1).await.unwrap();
 

@@ -61,7 +61,7 @@ pub fn set_finality(network: &Network, policy: &str) -> u64 {
     let created = ["proposal", "create", "policies", "--finality", policy];
     let id = network.run("provider", &created);
     approve(network, &["developer", "user"], &id);
-    let shown = network.json("developer", &["proposal", "show", &id]);
+    let shown = network.json("user", &["proposal", "show", &id]);
     assert_eq!(shown["outcome"]["status"], "active", "{shown}");
     shown["outcome"]["from_height"].as_u64().unwrap()
 }

@@ -1,13 +1,15 @@
 //! Certificates that are revoked.
 
-use super::steps::{EVENTS, approve, start_collector, text};
+use super::steps::{approve, text};
 use e2l_tests::{Network, PATIENCE, said, wait_until};
 use std::path::PathBuf;
 
 #[test]
 fn a_revoked_collector_is_cut_off_and_the_other_goes_on() {
     let network = Network::start(2);
-    let mut revoked = start_collector(&network);
+    // It must still be sending when the revocation comes into force.
+    network.configure_synthetic(1, 1000.0, 1_000_000);
+    let mut revoked = network.collector(1, &["--source", "synthetic"]);
     network.configure_synthetic(2, 200.0, 2000);
     let mut other = network.collector(2, &["--source", "synthetic"]);
     wait_until("the collector has submitted", PATIENCE, || {
@@ -30,10 +32,14 @@ fn a_revoked_collector_is_cut_off_and_the_other_goes_on() {
     assert!(done.success(), "{}", network.collector_log(2));
     let _ = revoked.kill();
     let _ = revoked.wait();
-    let events = network.events("user");
+    let events = network.events("provider");
     let of = |name: &str| events.iter().filter(|event| event["sender"] == name).count();
     assert_eq!(of("collector-2"), 2000, "the other collector lost nothing");
-    assert!(of("collector-1") < EVENTS as usize);
+    let shown = network.json("user", &["proposal", "show", &id]);
+    let from = shown["outcome"]["from_height"].as_u64().unwrap();
+    for event in events.iter().filter(|event| event["sender"] == "collector-1") {
+        assert!(event["height"].as_u64().unwrap() < from, "{event}");
+    }
     // What it signed before stays proven.
     let first = events
         .iter()
