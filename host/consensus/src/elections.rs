@@ -31,6 +31,8 @@ use tokio::time::Instant;
 const ELECTION: u32 = 3;
 /// How long a node does not stand after it has rewound its log: time for a few elections.
 const HOLD_BACK: Duration = Duration::from_secs(3);
+/// How many election timeouts longer a node waits after it has stepped aside.
+const STEP_ASIDE_TIMEOUTS: u32 = 4;
 
 /// How long a leader waits for a majority to follow it. Then it asks for another election.
 const UNFOLLOWED: Duration = Duration::from_secs(5);
@@ -49,6 +51,8 @@ pub(crate) struct Elections {
     patience: Mutex<Patience>,
     /// This node does not stand before that time.
     held_back: Mutex<Instant>,
+    /// Longest time from a leader's last message to an election.
+    election_timeout: Duration,
     /// Whether enough of the others call this node.
     reached: AtomicBool,
     leaderless: watch::Sender<bool>,
@@ -62,6 +66,7 @@ impl Elections {
         Self {
             patience: Mutex::new(Patience::new(Instant::now(), lease, pause)),
             held_back: Mutex::new(Instant::now()),
+            election_timeout: lease + pause.1,
             reached: AtomicBool::new(true),
             leaderless: watch::Sender::new(false),
             begun: Notify::new(),
@@ -85,7 +90,17 @@ impl Elections {
 
     /// This node has given up a part of its log. It lets the nodes that have more stand first.
     pub fn hold_back(&self) {
-        *self.held_back.lock() = Instant::now() + HOLD_BACK;
+        self.hold_back_for(HOLD_BACK);
+    }
+
+    /// This node cannot do a leader's work. It gives the others time to miss their leader, and then to hold a few elections.
+    pub fn step_aside(&self) {
+        self.hold_back_for(self.election_timeout * STEP_ASIDE_TIMEOUTS + HOLD_BACK);
+    }
+
+    fn hold_back_for(&self, time: Duration) {
+        let mut until = self.held_back.lock();
+        *until = (*until).max(Instant::now() + time);
     }
 
     /// This node votes from now on.

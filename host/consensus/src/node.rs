@@ -176,6 +176,13 @@ impl RaftNode {
         }
     }
 
+    /// Gives up the lead, and stands in no election for some seconds. Use it when this node could not propose in the next term either.
+    /// A former leader's timer usually ends first, so it would win again and again.
+    pub async fn step_aside(&self) {
+        self.give_up_lead().await;
+        self.lasting.elections.step_aside();
+    }
+
     /// Ends this node's lead, if it leads: in the next term it votes for nobody, and the others elect a leader when they
     /// hear it no more. It may be this one again. Returns when that is so, or cannot be for now.
     pub async fn give_up_lead(&self) {

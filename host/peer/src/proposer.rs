@@ -160,7 +160,7 @@ async fn lead(
                 Err(TimeError::ClocksUnknown) => Cut::Soon,
                 Err(TimeError::Ahead(why)) => {
                     tracing::warn!(term, why, "this peer cannot date a block: it gives up the lead");
-                    return raft.give_up_lead().await;
+                    return raft.step_aside().await;
                 }
             }
         };
@@ -170,8 +170,7 @@ async fn lead(
                     term,
                     "too much of what this peer has proposed was refused: it gives up the lead"
                 );
-                raft.give_up_lead().await;
-                return;
+                return raft.step_aside().await;
             }
             let inspected = build(node, next, &head, envelopes, &mut brought);
             head = Head::of(&inspected.proposal.header, may_decide(node, &inspected));

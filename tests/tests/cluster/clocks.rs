@@ -69,3 +69,19 @@ async fn a_majority_whose_clocks_were_a_day_ahead_goes_on_when_they_are_right_ag
     let now = members.reader(&leader).unwrap().status().await.unwrap();
     assert_eq!(now.time_nano, ahead.time_nano, "time waits for the clocks");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_peer_whose_clock_is_ahead_lets_slower_peers_win_the_election() {
+    let (mut network, clock) = (Network::laid_out(&free_addresses(), 1, &[]), HostClock::new());
+    clock.set(HOUR);
+    network.start_peer_with_clock("developer", &clock);
+    for actor in ["provider", "user"] {
+        network.configure_peer(actor, |settings| {
+            format!("{settings}\n[raft]\nelection_min_ms = 1500\nelection_max_ms = 2000\n")
+        });
+        network.start_peer(actor);
+    }
+    let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
+    let submitted = tokio::time::timeout(PATIENCE, collector.submit(vec![event("web", "start")]));
+    submitted.await.expect("another peer is elected").unwrap();
+}
