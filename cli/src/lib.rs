@@ -31,6 +31,7 @@ mod limits;
 pub mod network_dir;
 pub mod output;
 mod peer_address;
+mod peer_name;
 pub mod ports;
 mod profile;
 mod progress;

@@ -190,3 +190,33 @@ fn a_contract_whose_component_nobody_shows_is_not_approved() {
     let why = refused(&network, "provider", &["proposal", "approve", &id]);
     assert!(why.contains("cannot be checked"), "{why}");
 }
+
+#[test]
+fn a_removed_actor_returns_only_with_a_new_peer_name() {
+    let network = Network::start(1);
+    let removal = network.run("provider", &["peer", "remove", "developer"]);
+    network.run("user", &["proposal", "approve", &removal]);
+    let file = network.root().join("actor.json");
+    let name_peer = |name: &str| {
+        let actor = NewActor {
+            name: "developer".to_owned(),
+            authorities: vec![read_certificate(&authority_file(&network, "developer")).unwrap()],
+            peer: Some(e2l_ledger::PeerPlace {
+                name: name.to_owned(),
+                address: "127.0.0.1:1".to_owned(),
+            }),
+            votes: true,
+        };
+        std::fs::write(&file, serde_json::to_vec(&actor).unwrap()).unwrap();
+    };
+    let join = ["peer", "join", text(&file)];
+    name_peer("peer");
+    let why = said(&network.e2l("user", &join));
+    assert!(why.contains("has or had a peer named"), "{why}");
+    name_peer("peer-2");
+    let id = network.run("user", &join);
+    // The second approval finds the name in use, by this very proposal.
+    for _ in 0..2 {
+        network.run("provider", &["proposal", "approve", &id]);
+    }
+}

@@ -3,6 +3,7 @@
 use super::own_actor;
 use crate::commands::proposal::{Lifetime, propose};
 use crate::error::{CliError, CliResult};
+use crate::peer_name::check_peer_name;
 use crate::session::Session;
 use e2l_client::LedgerClient;
 use e2l_ledger::governance::Change;
@@ -15,7 +16,7 @@ use futures::future::join_all;
 /// The new peer could not start under that name or at that address, or the proposal fails.
 pub(super) async fn run(session: &Session, peer: PeerPlace, life: &Lifetime) -> CliResult<()> {
     let (actor, client) = (own_actor(session), session.current_client().await?);
-    check_name(session, &Member::peer(&actor, &peer.name))?;
+    check_peer_name(session, &Member::peer(&actor, &peer.name))?;
     if client
         .peers()
         .any(|old| old.actor == actor && old.address == peer.address)
@@ -24,22 +25,6 @@ pub(super) async fn run(session: &Session, peer: PeerPlace, life: &Lifetime) -> 
     }
     propose(session, Change::ReplacePeer { actor, peer }, Vec::new(), life).await?;
     session.note("next: start the new peer, and let the old one end by itself. See \"Replacing a peer\" in docs/operations/governance.md");
-    Ok(())
-}
-
-/// Refuses a name that was used before. The new peer would mistake the earlier peer's replacement for its own, and stop.
-fn check_name(session: &Session, new: &Member) -> CliResult<()> {
-    if session
-        .anchor()
-        .epochs()
-        .iter()
-        .any(|epoch| epoch.config.peer_of(new).is_some())
-    {
-        return Err(CliError::usage(
-            format!("{} already has or had a peer named `{}`", new.actor, new.name),
-            "a new peer needs a new name: e2l cert issue --role peer --name NAME",
-        ));
-    }
     Ok(())
 }
 

@@ -3,9 +3,10 @@
 //! The owner of an actor's authority can sign as that actor. A malicious proposer could therefore add its own authority to another actor.
 
 use crate::error::{CliError, CliResult};
+use crate::peer_name::check_peer_name;
 use crate::session::Session;
 use e2l_ledger::governance::Change;
-use e2l_ledger::{Digest, Domain, InForce};
+use e2l_ledger::{Digest, Domain, InForce, Member};
 use std::path::Path;
 
 /// DER bytes of a certificate file.
@@ -58,14 +59,21 @@ pub(super) fn note_changes(session: &Session, actor: &str, authorities: &[Vec<u8
 }
 
 /// Checks that a new actor gets only one authority. A second one could be the proposer's, and the new actor would not notice.
-/// A former actor may return with several authorities.
+/// A former actor may return with several authorities, but its peer needs a new name.
 ///
 /// # Errors
-/// A new actor gets more authorities, or no peer answers.
+/// A new actor gets more authorities, the peer's name was used before, or no peer answers.
 pub(super) async fn check_newcomer(session: &Session, change: &Change) -> CliResult<()> {
     let Change::AddActor(newcomer) = change else {
         return Ok(());
     };
+    // An approval may be repeated after the actor has joined.
+    if let Some(peer) = &newcomer.peer
+        && session.current_config().await?.actor(&newcomer.name).is_none()
+    {
+        check_peer_name(session, &Member::peer(&newcomer.name, &peer.name))
+            .map_err(|error| error.and_next("Then put that name into actor.json"))?;
+    }
     if newcomer.authorities.len() <= 1 || returns(session, &newcomer.name).await? {
         return Ok(());
     }

@@ -1,0 +1,25 @@
+//! The name of a new peer.
+
+use crate::error::{CliError, CliResult};
+use crate::session::Session;
+use e2l_ledger::Member;
+
+/// Refuses a name that was used before. The new peer would take the earlier peer's Raft id, and then stop or never vote.
+/// The session must have learned the current configuration.
+///
+/// # Errors
+/// The actor has or had a peer of this name.
+pub(crate) fn check_peer_name(session: &Session, new: &Member) -> CliResult<()> {
+    if session
+        .anchor()
+        .epochs()
+        .iter()
+        .any(|epoch| epoch.config.peer_of(new).is_some())
+    {
+        return Err(CliError::usage(
+            format!("{} already has or had a peer named `{}`", new.actor, new.name),
+            "a new peer needs a new name: e2l cert issue --role peer --name NAME",
+        ));
+    }
+    Ok(())
+}
