@@ -428,3 +428,41 @@ async fn a_collector_gets_its_identity_and_each_successor_from_a_spiffe_agent() 
     load.stop().await.unwrap();
     finish(&network, &members, collector).await;
 }
+
+#[test]
+fn a_peer_takes_a_new_certificate_while_it_restores_its_ledger() {
+    let mut network = Network::start(1);
+    let home = network.root().join("actors/user/peer");
+    let certificate = home.join("peer.pem").display().to_string();
+    network.decide(&["proposal", "create", "labels", "team"]);
+    network.stop_peer("user");
+    network.set_ledger_aside("user");
+    let authority = e2l_identity::Authority::load("user", &home.with_file_name("ca")).unwrap();
+    let expired = e2l_identity::Validity::days(time::OffsetDateTime::now_utc() - time::Duration::days(2), 1);
+    let name = Members::of(&network).unwrap().config().network.clone();
+    let issued = authority.issue(&name, &e2l_ledger::Member::peer("user", "peer"), expired, &[]);
+    for file in ["peer.pem", "peer.key"] {
+        std::fs::remove_file(home.join(file)).unwrap();
+    }
+    issued.unwrap().write(&home, "peer").unwrap();
+
+    // `start_peer` would wait until the peer serves. If the test fails, the closed pipe ends the peer.
+    let mut peer = std::process::Command::new(e2l_tests::binary("e2l-peer"))
+        .arg("--exit-with-parent")
+        .current_dir(&home)
+        .stdin(std::process::Stdio::piped())
+        .stdout(std::process::Stdio::null())
+        .stderr(std::fs::File::create(home.join("log")).unwrap())
+        .spawn()
+        .unwrap();
+    let logs = |words| {
+        wait_until(words, PATIENCE, || {
+            network.peer_log("user").contains(words).then_some(())
+        })
+    };
+    logs("is restored from the other peers");
+    network.run("user", &["cert", "renew", &certificate, "--days", "30"]);
+    logs("listening");
+    peer.kill().unwrap();
+    peer.wait().unwrap();
+}

@@ -132,6 +132,8 @@ impl Peer {
         let links = Links::new(&node, &tls, &options.moved);
         let introduction = introduction_config(&identity, identity.network())?;
         node.run(get_introduced(node.clone(), links.clone(), introduction));
+        // A restore or a join can outlast the certificate.
+        node.run(rotate(node.clone(), links.clone(), source));
         // What is restored is endorsed again.
         if let Some(raft_id) = node.seat() {
             node.me.take_part_as(raft_id);
@@ -205,7 +207,6 @@ impl Peer {
             chain.clone(),
         ));
         node.run(mend_log(node.clone(), raft.clone(), links.clone(), chain.clone()));
-        node.run(rotate(node.clone(), links.clone(), source));
         node.run(tell_engines(node.clone(), options.releases.clone()));
         let role = serve_in_role(node.clone(), raft.clone(), links, chain, log.rejoining);
         Ok(Self {
