@@ -1,6 +1,6 @@
 //! Certificates that are revoked.
 
-use super::steps::{approve, text};
+use super::steps::{approve, start_collector_of, text};
 use e2l_tests::{Network, PATIENCE, said, wait_until};
 use std::path::PathBuf;
 
@@ -8,8 +8,7 @@ use std::path::PathBuf;
 fn a_revoked_collector_is_cut_off_and_the_other_goes_on() {
     let network = Network::start(2);
     // It must still be sending when the revocation comes into force.
-    network.configure_synthetic(1, 1000.0, 1_000_000);
-    let mut revoked = network.collector(1, &["--source", "synthetic"]);
+    let mut revoked = start_collector_of(&network, 1_000_000);
     network.configure_synthetic(2, 200.0, 2000);
     let mut other = network.collector(2, &["--source", "synthetic"]);
     wait_until("the collector has submitted", PATIENCE, || {
