@@ -5,7 +5,7 @@ use crate::block_time::{TimeError, check_time, slowest_clock_nano};
 use crate::catch_up::{catch_up, ordered_at};
 use crate::chain::{ChainError, check_calls, leader_certificate};
 use crate::chain_thread::ChainThread;
-use crate::cross_check::cross_check;
+use crate::cross_check::{cross_check, wait_for_trust};
 use crate::election::{is_of_peer, supporters};
 use crate::evidence::check_proposals;
 use crate::finality::Finality;
@@ -60,7 +60,7 @@ fn comes_next(header: &ProposalHeader, newest: u64) -> bool {
 /// # Errors
 /// The store or the engine failed.
 pub(crate) async fn execute(
-    (node, links, chain): (&Node, &Links, &ChainThread),
+    (node, links, chain): (&Arc<Node>, &Links, &ChainThread),
     mut entries: Vec<Committed>,
     mut upcoming: Vec<Committed>,
 ) -> Result<Applied, ChainError> {
@@ -73,6 +73,7 @@ pub(crate) async fn execute(
         }
         if entries.iter().any(|entry| entry.proposal.is_some()) {
             wait_for_new_key(node, block_time_nano).await;
+            wait_for_trust(node, links, chain).await?;
         }
         let contested = cross_check(node, links, &entries, &upcoming).await;
         let executed = chain.run(move |chain| chain.apply(entries));

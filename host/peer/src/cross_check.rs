@@ -8,11 +8,13 @@ mod answer;
 mod ask;
 mod intentions;
 mod rival;
+mod untrusted;
 
 pub use answer::answer;
 pub use ask::{ask_all, stay_in_touch};
 pub use intentions::Intentions;
 pub use rival::Rival;
+pub use untrusted::wait_for_trust;
 
 use crate::catch_up::ordered_at;
 use crate::evidence::{convict, signed_proposal};

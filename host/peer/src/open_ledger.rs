@@ -11,7 +11,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use e2l_consensus::{LogStanding, begin_rejoining, marker_index};
 use e2l_execution::{Components, ExecutionError, Executor};
 use e2l_identity::CurrentIdentity;
-use e2l_ledger::{Genesis, Vote};
+use e2l_ledger::{Genesis, Signer, Vote};
 use e2l_runtime::Runtime;
 use e2l_store::{
     LedgerStore, StoreError, condemned, is_database, set_aside, wait_until_closed, what_is_aside,
@@ -166,7 +166,11 @@ fn unendorsed(node: &Node) -> Result<Option<String>, StoreError> {
         };
         let config = node.anchor.config_at(header.height);
         // A leader can date a block back to before this peer's certificate began.
-        let trusted = certificate.check_since(&config, header.time_nano).is_ok();
+        // The peer may also have been started with a certificate whose authority this block or a later one approves.
+        let trusted = [config, node.config()]
+            .iter()
+            .any(|config| certificate.check_since(config, header.time_nano).is_ok())
+            || certificate.digest() == node.me.signer().certificate().digest();
         let signed = node
             .signatures
             .verify(&vote.vote.digest(), &vote.signature, &certificate);

@@ -75,7 +75,7 @@ impl UnprovenBlocks {
     /// This peer's store or engine failed.
     pub async fn execute(
         mut self,
-        node: &Node,
+        node: &Arc<Node>,
         links: &Links,
         chain: &ChainThread,
     ) -> Result<(), ChainError> {
@@ -112,7 +112,7 @@ impl UnprovenBlocks {
         let mut voters = links.all();
         voters.retain(|link| config.voters().any(|(_, peer)| peer.raft_id == link.peer.raft_id));
         ask_all(node, &voters, 0, &[]).await;
-        voters.retain(|link| !node.intentions.is_silent(link.peer.raft_id));
+        voters.retain(|link| node.intentions.has_answered(link.peer.raft_id));
         2 * (voters.len() + usize::from(self.votes)) > config.voters().count()
     }
 

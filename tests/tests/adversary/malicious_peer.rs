@@ -4,6 +4,7 @@ mod changes;
 mod lines;
 mod no_ledger;
 mod service;
+mod trust;
 
 use bytes::Bytes;
 use e2l_client::wire::peering_client::PeeringClient;
@@ -19,7 +20,7 @@ use e2l_consensus::{
     Application, ApplicationError, Applied, Committed, Electorate, Incoming, MESSAGE_FORMAT, MessageKind,
     OrderedAt, RaftNode, RaftOptions, Refusal, SnapshotPoint, Transport, TransportError, forge,
 };
-use e2l_identity::{Identity, StaticTrust, server_config};
+use e2l_identity::{ExpectedPeer, Identity, client_config, server_config};
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{
     Block, Canonical, Digest, Envelope, GenesisFile, Limits, PackedEnvelope, PackedProposal, ProposalHeader,
@@ -39,6 +40,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::sync::oneshot;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
+use trust::OwnTrust;
 
 /// The actor whose peer it is: first by name, so that its peer founds the network and leads it first.
 pub const ACTOR: &str = "developer";
@@ -132,6 +134,7 @@ pub struct MaliciousPeer {
     /// Where the honest peers listen, by actor.
     pub addresses: BTreeMap<String, String>,
     lies: Arc<Lies>,
+    trusted: Arc<OwnTrust>,
     lines: Arc<Lines>,
     stop: Option<oneshot::Sender<()>>,
     _directory: tempfile::TempDir,
@@ -154,9 +157,11 @@ impl MaliciousPeer {
         let voters: BTreeMap<u64, String> = voters.collect();
         let raft_id = *voters.iter().find(|(_, actor)| *actor == ACTOR).unwrap().0;
         let lies = Arc::new(Lies::default());
+        let trusted = Arc::new(OwnTrust(Mutex::new(config.clone())));
         let mut channels = BTreeMap::new();
         for (id, actor) in voters.iter().filter(|(id, _)| **id != raft_id) {
-            let target = Target::new(&addresses[actor], members.tls(&identity).unwrap()).unwrap();
+            let tls = client_config(&identity, trusted.clone(), ExpectedPeer::Any).unwrap();
+            let target = Target::new(&addresses[actor], tls).unwrap();
             channels.insert(*id, connect_lazy(&target));
         }
         let lines = Arc::new(Lines {
@@ -175,7 +180,7 @@ impl MaliciousPeer {
             .await
             .unwrap();
         let raft = Arc::new(raft);
-        let tls = server_config(&identity, Arc::new(StaticTrust(config.clone()))).unwrap();
+        let tls = server_config(&identity, trusted.clone()).unwrap();
         let incoming = TlsIncoming::bind(listen.parse().unwrap(), tls, IncomingLimits::default());
         let incoming = incoming.await.unwrap();
         let routes = Routes::new(peering_server(Service {
@@ -208,6 +213,7 @@ impl MaliciousPeer {
             members: members.clone(),
             addresses: addresses.clone(),
             lies,
+            trusted,
             lines,
             stop: Some(stop),
             _directory: directory,

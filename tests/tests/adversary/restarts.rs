@@ -96,3 +96,47 @@ async fn a_block_dated_before_a_peers_certificate_is_no_damage() {
     let log = stage.network.peer_log(HONEST[0]);
     assert!(!log.contains("neither endorsed by this peer"), "{log}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_started_with_an_unapproved_authority_is_not_forked() {
+    let (mut stage, [victim, other]) = (Stage::set("majority").await, HONEST);
+    let validity = Validity::days(OffsetDateTime::now_utc(), 1);
+    let unapproved = e2l_identity::Authority::create(victim, validity).unwrap();
+    stage.liar.trust(victim, &unapproved);
+    stage.liar.be_silent_to(victim);
+    stage.network.stop_peer(victim);
+    stage.renew_peer_by(&unapproved, victim, validity);
+    stage.order(&mut stage.liar.beginning.clone(), 1).await;
+    stage
+        .until_one(1, "it is final", |status| status.final_height == 1)
+        .await;
+    stage.network.start_peer(victim);
+    stage.liar.others_vote().await;
+    let batch = stage.batch(1);
+    let fork = stage
+        .liar
+        .continue_story(&mut stage.liar.beginning.clone(), batch);
+    stage.liar.append(victim, vec![Some(fork)], true).await;
+    // Longer than a peer waits for another one's first answer.
+    tokio::time::sleep(Duration::from_secs(18)).await;
+    stage.liar.stop().await;
+    stage.renew_peer(victim, validity);
+    e2l_tests::wait_until("it has the new certificate", PATIENCE, || {
+        stage
+            .network
+            .e2l(victim, &["peer", "status"])
+            .status
+            .success()
+            .then_some(())
+    });
+    stage
+        .until("both have the same block", PATIENCE, |[one, other]| {
+            one.header == other.header
+        })
+        .await;
+    let log = stage.network.peer_log(victim);
+    assert!(
+        log.contains(&format!("not trusted yet, and the peer of {other}")),
+        "{log}"
+    );
+}

@@ -201,11 +201,13 @@ impl Stage {
 
     /// Replaces the key and certificate in the files of an actor's peer.
     pub fn renew_peer(&self, actor: &str, validity: Validity) {
+        self.renew_peer_by(&self.authority(actor), actor, validity);
+    }
+
+    /// Like [`renew_peer`](Self::renew_peer), but with this authority.
+    pub fn renew_peer_by(&self, authority: &Authority, actor: &str, validity: Validity) {
         let (network, member) = (&self.members.config().network, Member::peer(actor, "peer"));
-        let issued = self
-            .authority(actor)
-            .issue(network, &member, validity, &[])
-            .unwrap();
+        let issued = authority.issue(network, &member, validity, &[]).unwrap();
         let home = self.members.home(actor, "peer");
         for name in ["peer.pem", "peer.key"] {
             std::fs::remove_file(home.join(name)).unwrap();

@@ -61,6 +61,11 @@ fn remove_and_audit(network: &Network, mut approving: Child) {
 /// certificate of that authority. Returns like [`change_without_odd_peer`].
 fn renew_before_change_is_final(network: &mut Network, actor: &str) -> (Child, u64) {
     set_finality(network, "all");
+    renew_without_odd_peer(network, actor)
+}
+
+/// Adds an authority to an actor while the odd peer is stopped, and renews that actor's peer with it.
+fn renew_without_odd_peer(network: &mut Network, actor: &str) -> (Child, u64) {
     let home = network.root().join("actors").join(actor);
     let [old, new, certificate, peer] =
         ["ca/ca.pem", "ca-2", "ca-2/ca.pem", "peer/peer.pem"].map(|name| home.join(name));
@@ -104,7 +109,21 @@ fn an_endorsement_by_a_new_authority_does_not_make_the_change_final_that_brings_
         let odd = peers.iter().find(|peer| peer["actor"] == ODD)?;
         (odd["acknowledged_height"].as_u64()? >= change).then_some(())
     });
+    // That endorsement proves nothing, but it is no damage either.
+    network.stop_peer(ODD);
+    network.start_peer(ODD);
+    assert!(!network.peer_log(ODD).contains("neither endorsed"));
     remove_and_audit(&network, approving);
+}
+
+#[test]
+fn a_peer_learns_that_its_new_authority_is_approved_while_another_peer_is_down() {
+    let mut network = Network::start(1);
+    let (mut approving, _) = renew_without_odd_peer(&mut network, ODD);
+    assert!(approving.wait().unwrap().success());
+    network.stop_peer("user");
+    network.start_peer(ODD);
+    network.run("provider", &["proposal", "create", "labels", "after"]);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! A long wait lets a liar slow the others down. A short one lets a lying leader split peers that are merely slow.
 
 use super::Rival;
+use super::untrusted::is_not_trusted_yet;
 use crate::finality::SUSPECT_AFTER;
 use crate::links::Link;
 use crate::node::Node;
@@ -88,6 +89,8 @@ async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Opt
             }
         }
     };
+    // A peer that refuses this one's certificate is not silent. It gets the full wait once the certificate is trusted.
+    let may_be_refused = node.intentions.is_new(link.peer.raft_id) && is_not_trusted_yet(node);
     let began = Instant::now();
     let reply = tokio::select! {
         biased;
@@ -100,7 +103,9 @@ async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Opt
             node.intentions.forget_questions(link.peer.raft_id);
         }
     }
-    node.intentions.on_answer(link.peer.raft_id, reply.is_some());
+    if reply.is_some() || !may_be_refused {
+        node.intentions.on_answer(link.peer.raft_id, reply.is_some());
+    }
     Rival::of(link, &reply?)
 }
 

@@ -181,6 +181,11 @@ impl Intentions {
         self.answers.lock().clear();
     }
 
+    /// Whether a peer has answered the last question, or has asked one since.
+    pub fn has_answered(&self, peer: u64) -> bool {
+        self.answers.lock().get(&peer) == Some(&true)
+    }
+
     /// Whether a peer is not waited for.
     pub fn is_silent(&self, peer: u64) -> bool {
         self.answers.lock().get(&peer) == Some(&false)
