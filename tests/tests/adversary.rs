@@ -13,6 +13,7 @@ mod outgoing;
 mod outvoted;
 mod proven_change;
 mod restarts;
+mod retired_keys;
 mod split_logs;
 mod stage;
 mod stalling;

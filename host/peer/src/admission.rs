@@ -8,6 +8,7 @@ use crate::waiters::reason_of;
 use bytes::Bytes;
 use e2l_client::refusal;
 use e2l_client::wire::{Refusal, refusal::Reason};
+use e2l_ledger::governance::{decided_by, function};
 use e2l_ledger::{
     BatchHeader, Canonical, Certificate, Envelope, InspectedProposal, Inspection, Limits, NetworkConfig,
     PackedEnvelope, PackedProposal, PackedProposalError, Role, SignatureError, StateKey, check_code,
@@ -15,6 +16,7 @@ use e2l_ledger::{
 };
 use e2l_store::StoreError;
 use std::sync::Arc;
+use std::time::Instant;
 
 /// When a sender whose actor has written too much may ask again, milliseconds.
 pub const QUOTA_RETRY_MS: u64 = 10_000;
@@ -160,7 +162,7 @@ pub fn inspect(node: &Node, bytes: &[u8], limits: &Limits) -> Result<InspectedPr
 /// # Errors
 /// Why it is refused.
 pub fn take(node: &Node, pooled: Pooled) -> Result<Taken, Refusal> {
-    check_quota(node, &pooled.envelope)?;
+    check_quota(node, &pooled)?;
     let taken = node.pool.take(
         pooled.clone(),
         |sender| node.ledger_head(sender),
@@ -185,7 +187,8 @@ pub fn is_request_on_ledger(node: &Node, envelope: &Envelope) -> bool {
 }
 
 /// Whether the sender's actor may write more today. What is on the ledger already is answered all the same.
-fn check_quota(node: &Node, envelope: &Envelope) -> Result<(), Refusal> {
+fn check_quota(node: &Node, pooled: &Pooled) -> Result<(), Refusal> {
+    let envelope = &*pooled.envelope;
     let (sender, quota) = (envelope.sender(), node.config().limits.actor_daily_bytes);
     let used = node.quota_use(sender).map_err(|error| unreadable(&error))?;
     if used.has_room(envelope, quota, now_nano()) || is_request_on_ledger(node, envelope) {
@@ -198,11 +201,27 @@ fn check_quota(node: &Node, envelope: &Envelope) -> Result<(), Refusal> {
     {
         return Ok(());
     }
+    if is_decision(envelope)
+        && used.may_be_executed(envelope, quota, now_nano())
+        && node
+            .decision_pace
+            .admits(pooled.certificate.key_digest(), envelope.digest(), Instant::now())
+    {
+        return Ok(());
+    }
     let refused = over_quota(sender, quota);
     Err(Refusal {
         retry_after_ms: QUOTA_RETRY_MS,
         ..refusal(reason_of(refused.code), refused.reason)
     })
+}
+
+/// Whether an envelope approves or rejects a proposal, and has no padding.
+fn is_decision(envelope: &Envelope) -> bool {
+    let Envelope::Request(request) = envelope else {
+        return false;
+    };
+    request.call.function != function::PROPOSE && decided_by(&request.call).is_some()
 }
 
 fn unreadable(error: &HeadError) -> Refusal {

@@ -138,12 +138,18 @@ async fn learn_changes(node: &Node, link: &Link, reply: &GetBlockReply) -> Resul
             ..
         })
     ) {
-        let ask = |after| async move {
-            Ok::<_, Box<dyn Error + Send + Sync>>(link.config_changes(after).await?.changes)
-        };
-        let learned = learn_changes_from(&node.anchor, ask).await;
-        learned.map_err(|error| error.to_string())?;
+        learn_all_changes(node, link).await?;
     }
+    Ok(())
+}
+
+/// Learns every change of the configuration that a peer can prove.
+pub(crate) async fn learn_all_changes(node: &Node, link: &Link) -> Result<(), String> {
+    let ask = |after| async move {
+        Ok::<_, Box<dyn Error + Send + Sync>>(link.config_changes(after).await?.changes)
+    };
+    let learned = learn_changes_from(&node.anchor, ask).await;
+    learned.map_err(|error| error.to_string())?;
     Ok(())
 }
 

@@ -2,8 +2,8 @@
 
 use crate::chain::leader_certificate;
 use crate::evidence_book::Piece;
-use crate::finality::Finality;
 use crate::node::Node;
+use crate::retired_keys::is_retired;
 use crate::votes_in::now_nano;
 use bytes::Bytes;
 use e2l_ledger::proof::{Evidence, Signed};
@@ -77,7 +77,8 @@ pub fn hear(
     let (signer, vote) = (certificate.member(), &passed_on.statement);
     let about = vote.height() == height && *vote.network() == node.network;
     let voter = node.config().is_voting_peer(signer) && signer != node.me.member();
-    if !about || !voter || certificate.check_issued(&node.config()).is_err() {
+    if !about || !voter || certificate.check_issued(&node.config()).is_err() || is_retired(node, &certificate)
+    {
         return Ok(false);
     }
     let signed = node
@@ -265,24 +266,22 @@ pub fn receive(node: &Node, pieces: &[Bytes]) -> Result<(), StoreError> {
     decoded.try_for_each(|evidence| convict(node, &evidence))
 }
 
-/// Whether evidence against a peer is signed with a key whose revocation all actors have endorsed.
+/// Whether evidence against a peer is signed with a [retired](is_retired) key.
 ///
-/// Anybody may hold such a key by now, and it cannot have split the chain. If it convicted an honest peer, that peer would never count again
-/// when a dispute is to end. Evidence that was kept before the revocation stays.
+/// If such a key convicted an honest peer, that peer would never count again
+/// when a dispute is to end. Evidence that was kept earlier stays.
 fn uses_retired_peer_key(node: &Node, evidence: &Evidence) -> bool {
     let certificates = match evidence {
         Evidence::Votes(one, other) => [&one.certificate, &other.certificate],
         Evidence::Proposals(one, other) => [&one.certificate, &other.certificate],
         Evidence::Batches(..) => return false,
     };
-    let sealed = node.with_finality(Finality::sealed_height);
-    let config = node.anchor.config_at(sealed.saturating_add(1));
-    let is_revoked =
-        |der: &Vec<u8>| Certificate::parse(der).is_ok_and(|certificate| config.revokes(&certificate));
-    certificates.into_iter().any(is_revoked)
+    certificates
+        .into_iter()
+        .any(|der| Certificate::parse(der).is_ok_and(|certificate| is_retired(node, &certificate)))
 }
 
-/// Keeps evidence that anybody can verify with the genesis, unless it comes of a peer's revoked key.
+/// Keeps evidence that anybody can verify with the genesis, unless a peer's retired key has signed it.
 ///
 /// # Errors
 /// The store cannot be written.

@@ -9,6 +9,7 @@ use crate::finality::{Disputed, Divergence, Finality};
 use crate::inquiry::decode;
 use crate::links::Links;
 use crate::node::Node;
+use crate::retired_keys::is_retired;
 use e2l_client::wire::FetchProposalRequest;
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Certificate, Vote};
@@ -206,6 +207,7 @@ fn contradictor(node: &Node, vote: &Signed<Vote>) -> Option<String> {
         && node.anchor.config_at(said.height()).is_voting_peer(signer)
         && is_of_peer(node, &certificate, |_| true)
         && !node.anchor.newest().revokes(&certificate)
+        && !is_retired(node, &certificate)
         && node
             .signatures
             .verify(&said.digest(), &vote.signature, &certificate)

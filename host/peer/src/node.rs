@@ -15,6 +15,7 @@ mod stopping;
 use crate::alarms::Alarms;
 use crate::clocks::Clocks;
 use crate::cross_check::Intentions;
+use crate::decision_pace::DecisionPace;
 use crate::dispute_book::DisputeBook;
 use crate::engine::Engine;
 use crate::evidence_book::EvidenceBook;
@@ -79,6 +80,8 @@ pub struct Node {
     pub proposals: ProposalCache,
     /// Proposals that this peer is about to execute.
     pub intentions: Intentions,
+    /// Recent decisions of admins whose quota is used up.
+    pub decision_pace: DecisionPace,
     /// Callers that wait.
     pub waiters: Waiters,
     /// This peer's own votes, for the others.

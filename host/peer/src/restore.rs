@@ -6,6 +6,7 @@ use crate::chain_thread::ChainThread;
 use crate::incident::Incident;
 use crate::links::Links;
 use crate::node::Node;
+use crate::retired_keys::drop_retired;
 use crate::standing::{Standing, ask_all, ask_until, majority_of_others};
 use crate::votes_in::now_nano;
 use anyhow::{Context, Result, anyhow};
@@ -37,12 +38,13 @@ pub async fn restore(
     let (found_nano, began) = (now_nano(), Instant::now());
     let actor = loop {
         let majority = ask_until(node, links, PATIENCE.saturating_sub(began.elapsed()));
-        let answers = match tokio::time::timeout(MAJORITY_PATIENCE, majority).await {
+        let mut answers = match tokio::time::timeout(MAJORITY_PATIENCE, majority).await {
             Ok(answers) => answers,
             // The silent voters may have been removed since. The blocks of those who answer will show that.
             Err(_) => ask_all(node, links).await,
         };
-        for vote in answers.iter().flat_map(|answer| &answer.own_votes) {
+        drop_retired(node, links, &mut answers).await;
+        for (vote, _) in answers.iter().flat_map(|answer| &answer.own_votes) {
             node.store.remember_signed(vote)?;
         }
         fetch_all(node, links, chain, &answers).await?;

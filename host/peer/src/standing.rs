@@ -30,8 +30,9 @@ pub struct Standing {
     pub actor: String,
     /// Its final height: its word.
     pub final_height: u64,
-    /// Votes that this peer has signed, as it heard them: proven by this peer's own signature.
-    pub own_votes: Vec<Vote>,
+    /// Votes that this peer has signed, as it heard them, each with the signing certificate.
+    /// Call [`drop_retired`](crate::retired_keys::drop_retired) before you rely on them or on `own_standing`.
+    pub own_votes: Vec<(Vote, Certificate)>,
     /// Its term.
     pub term: u64,
     /// Whether it leads.
@@ -43,7 +44,15 @@ pub struct Standing {
     /// Whether it votes.
     pub voting: bool,
     /// How far this peer has told it that it is in ordering: proven by this peer's own signature.
-    pub own_standing: Option<RaftStanding>,
+    pub own_standing: Option<(RaftStanding, Certificate)>,
+}
+
+impl Standing {
+    /// The certificates of this peer's signatures in the answer.
+    pub fn certificates(&self) -> impl Iterator<Item = &Certificate> {
+        let of_votes = self.own_votes.iter().map(|(_, certificate)| certificate);
+        of_votes.chain(self.own_standing.iter().map(|(_, certificate)| certificate))
+    }
 }
 
 /// Answers another actor's peer.
@@ -140,30 +149,29 @@ pub async fn ask_until(node: &Node, links: &Links, patience: Duration) -> Vec<St
 }
 
 /// A vote that bears this peer's own signature; anything else says nothing about this peer.
-fn own_vote(node: &Node, vote: &[u8], der: &[u8]) -> Option<Vote> {
+fn own_vote(node: &Node, vote: &[u8], der: &[u8]) -> Option<(Vote, Certificate)> {
+    let certificate = Certificate::parse(der).ok()?;
     let SignedVote { vote, signature } = SignedVote::decode(vote).ok()?;
-    let is_mine = *vote.network() == node.network && has_signed(node, &vote.digest(), &signature, der);
-    is_mine.then_some(vote)
+    let is_mine =
+        *vote.network() == node.network && has_signed(node, &vote.digest(), &signature, &certificate);
+    is_mine.then_some((vote, certificate))
 }
 
 /// How far this peer has said it is in ordering, if it has signed that itself, with the Raft id that it has now.
-fn own_standing(node: &Node, told: &[u8], der: &[u8]) -> Option<RaftStanding> {
+fn own_standing(node: &Node, told: &[u8], der: &[u8]) -> Option<(RaftStanding, Certificate)> {
+    let certificate = Certificate::parse(der).ok()?;
     let SignedStanding { standing, signature } = SignedStanding::decode(told).ok()?;
     let is_mine = standing.network == node.network
         && Some(standing.raft_id) == node.me.raft_id()
-        && has_signed(node, &standing.digest(), &signature, der);
-    is_mine.then_some(standing)
+        && has_signed(node, &standing.digest(), &signature, &certificate);
+    is_mine.then_some((standing, certificate))
 }
 
 /// Whether this peer has signed something, with the key that it has now or had before.
-fn has_signed(node: &Node, digest: &Digest, signature: &Signature, der: &[u8]) -> bool {
-    let Ok(certificate) = Certificate::parse(der) else {
-        return false;
-    };
+fn has_signed(node: &Node, digest: &Digest, signature: &Signature, certificate: &Certificate) -> bool {
     certificate.member() == node.me.member()
-        && (certificate.digest() == node.me.signer().certificate().digest()
-            || was_trusted(node, &certificate))
-        && node.signatures.verify(digest, signature, &certificate).is_ok()
+        && (certificate.digest() == node.me.signer().certificate().digest() || was_trusted(node, certificate))
+        && node.signatures.verify(digest, signature, certificate).is_ok()
 }
 
 /// Whether a certificate is one that this peer may have signed with, as far as is known: it may have another one since,

@@ -5,6 +5,7 @@
 use crate::incident::Incident;
 use crate::links::Links;
 use crate::node::Node;
+use crate::retired_keys::drop_retired;
 use crate::standing::{Standing, ask_all, ask_until, majority_of_others};
 use crate::votes_in::now_nano;
 use e2l_consensus::{ConsensusError, Participation, RaftNode};
@@ -39,7 +40,8 @@ pub async fn take_part(
     links: Arc<Links>,
     rejoining: bool,
 ) -> Result<(), ConsensusError> {
-    let answers = ask_until(&node, &links, PATIENCE).await;
+    let mut answers = ask_until(&node, &links, PATIENCE).await;
+    drop_retired(&node, &links, &mut answers).await;
     let lost = compare(&node, &raft, &answers)?;
     if rejoining || lost {
         follow_until_whole(&node, &raft, &links).await?;
@@ -53,7 +55,7 @@ pub async fn take_part(
 /// Remembers what others show that this peer has signed; says whether it has lost anything.
 fn compare(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Result<bool, ConsensusError> {
     let lost = what_is_lost(node, raft, answers);
-    for vote in answers.iter().flat_map(|answer| &answer.own_votes) {
+    for (vote, _) in answers.iter().flat_map(|answer| &answer.own_votes) {
         node.store.remember_signed(vote)?;
     }
     if let Some(why) = &lost {
@@ -73,10 +75,11 @@ async fn hear_the_late(
     while heard.len() < links.count() {
         tokio::time::sleep(LATE_PAUSE).await;
         let late = ask_all(node, links).await;
-        let late: Vec<Standing> = late
+        let mut late: Vec<Standing> = late
             .into_iter()
             .filter(|answer| heard.insert(answer.actor.clone()))
             .collect();
+        drop_retired(node, links, &mut late).await;
         if compare(node, raft, &late)? {
             follow_until_whole(node, raft, links).await?;
             raft.participate(Participation::Voting)?;
@@ -106,7 +109,7 @@ fn what_is_lost(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Option<St
     let (signed, place) = (node.store.signed(), raft.place());
     let (term, last) = (place.term, place.entry);
     for answer in answers {
-        for vote in &answer.own_votes {
+        for (vote, _) in &answer.own_votes {
             // What this actor's peer has signed with another disk is not this one's to know.
             if !node.me.votes_under(&node.anchor.config_at(vote.height())) {
                 continue;
@@ -123,10 +126,10 @@ fn what_is_lost(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Option<St
                 ));
             }
         }
-        if let Some(told) = answer
+        if let Some((told, _)) = answer
             .own_standing
             .as_ref()
-            .filter(|told| told.place() > (term, place.leader, last))
+            .filter(|(told, _)| told.place() > (term, place.leader, last))
         {
             return Some(format!(
                 "this peer has told that of {} that it is in term {} and holds the Raft log up to entry {}: here it is in term {term} and \

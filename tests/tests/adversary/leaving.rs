@@ -65,7 +65,7 @@ pub fn deciding_blocks(
     changes: Vec<Change>,
     approvers: &[&str],
 ) -> Vec<bytes::Bytes> {
-    let proposed = |change| ProposedChange::of(stage.members.config(), change);
+    let proposed = |change| ProposedChange::of(&stage.liar.config(), change);
     let proposal = GovernanceProposal {
         changes: changes.into_iter().map(proposed).collect(),
         expires_at: EXPIRY,

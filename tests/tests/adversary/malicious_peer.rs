@@ -390,6 +390,11 @@ impl MaliciousPeer {
             voting: true,
             ..StandingReply::default()
         };
+        self.say_standing(reply);
+    }
+
+    /// Gives this answer to every `Standing` request.
+    pub fn say_standing(&self, reply: StandingReply) {
         *self.lies.standing.lock().unwrap() = Some((reply, 0));
     }
 

@@ -4,14 +4,11 @@ use super::leaving::{LEAVING, STAYING, decide, decide_as, deciding_blocks, has_c
 use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::stage::{HONEST, Stage};
 use super::unprovable::{endorsement_of, tell};
-use e2l_client::wire::{AnnounceRequest, ForwardRequest, StandingRequest};
+use e2l_client::wire::{ForwardRequest, StandingRequest};
 use e2l_identity::{Identity, Validity};
 use e2l_ledger::governance::Change;
-use e2l_ledger::proof::{Evidence, Signed};
-use e2l_ledger::{
-    Acknowledgement, Canonical, Digest, PackedProposal, PeerPlace, Role, SignedVote, Signer, Vote,
-};
-use e2l_tests::{PATIENCE, announce, said, wait_until};
+use e2l_ledger::{Acknowledgement, Canonical, Digest, PackedProposal, PeerPlace, Role, Signer, Vote};
+use e2l_tests::{PATIENCE, said, wait_until};
 use std::time::Duration;
 
 fn replacement() -> Change {
@@ -126,41 +123,6 @@ fn acknowledgement(stage: &Stage, height: u64, byte: u8) -> Vote {
         height,
         proposal: Digest([byte; 32]),
     })
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_peers_old_key_does_not_convict_it_once_the_revocation_is_sealed() {
-    let stage = Stage::set("majority").await;
-    let old = stage.peer_identity(
-        HONEST[LEAVING],
-        Validity::days(time::OffsetDateTime::now_utc(), 1),
-    );
-    let height = decide(&stage, revocation(&old), &HONEST).await.height;
-    stage
-        .until("it is sealed", PATIENCE, |all| {
-            all.iter().all(|one| one.sealed_height == height)
-        })
-        .await;
-    let contradiction = |key: &Identity| {
-        let [one, other] = [7, 8].map(|byte| {
-            let SignedVote { vote, signature } = SignedVote::sign(acknowledgement(&stage, 1, byte), key);
-            let certificate = key.certificate().der().to_vec();
-            Signed {
-                statement: vote,
-                signature,
-                certificate,
-            }
-        });
-        Evidence::Votes(one, other).encode().into()
-    };
-    let request = AnnounceRequest {
-        evidence: vec![contradiction(&old), contradiction(&stage.liar.identity)],
-        ..AnnounceRequest::default()
-    };
-    announce(&mut stage.liar.stub(HONEST[STAYING]), request)
-        .await
-        .unwrap();
-    stage.only_the_guilty_is_convicted(&HONEST);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,9 @@
 //! Certificates that are revoked.
 
 use super::steps::{approve, start_collector_of, text};
-use e2l_tests::{Network, PATIENCE, said, wait_until};
+use e2l_ledger::governance::{GOVERNANCE, function};
+use e2l_ledger::{Call, Canonical, Envelope, SignedRequest};
+use e2l_tests::{Members, Network, PATIENCE, said, wait_until};
 use std::path::PathBuf;
 
 #[test]
@@ -47,4 +49,45 @@ fn a_revoked_collector_is_cut_off_and_the_other_goes_on() {
     network.run("user", &["receipt", first["tx_id"].as_str().unwrap()]);
     let output = network.e2l("user", &["audit", "--replay"]);
     assert!(output.status.success(), "{}", said(&output));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stolen_admin_key_that_has_used_up_the_quota_is_revoked() {
+    let limit = ["--limit", "actor_daily_bytes=67108864"];
+    let mut network = Network::laid_out(&e2l_tests::free_addresses(), 1, &limit);
+    network.start_peers();
+    let (members, home) = (Members::of(&network).unwrap(), network.root().join("stolen"));
+    network.run(
+        "user",
+        &[
+            "cert",
+            "issue",
+            "--role",
+            "admin",
+            "--name",
+            "stolen",
+            "--out",
+            text(&home),
+        ],
+    );
+    let certificate = home.join("admin.pem");
+    let stolen = e2l_identity::Identity::load(&certificate, &home.join("admin.key")).unwrap();
+    let thief = members.only(&stolen, "user").unwrap();
+    for nonce in 0.. {
+        let call = Call {
+            chaincode: GOVERNANCE.to_owned(),
+            function: function::APPROVE.to_owned(),
+            argument: vec![0; 4_000_000],
+        };
+        let request = SignedRequest::sign(members.digest(), [nonce; 16], 500, call, &stolen);
+        if let Err(error) = thief.submit(Envelope::Request(request).encode().into()).await {
+            assert!(error.to_string().contains("may write in a day"), "{error}");
+            break;
+        }
+        assert!(nonce < 40, "the quota does not stop the thief");
+    }
+    let id = network.run("developer", &["proposal", "create", "revoke", text(&certificate)]);
+    approve(&network, &["provider", "user"], &id);
+    let shown = network.json("user", &["proposal", "show", &id]);
+    assert!(shown["outcome"]["from_height"].is_u64(), "{shown}");
 }

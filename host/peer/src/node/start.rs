@@ -13,6 +13,7 @@ use super::{Node, missing};
 use crate::alarms::Alarms;
 use crate::clocks::Clocks;
 use crate::cross_check::Intentions;
+use crate::decision_pace::DecisionPace;
 use crate::dispute_book::DisputeBook;
 use crate::engine::Engine;
 use crate::evidence_book::EvidenceBook;
@@ -81,6 +82,7 @@ impl Node {
             signatures: Arc::default(),
             pool,
             proposals: ProposalCache::default(),
+            decision_pace: DecisionPace::default(),
             intentions: Intentions::new(newest.header.height),
             waiters: Waiters::default(),
             heard_votes: HeardVotes::default(),

@@ -14,7 +14,12 @@ impl Trust for OwnTrust {
 }
 
 impl MaliciousPeer {
-    /// Accepts an actor's certificates from an authority that nobody has approved.
+    /// The genesis's configuration, with the authorities that it was told to trust.
+    pub fn config(&self) -> Arc<InForce> {
+        self.trusted.config()
+    }
+
+    /// Accepts an actor's certificates from one more authority, whether or not it is approved.
     pub fn trust(&self, actor: &str, authority: &Authority) {
         let mut config = self.trusted.0.lock().unwrap();
         let actors = &mut Arc::make_mut(&mut config).actors;

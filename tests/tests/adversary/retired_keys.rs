@@ -1,0 +1,162 @@
+//! A liar holds a key of an honest peer that is revoked, has expired, or has lost its authority.
+
+use super::leaving::{decide, deciding_blocks};
+use super::malicious_peer::ACTOR;
+use super::stage::{HONEST, Stage};
+use crate::hostile_input::issue;
+use e2l_client::wire::{AnnounceRequest, StandingReply};
+use e2l_identity::{Authority, Identity, Validity};
+use e2l_ledger::governance::Change;
+use e2l_ledger::proof::{Evidence, Signed};
+use e2l_ledger::{Canonical, Digest, Endorsement, Member, SignedVote, Signer, Vote};
+use e2l_tests::{PATIENCE, announce};
+use std::time::Duration;
+use time::OffsetDateTime;
+
+const VICTIM: &str = HONEST[1];
+
+fn one_day() -> Validity {
+    Validity::days(OffsetDateTime::now_utc(), 1)
+}
+
+async fn until_sealed(stage: &Stage, height: u64) {
+    stage
+        .until("it is sealed", PATIENCE, |all| {
+            all.iter().all(|one| one.sealed_height == height)
+        })
+        .await;
+}
+
+async fn revoked_key() -> (Stage, Identity) {
+    let stage = Stage::set("majority").await;
+    let key = stage.peer_identity(VICTIM, one_day());
+    let revocation = Change::Revoke([key.certificate().key_digest()].into());
+    until_sealed(&stage, decide(&stage, revocation, &HONEST).await.height).await;
+    (stage, key)
+}
+
+/// The key expires after the genesis, so an empty ledger does not show that.
+async fn expired_key() -> (Stage, Identity) {
+    let mut stage = Stage::set("majority").await;
+    let not_after = OffsetDateTime::now_utc() + time::Duration::SECOND;
+    let key = stage.peer_identity(
+        VICTIM,
+        Validity {
+            not_after,
+            ..one_day()
+        },
+    );
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    stage.order(&mut stage.liar.beginning.clone(), 1).await;
+    until_sealed(&stage, 1).await;
+    (stage, key)
+}
+
+async fn key_of_former_authority() -> (Stage, Identity) {
+    let stage = Stage::set("majority").await;
+    let (config, former) = (
+        stage.members.config(),
+        Authority::create(VICTIM, one_day()).unwrap(),
+    );
+    let kept = config.actor(VICTIM).unwrap().authorities[0].clone();
+    let mut story = stage.liar.beginning.clone();
+    let mut change_to = |authorities| {
+        let change = Change::Authorities {
+            actor: VICTIM.to_owned(),
+            authorities,
+        };
+        deciding_blocks(&stage, &mut story, ACTOR, vec![change], &HONEST)
+    };
+    let adding = change_to(vec![kept.clone(), former.certificate_der().to_vec()]);
+    stage.liar.trust(VICTIM, &former);
+    for (height, block) in (1..).zip([adding, change_to(vec![kept])].concat()) {
+        stage.liar.raft.propose(block).await.unwrap();
+        until_sealed(&stage, height).await;
+    }
+    let key = issue(&former, &config.network, Member::peer(VICTIM, "peer"), one_day());
+    (stage, key)
+}
+
+fn endorsement(stage: &Stage, key: &Identity, height: u64, byte: u8) -> SignedVote {
+    let (network, header) = (stage.members.digest(), Digest([byte; 32]));
+    SignedVote::sign(
+        Vote::Endorsement(Endorsement {
+            network,
+            height,
+            header,
+        }),
+        key,
+    )
+}
+
+/// The victim starts again, and the liar shows it a forged vote for a great height. Finality then needs the victim.
+async fn signs_after_forged_vote((mut stage, key): (Stage, Identity), restores: bool) {
+    stage.network.stop_peer(VICTIM);
+    if restores {
+        stage.network.set_ledger_aside(VICTIM);
+    }
+    stage.liar.say_standing(StandingReply {
+        votes: vec![endorsement(&stage, &key, 1 << 62, 7).encode().into()],
+        certificates: vec![key.certificate().der().to_vec().into()],
+        term: stage.liar.term(),
+        leads: true,
+        voting: true,
+        ..StandingReply::default()
+    });
+    stage.network.start_peer(VICTIM);
+    stage.liar.others_vote().await;
+    assert!(stage.liar.times_said() > 0);
+    stage.the_honest_order_a_request().await;
+}
+
+/// The liar sends evidence against the victim, and against itself to show that evidence is read.
+async fn is_not_convicted((stage, key): (Stage, Identity)) {
+    let contradiction = |key: &Identity| {
+        let [one, other] = [7, 8].map(|byte| {
+            let SignedVote { vote, signature } = endorsement(&stage, key, 1, byte);
+            let certificate = key.certificate().der().to_vec();
+            Signed {
+                statement: vote,
+                signature,
+                certificate,
+            }
+        });
+        Evidence::Votes(one, other).encode().into()
+    };
+    let request = AnnounceRequest {
+        evidence: vec![contradiction(&key), contradiction(&stage.liar.identity)],
+        ..AnnounceRequest::default()
+    };
+    announce(&mut stage.liar.stub(HONEST[0]), request).await.unwrap();
+    stage.only_the_guilty_is_convicted(&HONEST);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_former_authority_does_not_end_a_peers_signing() {
+    signs_after_forged_vote(key_of_former_authority().await, false).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_expired_key_does_not_end_a_restored_peers_signing() {
+    signs_after_forged_vote(expired_key().await, true).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revoked_key_does_not_end_a_restored_peers_signing() {
+    signs_after_forged_vote(revoked_key().await, true).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_former_authority_does_not_convict_a_peer() {
+    is_not_convicted(key_of_former_authority().await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_expired_key_does_not_convict_a_peer() {
+    is_not_convicted(expired_key().await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revoked_key_does_not_convict_a_peer() {
+    is_not_convicted(revoked_key().await).await;
+}
