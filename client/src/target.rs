@@ -126,10 +126,11 @@ impl Target {
         &self.address
     }
 
-    /// A copy of this target that connects with another TLS configuration.
+    /// A copy of this target that connects with another TLS configuration, and accepts a peer of any name.
     pub(crate) fn over(&self, tls: Arc<ClientConfig>) -> Self {
         Self {
             tls,
+            expected: None,
             trust: None,
             trouble: Trouble::default(),
             ..self.clone()
@@ -231,6 +232,10 @@ impl Target {
         let certificate = certificate.ok_or("it shows no certificate: is it a peer?")?;
         if certificate.member() == expected || self.is_successor(certificate.member(), expected) {
             return Ok(());
+        }
+        // It may be a successor that this side does not know yet. An introduction would prove that.
+        if certificate.member().actor == expected.actor {
+            self.trouble.set_untrusted();
         }
         Err(format!(
             "{} answers there, {expected} was expected: correct the address, or find out who took it",

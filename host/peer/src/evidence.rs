@@ -20,7 +20,8 @@ const MAX_STATEMENTS: usize = 2;
 pub const MAX_PASSED_ON: usize = 16;
 
 /// Compares a vote with its signer's earlier ones, stored or in `heard`, and keeps a contradiction as evidence. Returns whether the
-/// vote is to be stored: it is new, and not the third of its kind. The caller holds [`Node::keeping_votes`] until it is stored.
+/// vote is to be stored: it is new, and it fits this peer's chain or is among the first two of its kind.
+/// The caller holds [`Node::keeping_votes`] until it is stored.
 ///
 /// # Errors
 /// The store cannot be read or written.
@@ -43,8 +44,12 @@ pub fn check_vote(
             && discriminant(&other.vote) == discriminant(&vote.vote)
     });
     let alike: Vec<&SignedVote> = alike.map(|(_, other)| other).collect();
-    if alike.iter().any(|other| other.vote.digest() == digest) || alike.len() >= MAX_STATEMENTS {
+    if alike.iter().any(|other| other.vote.digest() == digest) {
         return Ok(false);
+    }
+    // The others may come from a stolen key. They must not take the place of the true vote.
+    if alike.len() >= MAX_STATEMENTS {
+        return Ok(node.fits_chain(&vote.vote));
     }
     // Verifying evidence takes a millisecond, so it is skipped where the evidence would not be kept.
     if let Some(other) = alike

@@ -194,15 +194,7 @@ async fn heard_by(links: &Links, dispute: &Divergence) -> Vec<Signed<Vote>> {
 fn contradictor(node: &Node, vote: &Signed<Vote>) -> Option<String> {
     let certificate = Certificate::parse(&vote.certificate).ok()?;
     let (signer, said) = (certificate.member(), &vote.statement);
-    let own = node.own_at(said.height()).map(|own| match said {
-        Vote::Acknowledgement(_) => own.proposal,
-        Vote::Endorsement(_) => own.header,
-    });
-    let named = match said {
-        Vote::Acknowledgement(vote) => vote.proposal,
-        Vote::Endorsement(vote) => vote.header,
-    };
-    let is_other = own != Some(named)
+    let is_other = !node.fits_chain(said)
         && *said.network() == node.network
         && node.anchor.config_at(said.height()).is_voting_peer(signer)
         && is_of_peer(node, &certificate, |_| true)

@@ -8,8 +8,10 @@ use crate::links::Links;
 use crate::node::Node;
 use crate::off_workers::off_workers;
 use crate::standing::Standing;
-use e2l_ledger::{Certificate, Signer};
+use crate::votes_in::AHEAD;
+use e2l_ledger::{Certificate, Digest, Header, Signer};
 use futures::future::join_all;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// Longest wait for another peer's proofs.
@@ -45,29 +47,50 @@ pub async fn drop_retired(node: &Node, links: &Links, answers: &mut [Standing]) 
     }
     let proofs = answers
         .iter()
-        .map(|answer| tokio::time::timeout(PROOF_TIMEOUT, proven_time(node, links, answer)));
-    let times = join_all(proofs).await.into_iter().flatten().flatten();
-    let time_nano = times.fold(node.newest().header.time_nano, i64::max);
+        .map(|answer| tokio::time::timeout(PROOF_TIMEOUT, proven_header(node, links, answer)));
+    let headers = join_all(proofs).await.into_iter().flatten().flatten();
+    let newest = headers
+        .max_by_key(|header| header.height)
+        .unwrap_or(node.newest().header);
     node.on_proven_config();
     let config = node.anchor.newest();
-    let counts = |certificate: &Certificate| {
-        is_in_use(certificate) || certificate.check_since(&config, time_nano).is_ok()
-    };
+    let is_trusted = |certificate: &Certificate| certificate.check_since(&config, newest.time_nano).is_ok();
+    let last_used = shown_twice(answers);
     for answer in answers {
-        answer.own_votes.retain(|(_, certificate)| counts(certificate));
-        answer
-            .own_standing
-            .take_if(|(_, certificate)| !counts(certificate));
+        // The bound limits the harm of an earlier key that is not known to be retired.
+        answer.own_votes.retain(|(vote, certificate)| {
+            is_in_use(certificate)
+                || (is_trusted(certificate) && vote.height() <= newest.height.saturating_add(AHEAD))
+        });
+        // A key may have expired while this peer was down. Its signature must still reveal a lost Raft log.
+        answer.own_standing.take_if(|(_, certificate)| {
+            !(is_in_use(certificate) || is_trusted(certificate) || last_used.contains(&certificate.digest()))
+        });
     }
 }
 
-/// Learns the changes of the configuration from a peer that is ahead. Returns the time of its newest final block, in nanoseconds since the Unix epoch.
-async fn proven_time(node: &Node, links: &Links, answer: &Standing) -> Option<i64> {
+/// Digests of this peer's certificates that two actors show. One liar cannot have made up their use.
+fn shown_twice(answers: &[Standing]) -> BTreeSet<Digest> {
+    let shown = answers.iter().flat_map(|answer| {
+        answer
+            .certificates()
+            .map(|certificate| (certificate.digest(), &answer.actor))
+    });
+    let mut seen = BTreeSet::new();
+    BTreeSet::from_iter(shown)
+        .into_iter()
+        .map(|(digest, _)| digest)
+        .filter(|digest| !seen.insert(*digest))
+        .collect()
+}
+
+/// Learns the changes of the configuration from a peer that is ahead. Returns the header of its newest final block.
+async fn proven_header(node: &Node, links: &Links, answer: &Standing) -> Option<Header> {
     if answer.final_height <= node.newest().header.height {
         return None;
     }
     let link = links.all().into_iter().rfind(|link| link.actor == answer.actor)?;
     off_workers(learn_all_changes(node, &link)).await.ok()?;
     let (_, block, _) = fetch_block(node, vec![link], answer.final_height).await.ok()?;
-    Some(block.header.time_nano)
+    Some(block.header)
 }

@@ -16,7 +16,7 @@ const AT_ONCE: usize = 32;
 
 /// How far above the newest executed height votes are counted. A peer that is further behind hears the newest votes again
 /// when it has come closer: as long as it does not know another's chain to be its own it asks for them.
-const AHEAD: u64 = 1024;
+pub const AHEAD: u64 = 1024;
 
 /// Why votes are not acceptable. None of the message's further votes is counted.
 #[derive(Debug, thiserror::Error)]
@@ -182,6 +182,7 @@ fn count(
     }
     let mut kept: Vec<(String, SignedVote)> = Vec::with_capacity(votes.len());
     let _keeping = node.keeping_votes.lock();
+    let executed = node.newest().header.height;
     for (_, vote) in &votes {
         if evidence::check_vote(node, (actor, vote), certificate, &kept)? {
             kept.push((actor.to_owned(), vote.clone()));
@@ -191,7 +192,10 @@ fn count(
     node.store.save_votes(&kept)?;
     for (bytes, vote) in votes {
         node.on_vote(actor, &vote);
-        node.heard_votes.remember(actor, bytes);
+        // An early vote that found no room may fit the chain when it is repeated.
+        if vote.vote.height() <= executed || kept.iter().any(|(_, kept)| *kept == vote) {
+            node.heard_votes.remember(actor, bytes);
+        }
     }
     Ok(())
 }

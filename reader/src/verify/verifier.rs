@@ -255,6 +255,10 @@ impl<S: Source> Verifier<S> {
     /// No peer answers, or a piece does not hold.
     pub async fn evidence(&self) -> Result<Vec<(Evidence, Guilt)>, S::Error> {
         let sent = self.source.evidence().await?;
+        // The signer may be of an actor or an authority that came after the genesis.
+        if !sent.is_empty() {
+            learn_changes(&self.source, &self.anchor).await?;
+        }
         let mut found = Vec::with_capacity(sent.len());
         for bytes in &sent {
             let evidence: Evidence = decode(bytes)?;

@@ -3,6 +3,7 @@
 use super::leaving::{decide, deciding_blocks};
 use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
+use super::unprovable::tell;
 use crate::hostile_input::issue;
 use e2l_client::wire::{AnnounceRequest, StandingReply};
 use e2l_identity::{Authority, Identity, Validity};
@@ -109,11 +110,11 @@ async fn signs_after_forged_vote((mut stage, key): (Stage, Identity), restores: 
     stage.the_honest_order_a_request().await;
 }
 
-/// The liar sends evidence against the victim, and against itself to show that evidence is read.
-async fn is_not_convicted((stage, key): (Stage, Identity)) {
+/// The liar sends two contradicting votes of each key as evidence.
+async fn send_evidence(stage: &Stage, keys: &[&Identity]) {
     let contradiction = |key: &Identity| {
         let [one, other] = [7, 8].map(|byte| {
-            let SignedVote { vote, signature } = endorsement(&stage, key, 1, byte);
+            let SignedVote { vote, signature } = endorsement(stage, key, 1, byte);
             let certificate = key.certificate().der().to_vec();
             Signed {
                 statement: vote,
@@ -124,10 +125,15 @@ async fn is_not_convicted((stage, key): (Stage, Identity)) {
         Evidence::Votes(one, other).encode().into()
     };
     let request = AnnounceRequest {
-        evidence: vec![contradiction(&key), contradiction(&stage.liar.identity)],
+        evidence: keys.iter().copied().map(contradiction).collect(),
         ..AnnounceRequest::default()
     };
     announce(&mut stage.liar.stub(HONEST[0]), request).await.unwrap();
+}
+
+/// The liar also sends evidence against itself, to show that evidence is read.
+async fn is_not_convicted((stage, key): (Stage, Identity)) {
+    send_evidence(&stage, &[&key, &stage.liar.identity]).await;
     stage.only_the_guilty_is_convicted(&HONEST);
 }
 
@@ -159,4 +165,54 @@ async fn an_expired_key_does_not_convict_a_peer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_revoked_key_does_not_convict_a_peer() {
     is_not_convicted(revoked_key().await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_thiefs_votes_for_future_heights_leave_room_for_the_true_ones() {
+    let mut stage = Stage::set("all").await;
+    let key = stage.peer_identity(VICTIM, one_day());
+    for height in 1..=5 {
+        for byte in [7, 8] {
+            tell(
+                &stage,
+                HONEST[0],
+                &key,
+                &endorsement(&stage, &key, height, byte).vote,
+            )
+            .await;
+        }
+    }
+    let revocation = Change::Revoke([key.certificate().key_digest()].into());
+    let mut story = decide(&stage, revocation, &HONEST).await;
+    until_sealed(&stage, story.height).await;
+    // This time the true vote comes before its block.
+    let (entry, batch) = (story.entry, stage.batch(0));
+    let block = stage.liar.continue_story(&mut story, batch);
+    for actor in [VICTIM, HONEST[0]] {
+        stage
+            .liar
+            .append_after(entry, actor, vec![Some(block.clone())], true)
+            .await;
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    until_sealed(&stage, story.height).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_liar_does_not_hide_evidence_behind_a_new_authority() {
+    let stage = Stage::set("majority").await;
+    let (config, new) = (
+        stage.members.config(),
+        Authority::create(ACTOR, one_day()).unwrap(),
+    );
+    let mut authorities = config.actor(ACTOR).unwrap().authorities.clone();
+    authorities.push(new.certificate_der().to_vec());
+    let change = Change::Authorities {
+        actor: ACTOR.to_owned(),
+        authorities,
+    };
+    until_sealed(&stage, decide(&stage, change, &HONEST).await.height).await;
+    let key = issue(&new, &config.network, Member::peer(ACTOR, "peer"), one_day());
+    send_evidence(&stage, &[&key]).await;
+    stage.only_the_guilty_is_convicted(&HONEST);
 }

@@ -38,7 +38,7 @@ async fn is_final_at_second_peer_only(stage: &Stage, endorsement: &Vote) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_true_endorsement_after_two_false_ones_does_not_count() {
+async fn a_true_endorsement_after_two_false_ones_can_be_proven() {
     let mut stage = Stage::set("all").await;
     let endorsement = first_block(&mut stage, now_nano()).await;
     let false_ones = [7, 8].map(|byte| {
@@ -51,7 +51,12 @@ async fn a_true_endorsement_after_two_false_ones_does_not_count() {
     for vote in false_ones.iter().chain([&endorsement]) {
         tell(&stage, HONEST[0], &stage.liar.identity, vote).await;
     }
-    is_final_at_second_peer_only(&stage, &endorsement).await;
+    stage
+        .until_one(0, "it is final", |status| status.final_height == 1)
+        .await;
+    let block = stage.liar.fetch_block(HONEST[0], 1).await;
+    let proof = e2l_ledger::proof::FinalHeaderProof::decode(&block.finality).unwrap();
+    proof.verify(&stage.members.anchor()).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -190,3 +190,23 @@ fn a_peer_whose_address_nobody_can_use_is_away_and_stops_nobody() {
         all.then_some(())
     });
 }
+
+#[test]
+fn a_peer_restores_its_ledger_from_a_successor_at_the_same_address() {
+    let mut network = Network::start(1);
+    let address = Members::of(&network).unwrap().address("developer").unwrap();
+    network.kill_peer("developer");
+    network.replace_peer_files("developer", "peer-2");
+    network.run(
+        "developer",
+        &["peer", "replace", "--name", "peer-2", "--address", &address],
+    );
+    network.start_peer("developer");
+    network.decide(&["proposal", "create", "labels", "team"]);
+    network.wait_until_final(network.view("provider").unwrap().final_height);
+    network.stop_peer("user");
+    network.stop_peer("provider");
+    network.set_ledger_aside("provider");
+    network.start_peer("provider");
+    assert!(network.peer_log("provider").contains("the ledger is restored"));
+}

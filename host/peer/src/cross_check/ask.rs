@@ -50,7 +50,8 @@ fn dissents(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> bool
         })
 }
 
-async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Option<Rival> {
+/// Asks one peer, even a silent one.
+pub(super) async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Option<Rival> {
     let request = CrossCheckRequest {
         height,
         proposals: proposals

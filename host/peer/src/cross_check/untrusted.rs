@@ -2,7 +2,7 @@
 //!
 //! The peer cannot simply wait for trust, because the next block may approve its authority. So it goes on if every other voter answers.
 
-use super::ask_all;
+use super::ask::ask;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
 use crate::join::fetch_new;
@@ -11,6 +11,7 @@ use crate::node::Node;
 use crate::rotation::needs_new_key;
 use crate::votes_in::now_nano;
 use e2l_ledger::Signer;
+use futures::future::join_all;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,7 +50,7 @@ pub async fn wait_for_trust(node: &Arc<Node>, links: &Links, chain: &ChainThread
         node.alarms.tell(UNTRUSTED, alarm);
         fetch_new(node, links, chain).await?;
         // Nothing else asks while Raft replays its log at the start.
-        ask_all(node, &links.all(), 0, &[]).await;
+        join_all(links.all().iter().map(|link| ask(node, link, 0, &[]))).await;
         tokio::time::sleep(PAUSE).await;
     }
     node.alarms.end(UNTRUSTED);

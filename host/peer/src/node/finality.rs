@@ -117,6 +117,14 @@ impl Node {
         })
     }
 
+    /// Whether a vote names the block that this peer has executed at its height.
+    pub fn fits_chain(&self, vote: &Vote) -> bool {
+        self.own_at(vote.height()).is_some_and(|own| match vote {
+            Vote::Acknowledgement(vote) => vote.proposal == own.proposal,
+            Vote::Endorsement(vote) => vote.header == own.header,
+        })
+    }
+
     /// The link to another actor's peer came up or went down.
     pub fn on_link(&self, actor: &str, linked: bool) {
         self.heard_peers.on_link(actor, linked);
