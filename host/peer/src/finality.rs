@@ -281,12 +281,9 @@ impl Finality {
     /// What says that nothing may become final, oldest first: two stories about what was ordered, or so many who got
     /// another result that the policy cannot be met on this peer's chain. Empty if nothing does.
     pub fn disputes(&self) -> impl Iterator<Item = &Divergence> {
-        let headers = self
-            .divergences
-            .iter()
-            .filter(|found| found.what == Disputed::Header);
         let era = self.current();
-        let others: BTreeSet<&str> = headers
+        let others: BTreeSet<&str> = self
+            .other_results()
             .map(|found| found.actor.as_str())
             .filter(|actor| era.has(actor))
             .collect();
@@ -297,12 +294,18 @@ impl Finality {
         })
     }
 
+    /// Endorsements of other headers above the sealed height. Up to that height every actor has endorsed this peer's result.
+    fn other_results(&self) -> impl Iterator<Item = &Divergence> {
+        self.divergences
+            .iter()
+            .filter(|found| found.what == Disputed::Header && found.height > self.sealed_height())
+    }
+
     /// The lowest height at which so many others have one other result that it can be final without this peer: its own
     /// is the wrong one.
     pub fn outvoted(&self) -> Option<u64> {
-        let headers = self.divergences.iter();
         let mut results: BTreeMap<(u64, Digest), usize> = BTreeMap::new();
-        for divergence in headers.filter(|divergence| divergence.what == Disputed::Header) {
+        for divergence in self.other_results() {
             *results.entry((divergence.height, divergence.other)).or_default() += 1;
         }
         // A liar chooses the height, and at an old one it may have been a quorum by itself.

@@ -12,7 +12,9 @@ use e2l_ledger::proof::{
     ProofError, Receipt, SenderHeadProof, Signed, StateValueProof, VerifiedTransaction,
     last_collector_change,
 };
-use e2l_ledger::{BatchHeader, Block, Canonical, Digest, Domain, LogEntry, Member, SenderHead, StateKey};
+use e2l_ledger::{
+    BatchHeader, Block, Canonical, Certificate, Digest, Domain, LogEntry, Member, SenderHead, StateKey,
+};
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Most entries asked for at a time. Pages begin at its multiples, where peers keep the hashes of what is beside them.
@@ -216,10 +218,12 @@ impl<S: Source> Verifier<S> {
         Ok((SenderPlace { head, waiting }, Some(block)))
     }
 
-    /// The place after a batch that waits. What the sender has not signed says nothing.
+    /// The place after a batch that waits. It counts only if the sender has signed it with a key that is still trusted.
     fn waiting_batch(&self, sender: &Member, bytes: &[u8]) -> Option<SenderHead> {
         let signed = Signed::<BatchHeader>::decode(bytes).ok()?;
         signed.verify(&self.anchor).ok()?;
+        let certificate = Certificate::parse(&signed.certificate).ok()?;
+        certificate.check_trusted(&self.anchor.newest()).ok()?;
         (signed.statement.sender == *sender).then(|| SenderHead::after(&signed.statement))
     }
 

@@ -5,12 +5,14 @@ use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
 use super::unprovable::tell;
 use crate::hostile_input::issue;
+use e2l_client::Verifier;
 use e2l_client::wire::{AnnounceRequest, StandingReply};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{Evidence, Signed};
 use e2l_ledger::{Canonical, Digest, Endorsement, Member, SignedVote, Signer, Vote};
-use e2l_tests::{PATIENCE, announce};
+use e2l_tests::{PATIENCE, announce, event};
+use std::sync::Arc;
 use std::time::Duration;
 use time::OffsetDateTime;
 
@@ -215,4 +217,41 @@ async fn a_liar_does_not_hide_evidence_behind_a_new_authority() {
     let key = issue(&new, &config.network, Member::peer(ACTOR, "peer"), one_day());
     send_evidence(&stage, &[&key]).await;
     stage.only_the_guilty_is_convicted(&HONEST);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_thiefs_endorsement_of_a_sealed_height_does_not_help_a_later_liar() {
+    let mut stage = Stage::set("majority").await;
+    let (key, mut story) = (
+        stage.peer_identity(VICTIM, one_day()),
+        stage.liar.beginning.clone(),
+    );
+    stage.order(&mut story, 2).await;
+    until_sealed(&stage, 2).await;
+    for (height, key) in [(1, &key), (2, &*stage.liar.identity)] {
+        tell(&stage, HONEST[0], key, &endorsement(&stage, key, height, 7).vote).await;
+    }
+    stage.order(&mut story, 1).await;
+    until_sealed(&stage, 3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_waiting_batch_of_a_revoked_key_is_ignored() {
+    let stage = Stage::set("majority").await;
+    let mut collector = stage.collectors[0].clone();
+    let certificate = collector.identity.certificate().clone();
+    let kept_back = tokio::spawn(async move { collector.submit(vec![event("db", "start")]).await });
+    stage
+        .until_one(0, "the batch waits", |status| status.pool_envelopes == 1)
+        .await;
+    let anchor = Arc::new(stage.members.anchor());
+    let verifier = Verifier::new(stage.members.reader(HONEST[0]).unwrap(), anchor.clone());
+    let waiting = || async { verifier.sender_place(certificate.member()).await.unwrap().waiting };
+    assert!(waiting().await.is_some());
+    // Only the reader knows of the revocation, so the peer still shows the batch.
+    let mut config = (*anchor.newest()).clone();
+    config.revoke(&[certificate.key_digest()].into());
+    anchor.know(9, config);
+    assert_eq!(waiting().await, None);
+    kept_back.abort();
 }
