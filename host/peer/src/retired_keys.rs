@@ -49,18 +49,20 @@ pub async fn drop_retired(node: &Node, links: &Links, answers: &mut [Standing]) 
         .iter()
         .map(|answer| tokio::time::timeout(PROOF_TIMEOUT, proven_header(node, links, answer)));
     let headers = join_all(proofs).await.into_iter().flatten().flatten();
-    let newest = headers
-        .max_by_key(|header| header.height)
-        .unwrap_or(node.newest().header);
+    // An expired key can help to prove a backdated block, so the highest block need not have the latest time.
+    let own = node.newest().header;
+    let (height, time_nano) = headers.fold((own.height, own.time_nano), |(height, time_nano), header| {
+        (height.max(header.height), time_nano.max(header.time_nano))
+    });
     node.on_proven_config();
     let config = node.anchor.newest();
-    let is_trusted = |certificate: &Certificate| certificate.check_since(&config, newest.time_nano).is_ok();
+    let is_trusted = |certificate: &Certificate| certificate.check_since(&config, time_nano).is_ok();
     let last_used = shown_twice(answers);
     for answer in answers {
         // The bound limits the harm of an earlier key that is not known to be retired.
         answer.own_votes.retain(|(vote, certificate)| {
             is_in_use(certificate)
-                || (is_trusted(certificate) && vote.height() <= newest.height.saturating_add(AHEAD))
+                || (is_trusted(certificate) && vote.height() <= height.saturating_add(AHEAD))
         });
         // A key may have expired while this peer was down. Its signature must still reveal a lost Raft log.
         answer.own_standing.take_if(|(_, certificate)| {

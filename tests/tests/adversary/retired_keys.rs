@@ -6,17 +6,19 @@ use super::stage::{HONEST, Stage};
 use super::unprovable::tell;
 use crate::hostile_input::issue;
 use e2l_client::Verifier;
-use e2l_client::wire::{AnnounceRequest, StandingReply};
+use e2l_client::wire::{AnnounceRequest, GetBlockReply, StandingReply};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::governance::Change;
-use e2l_ledger::proof::{Evidence, Signed};
-use e2l_ledger::{Canonical, Digest, Endorsement, Member, SignedVote, Signer, Vote};
+use e2l_ledger::proof::{Evidence, FinalHeaderProof, Signed};
+use e2l_ledger::{Block, Canonical, Digest, Endorsement, Member, SignedVote, Signer, Vote};
 use e2l_tests::{PATIENCE, announce, event};
 use std::sync::Arc;
 use std::time::Duration;
 use time::OffsetDateTime;
 
 const VICTIM: &str = HONEST[1];
+/// A height that no ledger reaches.
+const FAR: u64 = 1 << 62;
 
 fn one_day() -> Validity {
     Validity::days(OffsetDateTime::now_utc(), 1)
@@ -99,8 +101,9 @@ async fn signs_after_forged_vote((mut stage, key): (Stage, Identity), restores: 
         stage.network.set_ledger_aside(VICTIM);
     }
     stage.liar.say_standing(StandingReply {
-        votes: vec![endorsement(&stage, &key, 1 << 62, 7).encode().into()],
+        votes: vec![endorsement(&stage, &key, FAR, 7).encode().into()],
         certificates: vec![key.certificate().der().to_vec().into()],
+        final_height: FAR,
         term: stage.liar.term(),
         leads: true,
         voting: true,
@@ -254,4 +257,35 @@ async fn a_waiting_batch_of_a_revoked_key_is_ignored() {
     anchor.know(9, config);
     assert_eq!(waiting().await, None);
     kept_back.abort();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_expired_key_does_not_revive_itself_with_a_backdated_block() {
+    let (stage, key) = expired_key().await;
+    let mut block = Block::decode(&stage.liar.fetch_block(VICTIM, 1).await.block).unwrap();
+    let backdated = (FAR, stage.liar.beginning.time_nano);
+    (block.proposal.header.height, block.proposal.header.time_nano) = backdated;
+    (block.header.height, block.header.time_nano) = backdated;
+    block.header.proposal = block.proposal.header.digest();
+    let vote = Vote::Endorsement(Endorsement {
+        network: block.header.network,
+        height: FAR,
+        header: block.header.digest(),
+    });
+    let signers = [&*stage.liar.identity, &key];
+    let finality = FinalHeaderProof {
+        header: block.header.clone(),
+        descendants: Vec::new(),
+        endorsements: signers
+            .map(|signer| SignedVote::sign(vote.clone(), signer))
+            .into(),
+        certificates: signers.map(|signer| signer.certificate().der().to_vec()).into(),
+    };
+    assert!(block.is_complete() && finality.verify(&stage.members.anchor()).is_ok());
+    stage.liar.show_blocks(vec![GetBlockReply {
+        block: block.encode().into(),
+        finality: finality.encode().into(),
+        ..GetBlockReply::default()
+    }]);
+    signs_after_forged_vote((stage, key), false).await;
 }
