@@ -287,5 +287,7 @@ async fn an_expired_key_does_not_revive_itself_with_a_backdated_block() {
         finality: finality.encode().into(),
         ..GetBlockReply::default()
     }]);
+    // The victim asks for changes first. The liar answers that call only while it has a change for somebody.
+    stage.liar.show_change("nobody", bytes::Bytes::new());
     signs_after_forged_vote((stage, key), false).await;
 }
