@@ -20,7 +20,7 @@ fn replacement() -> Change {
     Change::ReplacePeer { actor, peer }
 }
 
-fn revocation(key: &Identity) -> Change {
+pub fn revocation(key: &Identity) -> Change {
     Change::Revoke([key.certificate().key_digest()].into())
 }
 

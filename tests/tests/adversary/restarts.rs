@@ -124,9 +124,8 @@ async fn a_peer_started_with_an_unapproved_authority_is_not_forked() {
     e2l_tests::wait_until("it has the new certificate", PATIENCE, || {
         stage
             .network
-            .e2l(victim, &["peer", "status"])
-            .status
-            .success()
+            .peer_log(victim)
+            .contains("this process has a new certificate")
             .then_some(())
     });
     stage

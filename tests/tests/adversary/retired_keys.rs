@@ -2,6 +2,7 @@
 
 use super::leaving::{decide, deciding_blocks};
 use super::malicious_peer::ACTOR;
+use super::outgoing::revocation;
 use super::stage::{HONEST, Stage};
 use super::unprovable::tell;
 use crate::hostile_input::issue;
@@ -35,8 +36,7 @@ async fn until_sealed(stage: &Stage, height: u64) {
 async fn revoked_key() -> (Stage, Identity) {
     let stage = Stage::set("majority").await;
     let key = stage.peer_identity(VICTIM, one_day());
-    let revocation = Change::Revoke([key.certificate().key_digest()].into());
-    until_sealed(&stage, decide(&stage, revocation, &HONEST).await.height).await;
+    until_sealed(&stage, decide(&stage, revocation(&key), &HONEST).await.height).await;
     (stage, key)
 }
 
@@ -51,6 +51,7 @@ async fn expired_key() -> (Stage, Identity) {
             ..one_day()
         },
     );
+    // The next block must be dated after the end of the certificate.
     tokio::time::sleep(Duration::from_secs(3)).await;
     stage.order(&mut stage.liar.beginning.clone(), 1).await;
     until_sealed(&stage, 1).await;
@@ -187,8 +188,7 @@ async fn a_thiefs_votes_for_future_heights_leave_room_for_the_true_ones() {
             .await;
         }
     }
-    let revocation = Change::Revoke([key.certificate().key_digest()].into());
-    let mut story = decide(&stage, revocation, &HONEST).await;
+    let mut story = decide(&stage, revocation(&key), &HONEST).await;
     until_sealed(&stage, story.height).await;
     // This time the true vote comes before its block.
     let (entry, batch) = (story.entry, stage.batch(0));
@@ -198,6 +198,7 @@ async fn a_thiefs_votes_for_future_heights_leave_room_for_the_true_ones() {
             .liar
             .append_after(entry, actor, vec![Some(block.clone())], true)
             .await;
+        // Time to execute the block and to announce the vote.
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
     until_sealed(&stage, story.height).await;
