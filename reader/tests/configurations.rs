@@ -1,7 +1,7 @@
 //! How the configuration's changes are learned from peers that may leave some out.
 
-use e2l_ledger::GenesisFile;
 use e2l_ledger::proof::Anchor;
+use e2l_ledger::{GenesisFile, Header};
 use e2l_reader::learn_changes_from;
 use futures::executor::block_on;
 use serde_json::Value;
@@ -65,4 +65,23 @@ fn a_former_quorum_adds_no_change_below_those_that_are_known() {
     let liar = |_| std::future::ready(Ok::<_, Box<dyn std::error::Error>>(vec![signed.clone()]));
     assert!(!block_on(learn_changes_from(&anchor, liar)).unwrap());
     assert_eq!(anchor.count(), 2);
+}
+
+#[test]
+fn a_past_change_is_not_learned_unless_it_leads_to_the_known_final_header() {
+    let vectors: Value = serde_json::from_str(VECTORS).unwrap();
+    let file: GenesisFile =
+        serde_json::from_value(vectors["proofs"]["genesis_files"]["three-actors"].clone()).unwrap();
+    let anchor = Anchor::new(&file).unwrap();
+    // By height 10 the change was undone. The liar does not show that.
+    anchor.know_final(&Header {
+        height: 10,
+        ..file.genesis.header()
+    });
+    let mut vectors = vectors["proofs"]["vectors"].as_array().unwrap().iter();
+    let signed = vectors.find(|vector| vector["name"] == "one that skips two others");
+    let signed = bytes(&signed.unwrap()["encoding"]);
+    let liar = |_| std::future::ready(Ok::<_, Box<dyn std::error::Error>>(vec![signed.clone()]));
+    assert!(!block_on(learn_changes_from(&anchor, liar)).unwrap());
+    assert!(block_on(learn_changes_from(&anchor.afresh(), liar)).unwrap());
 }

@@ -2,6 +2,7 @@
 //! make no conflicting blocks final while they hear each other, sealed ones never, and prove who lied.
 
 mod aftermath;
+mod backdated_changes;
 mod claims;
 mod copies;
 mod equivocation;

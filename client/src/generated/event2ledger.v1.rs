@@ -811,8 +811,11 @@ pub struct CrossCheckRequest {
     /// receiver has executed at that height.
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub proposals: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The caller's answer to the question in the receiver's last reply.
+    #[prost(message, optional, tag = "3")]
+    pub answer: ::core::option::Option<RelayedAnswer>,
 }
-/// Empty if the receiver has no other proposal at any of these heights.
+/// It names no rival if the receiver has no other proposal at any of these heights.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CrossCheckReply {
     /// The lowest proposal that differs. Canonical encoding of its header, with its leader's signature and certificate.
@@ -820,6 +823,34 @@ pub struct CrossCheckReply {
     pub rival: ::prost::bytes::Bytes,
     /// Whether the receiver has executed it. Otherwise it is about to, and may still give way.
     #[prost(bool, tag = "2")]
+    pub executed: bool,
+    /// The receiver's own question, in case it cannot call the caller. Only a reply for height 0 has one.
+    #[prost(message, optional, tag = "3")]
+    pub question: ::core::option::Option<RelayedQuestion>,
+}
+/// A cross-check in the opposite direction. An empty one only asks the caller to call again soon.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RelayedQuestion {
+    /// The answer must repeat it.
+    #[prost(uint64, tag = "1")]
+    pub id: u64,
+    /// As in CrossCheckRequest.
+    #[prost(uint64, tag = "2")]
+    pub height: u64,
+    /// As in CrossCheckRequest.
+    #[prost(bytes = "bytes", repeated, tag = "3")]
+    pub proposals: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RelayedAnswer {
+    /// The id of the question.
+    #[prost(uint64, tag = "1")]
+    pub id: u64,
+    /// As in CrossCheckReply.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub rival: ::prost::bytes::Bytes,
+    /// As in CrossCheckReply.
+    #[prost(bool, tag = "3")]
     pub executed: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -2,10 +2,11 @@
 //! not executed.
 
 use super::outcome::Failure;
+use crate::clock::now_nano;
 use crate::spool::Prepared;
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{Member, SenderHead};
+use e2l_ledger::{Header, Member, SenderHead};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use std::collections::VecDeque;
@@ -19,6 +20,8 @@ const EVERY: Duration = Duration::from_secs(1);
 const AGAIN: Duration = Duration::from_millis(100);
 /// How long a peer may owe the proof of what it has called final.
 const PATIENCE: Duration = Duration::from_secs(5);
+/// A header that is more nanoseconds ahead of this host's clock is not remembered.
+const MAX_AHEAD: i64 = 600_000_000_000;
 
 /// Why nothing is proven.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,7 +71,7 @@ pub struct Proving {
     failed: u64,
     /// So many wait no longer than they must.
     many: usize,
-    asked: Option<BoxFuture<'static, Result<SenderHead, VerifyError>>>,
+    asked: Option<BoxFuture<'static, Result<SenderHead, Owing>>>,
     due: Instant,
     last_asked: Instant,
     owed_since: Option<Instant>,
@@ -156,7 +159,7 @@ impl Proving {
             sleep_until(self.due).await;
             if self.asked.is_none() {
                 let (verifier, sender) = (self.verifier(client), self.sender.clone());
-                self.asked = Some(async move { verifier.sender_head(&sender).await }.boxed());
+                self.asked = Some(proven_head(verifier, self.anchor.clone(), sender).boxed());
                 self.last_asked = Instant::now();
             }
             let Some(asked) = &mut self.asked else { continue };
@@ -172,8 +175,7 @@ impl Proving {
                     }
                     Covered::Not(why) => self.owe(Owing::Lie(why))?,
                 },
-                Err(VerifyError::Client(error)) => self.owe(Owing::Unable(error.to_string()))?,
-                Err(error) => self.owe(Owing::Lie(error.to_string()))?,
+                Err(why) => self.owe(why)?,
             }
         }
     }
@@ -183,6 +185,36 @@ impl Proving {
         self.due = now + AGAIN;
         let since = *self.owed_since.get_or_insert(now);
         if now < since + PATIENCE { Ok(()) } else { Err(why) }
+    }
+}
+
+/// Asks for the sender's head, and tells `anchor` how far the ledger has come.
+async fn proven_head(verifier: Verifier, anchor: Arc<Anchor>, sender: Member) -> Result<SenderHead, Owing> {
+    let (head, block) = verifier
+        .sender_head_at(&sender)
+        .await
+        .map_err(|error| match error {
+            VerifyError::Client(error) => Owing::Unable(error.to_string()),
+            error => Owing::Lie(error.to_string()),
+        })?;
+    if let Some(block) = block {
+        advance(&anchor, &block.header, now_nano())?;
+    }
+    Ok(head)
+}
+
+/// Notes a proven header. Refuses one below the newest that is known, because expired keys can still prove old heights.
+fn advance(anchor: &Anchor, header: &Header, now_nano: i64) -> Result<(), Owing> {
+    // A former quorum could prove a block with any time. With a time in the future, all true certificates would count as expired.
+    if header.height >= anchor.newest_from() && header.time_nano <= now_nano.saturating_add(MAX_AHEAD) {
+        anchor.know_final(header);
+    }
+    match anchor.latest_final() {
+        Some(latest) if header.height < latest.height => Err(Owing::Unable(format!(
+            "its proof is for block {}, but block {} is final already",
+            header.height, latest.height
+        ))),
+        _ => Ok(()),
     }
 }
 
@@ -245,7 +277,29 @@ fn cover(batches: &mut VecDeque<Called>, failed: u64, head: &SenderHead) -> Resu
 #[cfg(test)]
 mod tests {
     use super::*;
-    use e2l_ledger::{Digest, ValidationCode};
+    use e2l_ledger::{Digest, GenesisFile, ValidationCode};
+
+    #[test]
+    fn a_proof_below_a_known_height_is_refused_and_a_time_in_the_future_is_not_kept() {
+        let vectors: serde_json::Value =
+            serde_json::from_str(include_str!("../../../docs/format/vectors.json")).unwrap();
+        let file: GenesisFile =
+            serde_json::from_value(vectors["proofs"]["genesis_files"]["three-actors"].clone()).unwrap();
+        let anchor = Anchor::new(&file).unwrap();
+        let show = |height, time_nano| {
+            advance(
+                &anchor,
+                &Header {
+                    height,
+                    time_nano,
+                    ..file.genesis.header()
+                },
+                0,
+            )
+        };
+        assert!(show(5, 0).is_ok() && show(4, -1).is_err());
+        assert!(show(900, MAX_AHEAD + 1).is_ok() && show(5, 0).is_ok());
+    }
 
     /// A batch of two events, of which the first so many failed.
     fn called(sequence: u8, failed: u32) -> Called {

@@ -7,12 +7,14 @@
 mod answer;
 mod ask;
 mod intentions;
+mod relay;
 mod rival;
 mod untrusted;
 
 pub use answer::answer;
 pub use ask::{ask_all, stay_in_touch};
 pub use intentions::Intentions;
+pub use relay::Relay;
 pub use rival::Rival;
 pub use untrusted::wait_for_trust;
 

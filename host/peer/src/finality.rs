@@ -101,6 +101,16 @@ impl Finality {
         self.has_endorsed(&me, height);
     }
 
+    /// This height was sealed before a restart. The newest stored votes may not show that, because a liar's false vote can hide its true ones.
+    pub fn was_sealed(&mut self, height: u64) {
+        if height > self.final_height {
+            return;
+        }
+        for (actor, _) in self.eras.at(height).clone().voters() {
+            self.has_endorsed(actor, height);
+        }
+    }
+
     /// What stopped finality before a restart stops it again.
     pub fn dispute(&mut self, divergence: Divergence) {
         self.diverged(divergence);

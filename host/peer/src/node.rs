@@ -14,7 +14,7 @@ mod stopping;
 
 use crate::alarms::Alarms;
 use crate::clocks::Clocks;
-use crate::cross_check::Intentions;
+use crate::cross_check::{Intentions, Relay};
 use crate::decision_pace::DecisionPace;
 use crate::dispute_book::DisputeBook;
 use crate::engine::Engine;
@@ -80,6 +80,8 @@ pub struct Node {
     pub proposals: ProposalCache,
     /// Proposals that this peer is about to execute.
     pub intentions: Intentions,
+    /// Cross-checks for peers that cannot be called.
+    pub relay: Relay,
     /// Recent decisions of admins whose quota is used up.
     pub decision_pace: DecisionPace,
     /// Callers that wait.

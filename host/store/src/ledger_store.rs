@@ -23,6 +23,7 @@ const GENESIS: &str = "genesis";
 const TIP: &str = "tip";
 const RAFT_APPLIED: &str = "raft applied";
 const FINAL: &str = "final height";
+const SEALED: &str = "sealed height";
 const RESTORING: &str = "restoring";
 
 /// The newest block.
@@ -67,6 +68,7 @@ struct Inner {
     endorsed: SignOnce,
     newest_votes: NewestVotes,
     final_height: RwLock<u64>,
+    sealed_height: RwLock<u64>,
     /// Held while a block or Raft's applied state is written.
     writing: Mutex<()>,
 }
@@ -94,7 +96,8 @@ impl LedgerStore {
             acknowledged: SignOnce::load(&database, Statement::Acknowledgement)?,
             endorsed: SignOnce::load(&database, Statement::Endorsement)?,
             newest_votes: NewestVotes::load(&database)?,
-            final_height: RwLock::new(load_final(&database)?),
+            final_height: RwLock::new(load_height(&database, FINAL)?),
+            sealed_height: RwLock::new(load_height(&database, SEALED)?),
             writing: Mutex::new(()),
             skeletons,
             database,
@@ -409,12 +412,29 @@ impl LedgerStore {
     /// # Errors
     /// A write that failed, now or before.
     pub fn save_final_height(&self, height: u64) -> Result<(), StoreError> {
+        self.save_height(FINAL, &self.0.final_height, height)
+    }
+
+    /// The sealed height as last saved; a crash may lose the newest ones. 0 at first.
+    pub fn sealed_height(&self) -> u64 {
+        *self.0.sealed_height.read()
+    }
+
+    /// Saves the sealed height. The write is not synced.
+    ///
+    /// # Errors
+    /// A write that failed, now or before.
+    pub fn save_sealed_height(&self, height: u64) -> Result<(), StoreError> {
+        self.save_height(SEALED, &self.0.sealed_height, height)
+    }
+
+    fn save_height(&self, name: &str, cached: &RwLock<u64>, height: u64) -> Result<(), StoreError> {
         let database = &self.0.database;
         let mut batch = WriteBatch::default();
-        database.put_named(&mut batch, META, FINAL, &height.to_be_bytes())?;
-        let mut final_height = self.0.final_height.write();
+        database.put_named(&mut batch, META, name, &height.to_be_bytes())?;
+        let mut cached = cached.write();
         database.write(batch, false)?;
-        *final_height = height;
+        *cached = height;
         Ok(())
     }
 }
@@ -477,11 +497,11 @@ fn certificate_name(digest: &Digest) -> String {
     format!("{CERTIFICATE}{digest}")
 }
 
-fn load_final(database: &Database) -> Result<u64, StoreError> {
-    let content = database.get_named(META, FINAL)?;
+fn load_height(database: &Database, name: &str) -> Result<u64, StoreError> {
+    let content = database.get_named(META, name)?;
     content.map_or(Ok(0), |content| {
         <[u8; 8]>::try_from(content.as_slice())
             .map(u64::from_be_bytes)
-            .map_err(|_| database.corrupt(META, FINAL, "it is not a height"))
+            .map_err(|_| database.corrupt(META, name, "it is not a height"))
     })
 }

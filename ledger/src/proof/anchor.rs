@@ -65,6 +65,8 @@ pub struct Anchor {
     created_nano: i64,
     /// In order; the genesis's is the first.
     epochs: RwLock<Vec<Epoch>>,
+    /// See [`Anchor::know_final`].
+    latest_final: Mutex<Option<Header>>,
     last_verified: Mutex<Option<Verified>>,
 }
 
@@ -98,6 +100,7 @@ impl Anchor {
             network: genesis.digest(),
             created_nano: genesis.created_nano,
             epochs: RwLock::new(vec![Epoch::new(0, genesis.in_force(), None)]),
+            latest_final: Mutex::default(),
             last_verified: Mutex::default(),
         }
     }
@@ -108,6 +111,7 @@ impl Anchor {
             network: self.network,
             created_nano: self.created_nano,
             epochs: RwLock::new(vec![self.epoch_at(0)]),
+            latest_final: Mutex::default(),
             last_verified: Mutex::default(),
         }
     }
@@ -235,6 +239,43 @@ impl Anchor {
     /// happens when it is known.
     pub fn know(&self, from: u64, in_force: InForce) {
         self.insert(Epoch::new(from, in_force, None));
+    }
+
+    /// Notes a header that the caller knows to be final. The one with the latest time is kept.
+    ///
+    /// A proof judges certificates by the time of its own block, so an expired key could endorse a backdated block. From now on, a key that
+    /// had expired at this header's time proves no later block, and no change that replaces this header's configuration.
+    ///
+    /// Only programs that follow the ledger call this. They may then miss an old change that was undone before this header.
+    pub fn know_final(&self, header: &Header) {
+        let mut latest = self.latest_final.lock().unwrap_or_else(PoisonError::into_inner);
+        let place = |header: &Header| (header.time_nano, header.height);
+        if latest.as_ref().map(place) < Some(place(header)) {
+            *latest = Some(header.clone());
+        }
+    }
+
+    /// The header that [`know_final`](Self::know_final) has kept.
+    pub fn latest_final(&self) -> Option<Header> {
+        self.latest_final
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    /// The time at which the endorsers of this height must not have expired, whatever their block says. In nanoseconds since the Unix epoch.
+    pub(super) fn time_floor(&self, height: u64) -> i64 {
+        let below = self.latest_final().filter(|latest| latest.height <= height);
+        below.map_or(i64::MIN, |latest| latest.time_nano)
+    }
+
+    /// The same for a change. A change at an earlier height also matters now if no known change follows it.
+    pub(super) fn time_floor_of_change(&self, height: u64) -> i64 {
+        let replaced = self.latest_final().filter(|latest| {
+            let epoch = self.epoch_at(latest.height);
+            epoch.from <= height && epoch.root == latest.config_root
+        });
+        replaced.map_or_else(|| self.time_floor(height), |latest| latest.time_nano)
     }
 
     /// Frees the proofs of all changes, which stay known. A liar can pad a valid proof to many megabytes, so a program that runs

@@ -98,7 +98,10 @@ impl ConfigChange {
             true => known.clone(),
             false => known.with_revoked_of(next),
         };
-        let endorsed_by = self.finality.check_endorsements([&judge; 2], endorsed)?;
+        let time_floor = anchor.time_floor_of_change(header.height);
+        let endorsed_by = self
+            .finality
+            .check_endorsements([&judge; 2], endorsed, time_floor)?;
         self.finality.check_quorum(&judge, &endorsed_by, || {
             match endorsed.next_config_root == header.next_config_root {
                 true => Ok(Arc::new(next.clone())),

@@ -63,7 +63,8 @@ impl FinalHeaderProof {
         }
         let endorsed = self.check_chain()?;
         let above = anchor.config_of(endorsed)?;
-        let endorsed_by = self.check_endorsements([&config, &above], endorsed)?;
+        let endorsed_by =
+            self.check_endorsements([&config, &above], endorsed, anchor.time_floor(endorsed.height))?;
         self.check_quorum(&config, &endorsed_by, || anchor.config_after(endorsed))?;
         Ok(FinalHeader {
             header: self.header.clone(),
@@ -116,10 +117,9 @@ impl FinalHeaderProof {
         let endorsed = self.endorsed_header().clone();
         let digest = endorsed.digest();
         let (votes, certificates) = (take(&mut self.endorsements), take(&mut self.certificates));
-        let counted = votes
-            .into_iter()
-            .zip(certificates)
-            .filter(|(vote, der)| check_endorsement([in_force; 2], &endorsed, &digest, vote, der).is_ok());
+        let counted = votes.into_iter().zip(certificates).filter(|(vote, der)| {
+            check_endorsement([in_force; 2], &endorsed, &digest, i64::MIN, vote, der).is_ok()
+        });
         (self.endorsements, self.certificates) = counted.unzip();
     }
 
@@ -143,11 +143,12 @@ impl FinalHeaderProof {
     }
 
     /// The actors that endorse the header: by an endorsement of it or of one above. They must have a vote on both, as
-    /// the configuration may have changed in between.
+    /// the configuration may have changed in between. No certificate may have expired before `time_floor`.
     pub(super) fn check_endorsements(
         &self,
         in_force: [&InForce; 2],
         endorsed: &Header,
+        time_floor: i64,
     ) -> Result<BTreeSet<String>, ProofError> {
         let height = endorsed.height;
         let unfit = |why: String| ProofError::Endorsement { height, why };
@@ -161,7 +162,7 @@ impl FinalHeaderProof {
         let digest = endorsed.digest();
         let mut actors = BTreeSet::new();
         for (vote, der) in self.endorsements.iter().zip(&self.certificates) {
-            let actor = check_endorsement(in_force, endorsed, &digest, vote, der)?;
+            let actor = check_endorsement(in_force, endorsed, &digest, time_floor, vote, der)?;
             // One order, so that a proof has one form.
             if actors.last().is_some_and(|last| *last >= actor) {
                 return Err(unfit(format!(
@@ -179,6 +180,7 @@ fn check_endorsement(
     [config, above]: [&InForce; 2],
     header: &Header,
     digest: &Digest,
+    time_floor: i64,
     vote: &SignedVote,
     der: &[u8],
 ) -> Result<String, ProofError> {
@@ -202,7 +204,7 @@ fn check_endorsement(
         return Err(unfit(format!("{member} is not the peer of a voting actor")));
     }
     // A block may be endorsed long after its time, with a certificate that was issued since.
-    certificate.check_since(above, header.time_nano)?;
+    certificate.check_since(above, header.time_nano.max(time_floor))?;
     vote.signature
         .verify(&vote.vote.digest(), &certificate)
         .map_err(|source| ProofError::signature(member, source))?;

@@ -165,7 +165,11 @@ async fn a_replaced_peer_is_still_told_which_block_has_replaced_it() {
         stage
             .liar
             .stub(HONEST[STAYING])
-            .cross_check(CrossCheckRequest { height, proposals })
+            .cross_check(CrossCheckRequest {
+                height,
+                proposals,
+                answer: None,
+            })
             .await
     };
     assert!(ask(height).await.unwrap().into_inner().executed);

@@ -436,6 +436,7 @@ impl MaliciousPeer {
         *self.lies.rival.lock().unwrap() = CrossCheckReply {
             rival: signed.encode().into(),
             executed: true,
+            question: None,
         };
     }
 

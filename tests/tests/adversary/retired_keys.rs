@@ -11,7 +11,7 @@ use e2l_client::wire::{AnnounceRequest, GetBlockReply, StandingReply};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{Evidence, FinalHeaderProof, Signed};
-use e2l_ledger::{Block, Canonical, Digest, Endorsement, Member, SignedVote, Signer, Vote};
+use e2l_ledger::{Block, Canonical, Digest, Endorsement, Header, Member, SignedVote, Signer, Vote};
 use e2l_tests::{PATIENCE, announce, event};
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +19,7 @@ use time::OffsetDateTime;
 
 const VICTIM: &str = HONEST[1];
 /// A height that no ledger reaches.
-const FAR: u64 = 1 << 62;
+pub const FAR: u64 = 1 << 62;
 
 fn one_day() -> Validity {
     Validity::days(OffsetDateTime::now_utc(), 1)
@@ -41,7 +41,7 @@ async fn revoked_key() -> (Stage, Identity) {
 }
 
 /// The key expires after the genesis, so an empty ledger does not show that.
-async fn expired_key() -> (Stage, Identity) {
+pub async fn expired_key() -> (Stage, Identity) {
     let mut stage = Stage::set("majority").await;
     let not_after = OffsetDateTime::now_utc() + time::Duration::SECOND;
     let key = stage.peer_identity(
@@ -93,6 +93,24 @@ fn endorsement(stage: &Stage, key: &Identity, height: u64, byte: u8) -> SignedVo
         }),
         key,
     )
+}
+
+/// The liar and the old key endorse a header.
+pub fn forged_proof(stage: &Stage, key: &Identity, header: &Header) -> FinalHeaderProof {
+    let vote = Vote::Endorsement(Endorsement {
+        network: header.network,
+        height: header.height,
+        header: header.digest(),
+    });
+    let signers = [&*stage.liar.identity, key];
+    FinalHeaderProof {
+        header: header.clone(),
+        descendants: Vec::new(),
+        endorsements: signers
+            .map(|signer| SignedVote::sign(vote.clone(), signer))
+            .into(),
+        certificates: signers.map(|signer| signer.certificate().der().to_vec()).into(),
+    }
 }
 
 /// The victim starts again, and the liar shows it a forged vote for a great height. Finality then needs the victim.
@@ -268,20 +286,7 @@ async fn an_expired_key_does_not_revive_itself_with_a_backdated_block() {
     (block.proposal.header.height, block.proposal.header.time_nano) = backdated;
     (block.header.height, block.header.time_nano) = backdated;
     block.header.proposal = block.proposal.header.digest();
-    let vote = Vote::Endorsement(Endorsement {
-        network: block.header.network,
-        height: FAR,
-        header: block.header.digest(),
-    });
-    let signers = [&*stage.liar.identity, &key];
-    let finality = FinalHeaderProof {
-        header: block.header.clone(),
-        descendants: Vec::new(),
-        endorsements: signers
-            .map(|signer| SignedVote::sign(vote.clone(), signer))
-            .into(),
-        certificates: signers.map(|signer| signer.certificate().der().to_vec()).into(),
-    };
+    let finality = forged_proof(&stage, &key, &block.header);
     assert!(block.is_complete() && finality.verify(&stage.members.anchor()).is_ok());
     stage.liar.show_blocks(vec![GetBlockReply {
         block: block.encode().into(),
@@ -291,4 +296,20 @@ async fn an_expired_key_does_not_revive_itself_with_a_backdated_block() {
     // The victim asks for changes first. The liar answers that call only while it has a change for somebody.
     stage.liar.show_change("nobody", bytes::Bytes::new());
     signs_after_forged_vote((stage, key), false).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_false_endorsement_does_not_unseal_a_revocation_at_a_restart() {
+    let (mut stage, key) = revoked_key().await;
+    let (sealed, liar) = (stage.status(0).await.sealed_height, stage.liar.identity.clone());
+    stage.liar.sign_no_votes();
+    tell(&stage, HONEST[0], &liar, &endorsement(&stage, &liar, 900, 7).vote).await;
+    // The sealed height is saved on a timer.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    stage.network.stop_peer(HONEST[0]);
+    stage.network.start_peer(HONEST[0]);
+    stage
+        .until_one(0, "it is still sealed", |status| status.sealed_height == sealed)
+        .await;
+    is_not_convicted((stage, key)).await;
 }

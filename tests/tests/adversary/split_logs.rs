@@ -365,6 +365,7 @@ async fn a_peer_that_has_asked_about_another_block_is_waited_for_while_it_restar
     let question = CrossCheckRequest {
         height: 1,
         proposals: vec![digest.0.to_vec().into()],
+        answer: None,
     };
     PeeringClient::new(connect_lazy(&target))
         .cross_check(question)
@@ -376,4 +377,34 @@ async fn a_peer_that_has_asked_about_another_block_is_waited_for_while_it_restar
     tokio::time::sleep(Duration::from_secs(4)).await;
     stage.network.start_peer(HONEST[0]);
     both_go_on_with_the_block(&mut stage).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_can_call_but_cannot_be_called_is_not_forked() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    stage.cut_calls_to(0, true);
+    let [block, rival] = [0, 1].map(|collector| {
+        let batch = stage.batch(collector);
+        stage
+            .liar
+            .continue_story(&mut stage.liar.beginning.clone(), batch)
+    });
+    stage.liar.append(HONEST[0], vec![Some(block)], true).await;
+    stage
+        .until_one(0, "it is executed", |status| status.applied_height == 1)
+        .await;
+    stage.liar.append(HONEST[1], vec![Some(rival)], true).await;
+    stage
+        .until_one(1, "it executes the rival or gives way", |status| {
+            status.applied_height == 1 || stage.network.peer_log(HONEST[1]).contains("was told another one")
+        })
+        .await;
+    stage.liar.stop().await;
+    stage.cut_calls_to(0, false);
+    stage
+        .until("both have the same block", PATIENCE, |[one, other]| {
+            one.header == other.header
+        })
+        .await;
 }

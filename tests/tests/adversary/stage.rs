@@ -106,6 +106,11 @@ impl Stage {
         self.between.iter().for_each(|between| between.cut(cut));
     }
 
+    /// Makes the published address of one honest peer unreachable, or reachable again. That peer can still call the other one.
+    pub fn cut_calls_to(&self, honest: usize, cut: bool) {
+        self.between[honest].cut(cut);
+    }
+
     /// The next batch of a collector, and its certificate: what a collector has given to the leader.
     pub fn batch(&mut self, collector: usize) -> (Envelope, Vec<u8>) {
         let collector = &mut self.collectors[collector];

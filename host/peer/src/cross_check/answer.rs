@@ -3,16 +3,17 @@
 use super::MAX_RUN;
 use crate::evidence::signed_proposal;
 use crate::node::Node;
+use bytes::Bytes;
 use e2l_client::blocking;
 use e2l_client::wire::{CrossCheckReply, CrossCheckRequest};
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Canonical, Digest, ProposalHeader};
 use e2l_store::StoreError;
 use std::sync::Arc;
+use std::time::Instant;
 use tonic::Status;
 
-/// Names the lowest proposal of this peer that is not among those of the peer with this Raft id. It reads at most
-/// [`MAX_RUN`] headers. For an older block it also reads the proposal without its calls, on one of the caller's threads.
+/// Answers the call of the peer with this Raft id.
 ///
 /// # Errors
 /// The request names too many proposals; the store cannot be read.
@@ -21,7 +22,22 @@ pub async fn answer(
     asker: u64,
     request: CrossCheckRequest,
 ) -> Result<CrossCheckReply, Status> {
-    let (first, count) = (request.height, request.proposals.len());
+    let question = node.relay.on_incoming(asker, request.answer, Instant::now());
+    Ok(CrossCheckReply {
+        question: question.filter(|_| request.height == 0),
+        ..find_rival(node, asker, request.height, &request.proposals).await?
+    })
+}
+
+/// Names the lowest proposal of this peer that is not among those of the peer with this Raft id. It reads at most
+/// [`MAX_RUN`] headers. For an older block it also reads the proposal without its calls, on one of the caller's threads.
+pub(super) async fn find_rival(
+    node: &Arc<Node>,
+    asker: u64,
+    first: u64,
+    proposals: &[Bytes],
+) -> Result<CrossCheckReply, Status> {
+    let count = proposals.len();
     if count > MAX_RUN {
         return Err(Status::invalid_argument(format!(
             "{count} proposals in one question, at most {MAX_RUN}"
@@ -29,7 +45,7 @@ pub async fn answer(
     }
     let last = first.saturating_add(count.saturating_sub(1) as u64);
     node.intentions.on_sign_of_life(asker);
-    let digests = (first..=last).zip(&request.proposals);
+    let digests = (first..=last).zip(proposals);
     let digests = digests.filter_map(|(height, digest)| Some((height, Digest(digest[..].try_into().ok()?))));
     node.intentions.on_question(asker, digests.collect());
     for (place, height) in (first..=last).enumerate() {
@@ -41,7 +57,7 @@ pub async fn answer(
             .filter(|_| count > 0)
             .map(|intended| intended.digest));
         let Some(own) = own else { break };
-        if request.proposals.get(place).is_some_and(|asked| **asked == own.0) {
+        if proposals.get(place).is_some_and(|asked| **asked == own.0) {
             continue;
         }
         let rival = match intended.filter(|intended| intended.digest == own) {
@@ -51,6 +67,7 @@ pub async fn answer(
         return Ok(CrossCheckReply {
             rival: rival.map(|rival| rival.encode().into()).unwrap_or_default(),
             executed: executed.is_some(),
+            question: None,
         });
     }
     Ok(CrossCheckReply::default())

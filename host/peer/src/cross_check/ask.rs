@@ -3,6 +3,7 @@
 //! A long wait lets a liar slow the others down. A short one lets a lying leader split peers that are merely slow.
 
 use super::Rival;
+use super::relay::answer_relayed;
 use super::untrusted::is_not_trusted_yet;
 use crate::finality::SUSPECT_AFTER;
 use crate::links::Link;
@@ -50,6 +51,11 @@ fn dissents(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> bool
         })
 }
 
+/// Whether calls get through in at least one direction.
+fn is_connected(node: &Node, link: &Link) -> bool {
+    node.heard_peers.is_linked(&link.actor) || node.relay.is_one_way(link.peer.raft_id, Instant::now())
+}
+
 /// Asks one peer, even a silent one.
 pub(super) async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Digest]) -> Option<Rival> {
     let request = CrossCheckRequest {
@@ -58,12 +64,14 @@ pub(super) async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Dige
             .iter()
             .map(|digest| Bytes::copy_from_slice(&digest.0))
             .collect(),
+        answer: None,
     };
+    let relayed = node.relay.offer(link.peer.raft_id, &request);
     let given_up = async {
         // The wait is counted in steps. If this peer's own threads stall, that time does not count against the other peer.
         let (mut waited, mut looked) = (Duration::ZERO, Duration::ZERO);
         while waited < SUSPECT_AFTER
-            || (waited < LINKED && node.heard_peers.is_linked(&link.actor))
+            || (waited < LINKED && is_connected(node, link))
             || dissents(node, link, height, proposals)
         {
             tokio::time::sleep(LOOK).await;
@@ -77,11 +85,13 @@ pub(super) async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Dige
     };
     let answered = async {
         loop {
-            match link.cross_check(request.clone(), LONGEST).await {
+            let reply = link.cross_check(request.clone(), LONGEST).await;
+            node.relay.on_outgoing(link.peer.raft_id, reply.is_ok());
+            match reply {
                 // A flood can make connections fail. A peer that is down and has named another proposal may merely be restarting.
                 Err(_)
                     if !link.target().is_down()
-                        || node.heard_peers.is_linked(&link.actor)
+                        || is_connected(node, link)
                         || dissents(node, link, height, proposals) =>
                 {
                     tokio::time::sleep(LOOK).await
@@ -96,6 +106,7 @@ pub(super) async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Dige
     let reply = tokio::select! {
         biased;
         reply = tokio::time::timeout(LONGEST, answered) => reply.ok().flatten(),
+        Ok(reply) = relayed => Some(reply),
         () = given_up => None,
     };
     if began.elapsed() > LINKED + SUSPECT_AFTER && dissents(node, link, height, proposals) {
@@ -113,15 +124,20 @@ pub(super) async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Dige
 /// Asks one peer empty questions until the process ends. So no block has to wait for a handshake, or to find out that a silent peer
 /// answers again.
 pub async fn stay_in_touch(node: Arc<Node>, link: Arc<Link>) {
-    let mut next = Instant::now();
-    loop {
-        if node.intentions.is_silent(link.peer.raft_id) || node.intentions.is_new(link.peer.raft_id) {
-            ask(&node, &link, 0, &[]).await;
-        } else if next <= Instant::now() {
-            next = Instant::now() + RECONNECT;
-            // A failure here does not make the peer silent: a block would then skip it without any wait.
-            let _ = link.cross_check(CrossCheckRequest::default(), RECONNECT).await;
+    let recall = async {
+        loop {
+            if node.intentions.is_silent(link.peer.raft_id) || node.intentions.is_new(link.peer.raft_id) {
+                ask(&node, &link, 0, &[]).await;
+            }
+            tokio::time::sleep(RECALL).await;
         }
-        tokio::time::sleep(RECALL).await;
-    }
+    };
+    let keep_open = async {
+        loop {
+            // A failure here does not make the peer silent: a block would then skip it without any wait.
+            answer_relayed(&node, &link).await;
+            tokio::time::sleep(RECONNECT).await;
+        }
+    };
+    tokio::join!(recall, keep_open);
 }

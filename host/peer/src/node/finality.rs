@@ -142,7 +142,7 @@ impl Node {
         self.finality.lock().claims(actor, height);
     }
 
-    /// Forgets lapsed acknowledgements and advances finality. Called on a timer.
+    /// Forgets lapsed acknowledgements, advances finality and saves the sealed height. Called on a timer.
     pub fn tick(&self) {
         let actors = self.finality.lock().forget_abandoned(Instant::now());
         for actor in actors {
@@ -154,6 +154,21 @@ impl Node {
             self.heard_votes.forget(&actor);
         }
         self.advance();
+        self.save_sealed_height();
+    }
+
+    fn save_sealed_height(&self) {
+        let sealed = self.with_finality(Finality::sealed_height);
+        // A start ignores a sealed height above the saved final height.
+        if self.store.sealed_height() < sealed
+            && sealed <= self.store.final_height()
+            && let Err(error) = self.store.save_sealed_height(sealed)
+        {
+            self.alarms.tell_first(
+                "sealed height",
+                format!("the sealed height cannot be written: {error}"),
+            );
+        }
     }
 
     /// The operator has decided, about the disputes of a height, that this peer goes on on its own chain. Recorded as an
@@ -196,6 +211,7 @@ impl Node {
             self.alarms
                 .raise(format!("the final height cannot be written: {error}"));
         }
+        self.anchor.know_final(&at.header);
         self.heights.finalize(at);
         self.settle();
     }

@@ -12,7 +12,7 @@ use super::stopping::Stopping;
 use super::{Node, missing};
 use crate::alarms::Alarms;
 use crate::clocks::Clocks;
-use crate::cross_check::Intentions;
+use crate::cross_check::{Intentions, Relay};
 use crate::decision_pace::DecisionPace;
 use crate::dispute_book::DisputeBook;
 use crate::engine::Engine;
@@ -29,6 +29,7 @@ use crate::scrubber::ScrubProgress;
 use crate::silence::SilentCollectors;
 use crate::told_standing::ToldStanding;
 use crate::vote_log::VoteLog;
+use crate::votes_in::now_nano;
 use crate::waiters::Waiters;
 use e2l_identity::CurrentIdentity;
 use e2l_ledger::proof::Anchor;
@@ -68,6 +69,10 @@ impl Node {
             finality.begin(Era::of(epoch.from, &epoch.config));
         }
         recall(&mut finality, &newest)?;
+        finality.was_sealed(store.sealed_height());
+        if let Some(header) = newest.view.header(final_height)? {
+            anchor.know_final(&header);
+        }
         let disputes = DisputeBook::load(&store, &mut finality, |height| own_at(&newest.view, height))?;
         let node = Self {
             network: genesis.digest(),
@@ -84,6 +89,7 @@ impl Node {
             proposals: ProposalCache::default(),
             decision_pace: DecisionPace::default(),
             intentions: Intentions::new(newest.header.height),
+            relay: Relay::new(now_nano().unsigned_abs()),
             waiters: Waiters::default(),
             heard_votes: HeardVotes::default(),
             heard_peers: HeardPeers::default(),

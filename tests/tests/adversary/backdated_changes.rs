@@ -1,0 +1,123 @@
+//! A liar and an honest peer's expired key endorse a backdated change of the configuration.
+
+use super::malicious_peer::ACTOR;
+use super::retired_keys::{FAR, expired_key, forged_proof};
+use super::stage::{HONEST, Stage};
+use bytes::Bytes;
+use e2l_client::VerifyError;
+use e2l_client::wire::GetBlockReply;
+use e2l_identity::{Authority, Identity, Validity};
+use e2l_ledger::proof::ConfigChange;
+use e2l_ledger::{Block, Canonical, Header};
+use e2l_reader::learn_changes_from;
+use e2l_tests::{CollectorProcess, PATIENCE, wait_until};
+use std::time::Duration;
+use time::OffsetDateTime;
+
+/// A change with the time of the genesis. It gives the honest actors other authorities.
+fn takeover(stage: &Stage, key: &Identity, height: u64) -> ConfigChange {
+    let mut config = stage.members.anchor().newest().config().clone();
+    for actor in config.actors.iter_mut().filter(|actor| actor.name != ACTOR) {
+        let authority = Authority::create(&actor.name, Validity::days(OffsetDateTime::now_utc(), 1)).unwrap();
+        actor.authorities = vec![authority.certificate_der().to_vec()];
+    }
+    let header = Header {
+        height,
+        next_config_root: config.root(),
+        ..stage.genesis_header()
+    };
+    let change = ConfigChange {
+        config,
+        revoked: Vec::new(),
+        finality: forged_proof(stage, key, &header),
+    };
+    // It convinces anybody who has only the genesis.
+    change.verify(&stage.members.anchor()).unwrap();
+    change
+}
+
+fn until_shown(stage: &Stage) {
+    wait_until("the victim has asked for changes", PATIENCE, || {
+        stage.liar.has_shown_changes().then_some(())
+    });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_expired_key_proves_no_change_to_a_peer() {
+    let (mut stage, key) = expired_key().await;
+    let change = takeover(&stage, &key, FAR);
+    // A peer without a leader fetches blocks. A header with an unknown configuration then makes it ask for changes.
+    let mut bait = change.finality.clone();
+    (bait.header.height, bait.header.config_root) = (2, change.config.root());
+    stage.liar.show_change(HONEST[0], change.encode().into());
+    stage.liar.show_blocks(vec![GetBlockReply {
+        finality: bait.encode().into(),
+        ..GetBlockReply::default()
+    }]);
+    stage.liar.be_silent_to(HONEST[0]);
+    until_shown(&stage);
+    // Time for the answer to arrive before the liar stops.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    stage.the_honest_order_a_request().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_expired_key_proves_no_change_to_a_restarted_collector() {
+    let (mut stage, key) = expired_key().await;
+    stage.liar.raft.shutdown().await;
+    stage.network.configure_synthetic(2, 5.0, 100_000);
+    let collector = CollectorProcess::synthetic(&stage.network, 2);
+    let spool = stage.network.collector_home(2).join("spool");
+    wait_until("it has saved a header", PATIENCE, || {
+        spool.join("final-header-1").exists().then_some(())
+    });
+    collector.kill();
+    // Now the collector hears only the liar.
+    for actor in HONEST {
+        stage.network.stop_peer(actor);
+    }
+    let actor = stage.collectors[1].member().actor;
+    stage
+        .liar
+        .show_change(&actor, takeover(&stage, &key, FAR).encode().into());
+    let collector = CollectorProcess::synthetic(&stage.network, 2);
+    until_shown(&stage);
+    for actor in HONEST {
+        stage.network.start_peer(actor);
+    }
+    stage.network.wait_for_leader();
+    let before = stage.status(0).await.applied_height;
+    stage
+        .until_one(0, "its events are recorded", |status| {
+            status.final_height > before + 5
+        })
+        .await;
+    collector.kill();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_expired_keys_change_at_a_past_height_is_skipped_and_hides_no_later_one() {
+    let (stage, expired) = expired_key().await;
+    let header = Block::decode(&stage.liar.fetch_block(HONEST[0], 1).await.block)
+        .unwrap()
+        .header;
+    let anchor = stage.members.anchor();
+    anchor.know_final(&Header { height: 10, ..header });
+    let valid = stage.peer_identity(HONEST[1], Validity::days(OffsetDateTime::now_utc(), 1));
+    let changes = [takeover(&stage, &expired, 5), takeover(&stage, &valid, 20)];
+    let one_at_a_time = |after| {
+        let next = changes
+            .iter()
+            .find(|change| change.finality.header.height >= after);
+        let answer = Vec::from_iter(next.map(|change| Bytes::from(change.encode())));
+        std::future::ready(Ok::<_, VerifyError>(answer))
+    };
+    // Old blocks stay provable, and new ones are not.
+    changes[0].finality.verify(&anchor).unwrap();
+    takeover(&stage, &expired, 11)
+        .finality
+        .verify(&anchor)
+        .unwrap_err();
+    learn_changes_from(&anchor, one_at_a_time).await.unwrap();
+    assert_eq!((anchor.count(), anchor.newest_from()), (2, 21));
+}
