@@ -57,6 +57,8 @@ pub struct Finality {
     told: BTreeMap<(String, Disputed), usize>,
     /// Actors on another chain, with which the operator has decided to go on without them.
     accepted: BTreeMap<String, u64>,
+    /// See [`Finality::release`].
+    released: BTreeMap<String, u64>,
 }
 
 impl Finality {
@@ -74,6 +76,7 @@ impl Finality {
             news: Vec::new(),
             told: BTreeMap::new(),
             accepted: BTreeMap::new(),
+            released: BTreeMap::new(),
         };
         finality.hear(&first);
         finality
@@ -120,6 +123,24 @@ impl Finality {
     /// peer's chain at this height or above.
     pub fn accept(&mut self, actor: &str, height: u64) {
         self.accepted.insert(actor.to_owned(), height);
+    }
+
+    /// Disputes with this actor about proposals no longer hold back the era that ends at this height. Later heights still wait.
+    pub fn release(&mut self, actor: &str, era_end: u64) {
+        self.released.insert(actor.to_owned(), era_end);
+    }
+
+    /// The next unfinal height whose block changes the voters or the policy; `u64::MAX` if none is executed.
+    pub fn era_end(&self) -> u64 {
+        self.eras.end(self.final_height.saturating_add(1))
+    }
+
+    /// Whether a dispute keeps the next height from becoming final.
+    pub fn is_held_back(&self) -> bool {
+        let is_released = |found: &Divergence| {
+            found.what == Disputed::Proposal && self.released.get(&found.actor) == Some(&self.era_end())
+        };
+        !self.disputes().all(is_released)
     }
 
     /// Actors that [`accept`](Self::accept) still holds for.
@@ -375,9 +396,7 @@ impl Finality {
     /// Advances as far as the votes allow; returns the final height. Must also be called from time to time
     /// (every [`SUSPECT_AFTER`] or more often), so that a silent peer does not hold finality up.
     pub fn advance(&mut self, now: Instant) -> u64 {
-        if self.disputes().next().is_none() {
-            while self.advance_in_era(now) {}
-        }
+        while !self.is_held_back() && self.advance_in_era(now) {}
         for witness in self.witnesses.values_mut() {
             let reached = witness.acknowledged.max(witness.endorsed);
             witness.in_step = witness.linked && (witness.in_step || reached >= self.final_height);
@@ -393,8 +412,7 @@ impl Finality {
 
     /// Advances as far as those who vote about the next height allow; says whether that is where their votes end.
     fn advance_in_era(&mut self, now: Instant) -> bool {
-        let next = self.final_height.saturating_add(1);
-        let end = self.eras.end(next);
+        let end = self.era_end();
         let endorsed = self.endorsed_to_policy().min(self.applied).min(end);
         self.judge_pace(endorsed, now);
         let era = self.current();

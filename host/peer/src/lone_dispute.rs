@@ -58,7 +58,15 @@ pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
                 two_faced: BTreeMap::new(),
             });
             watched.learn(&node, heard_by(&links, &dispute).await).await;
-            if watched.began.elapsed() < PATIENCE || !watched.is_alone(&node, dispute.height).await {
+            if watched.began.elapsed() < PATIENCE {
+                continue;
+            }
+            if !watched.is_alone(&node, dispute.height).await {
+                // The disputed height may need a new voter, and that voter waits until the block that admits it is final.
+                let era_end = node.with_finality(Finality::era_end);
+                if era_end < dispute.height && watched.is_alone(&node, era_end).await {
+                    node.release(&actor, era_end);
+                }
                 continue;
             }
             let times = ended.entry(actor.clone()).or_default();

@@ -326,15 +326,21 @@ pub(crate) fn damaged_log(key: &StateKey, why: &dyn std::fmt::Display) -> NoProo
     }
 }
 
+/// Returns a test of whether a certificate may endorse the block of this height.
+pub(crate) fn counts_at(
+    anchor: &Anchor,
+    view: &View,
+    height: u64,
+) -> Result<impl Fn(&Certificate) -> bool + use<>, StoreError> {
+    let config = anchor.config_at(height);
+    let time_nano = view.header(height)?.map_or(0, |header| header.time_nano);
+    Ok(move |certificate: &Certificate| certificate.check_since(&config, time_nano).is_ok())
+}
+
 /// The endorsements of a header that are known here and prove something, by actor: with a certificate that was trusted at that height.
 fn endorsements(node: &Node, height: u64, header: &Digest) -> Result<Endorsements, StoreError> {
     let mut found = BTreeMap::new();
-    let config = node.anchor.config_at(height);
-    let time = node
-        .newest()
-        .view
-        .header(height)?
-        .map_or(0, |header| header.time_nano);
+    let counts = counts_at(&node.anchor, &node.newest().view, height)?;
     for (actor, vote) in node.store.votes(height)? {
         if !matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == *header) {
             continue;
@@ -346,7 +352,7 @@ fn endorsements(node: &Node, height: u64, header: &Digest) -> Result<Endorsement
         let signed = node
             .signatures
             .verify(&vote.vote.digest(), &vote.signature, &certificate);
-        if signed.is_ok() && certificate.check_since(&config, time).is_ok() {
+        if signed.is_ok() && counts(&certificate) {
             found.insert(actor, (vote, certificate));
         }
     }

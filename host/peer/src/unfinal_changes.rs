@@ -38,7 +38,7 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
         tokio::time::sleep(PAUSE).await;
         let change = unfinal_changes(&node, known).next();
         let change = change.filter(|height| *height <= node.newest().header.height);
-        if change.is_some() && final_height() == known && !node.is_disputed() {
+        if change.is_some() && final_height() == known && !node.with_finality(Finality::is_held_back) {
             count_known_proofs(&node);
             let links = links.all();
             off_workers(join_all(links.iter().map(|link| learn_from(&node, link, known)))).await;

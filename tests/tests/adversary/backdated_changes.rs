@@ -45,7 +45,7 @@ fn until_shown(stage: &Stage) {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_expired_key_proves_no_change_to_a_peer() {
     let (mut stage, key) = expired_key().await;
-    let change = takeover(&stage, &key, FAR);
+    let change = takeover(&stage, &key, 1);
     // A peer without a leader fetches blocks. A header with an unknown configuration then makes it ask for changes.
     let mut bait = change.finality.clone();
     (bait.header.height, bait.header.config_root) = (2, change.config.root());

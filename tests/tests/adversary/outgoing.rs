@@ -343,3 +343,26 @@ async fn a_peer_executes_a_block_that_is_dated_after_its_certificate_when_it_has
     stage.network.start_peer(actor);
     assert!(!stage.network.peer_log(actor).contains("neither endorsed"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dispute_that_needs_the_successor_does_not_keep_it_out() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    let (mut story, liar) = (stage.liar.beginning.clone(), stage.liar.identity.clone());
+    stage.order(&mut story, 1).await;
+    becomes_final(&stage, 1).await;
+    tell(&stage, HONEST[STAYING], &liar, &acknowledgement(&stage, 1, 7)).await;
+    let (entry, batch) = (story.entry, stage.batch(0));
+    let mut blocks = deciding_blocks(&stage, &mut story, HONEST[LEAVING], vec![replacement()], &[]);
+    blocks.push(stage.liar.continue_story(&mut story, batch));
+    for actor in HONEST {
+        let blocks = blocks.iter().cloned().map(Some).collect();
+        stage.liar.append_after(entry, actor, blocks, true).await;
+    }
+    stage
+        .until_one(STAYING, "both are executed", |status| status.applied_height == 3)
+        .await;
+    tell(&stage, HONEST[STAYING], &liar, &acknowledgement(&stage, 3, 7)).await;
+    stage.liar.stop().await;
+    becomes_final(&stage, 2).await;
+}

@@ -59,9 +59,9 @@ async fn a_true_endorsement_after_two_false_ones_can_be_proven() {
     proof.verify(&stage.members.anchor()).unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn an_endorsement_whose_certificate_expires_before_its_block_does_not_count() {
-    let mut stage = Stage::set_with(&["--finality", "all", "--limit", "clock_drift_ms=60000"]).await;
+/// Also returns a key of the liar that expires before the first block's time, and the endorsement of that block.
+async fn block_after_expiry(finality: &str) -> (Stage, Identity, Vote) {
+    let mut stage = Stage::set_with(&["--finality", finality, "--limit", "clock_drift_ms=60000"]).await;
     let now = OffsetDateTime::now_utc();
     let validity = Validity {
         not_after: now + Duration::seconds(50),
@@ -69,6 +69,39 @@ async fn an_endorsement_whose_certificate_expires_before_its_block_does_not_coun
     };
     let brief = stage.peer_identity(ACTOR, validity);
     let endorsement = first_block(&mut stage, now_nano() + 55_000_000_000).await;
+    (stage, brief, endorsement)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_endorsement_that_does_not_count_does_not_fail_an_offline_audit() {
+    let (mut stage, brief, endorsement) = block_after_expiry("majority").await;
+    tell(&stage, HONEST[0], &brief, &endorsement).await;
+    stage
+        .until_one(0, "it is final", |status| status.final_height == 1)
+        .await;
+    passes_offline_audit(&mut stage);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unfinal_blocks_do_not_fail_an_offline_audit() {
+    let mut stage = Stage::set("all").await;
+    stage.liar.sign_no_votes();
+    stage.order(&mut stage.liar.beginning.clone(), 3).await;
+    endorsement_of(&stage, HONEST[0], 3);
+    passes_offline_audit(&mut stage);
+}
+
+fn passes_offline_audit(stage: &mut Stage) {
+    stage.network.stop_peer(HONEST[0]);
+    let data = stage.members.home(HONEST[0], "peer").join("data");
+    stage
+        .network
+        .run(HONEST[0], &["audit", "--data-dir", data.to_str().unwrap()]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_endorsement_whose_certificate_expires_before_its_block_does_not_count() {
+    let (stage, brief, endorsement) = block_after_expiry("all").await;
     // The first is the one that the peer stores.
     for signer in [&brief, &*stage.liar.identity] {
         tell(&stage, HONEST[0], signer, &endorsement).await;

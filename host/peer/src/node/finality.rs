@@ -201,6 +201,12 @@ impl Node {
         Ok(())
     }
 
+    /// Lets the era that ends at this height become final, although a dispute with this actor goes on.
+    pub fn release(&self, actor: &str, era_end: u64) {
+        self.finality.lock().release(actor, era_end);
+        self.advance();
+    }
+
     /// Makes final what can be made final now.
     pub fn advance(&self) {
         let height = self.advance_finality();

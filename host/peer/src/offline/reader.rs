@@ -2,7 +2,7 @@
 
 use super::read_genesis;
 use crate::node::know_configs;
-use crate::proofs::{Endorsements, final_change_with, final_header_with};
+use crate::proofs::{Endorsements, counts_at, final_change_with, final_header_with};
 use e2l_client::pipe::{Frame, write_frame};
 use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof};
 use e2l_ledger::{Canonical, Certificate, Digest, Domain, StateMap, Vote};
@@ -103,9 +103,9 @@ impl Reader {
                 return Err(Stop::Finding(format!("index of block {height}: {fault}")));
             }
             let Some(proof) = self.proof(&view, height)? else {
-                // What came last before a crash may lack them; what lies below may not.
-                if height == view.height() {
-                    continue;
+                // The audit ends at the first block that is not final yet. A liar can leave hundreds of those.
+                if height == view.height() || height > self.store.final_height() {
+                    break;
                 }
                 let why = format!("block {height}: its files hold no endorsements that make it final");
                 return Err(Stop::Finding(why));
@@ -128,7 +128,7 @@ impl Reader {
                 (&self.store, view),
                 &self.anchor,
                 epoch.from - 1,
-                |height, digest| self.endorsements(height, digest),
+                |height, digest| self.endorsements(view, height, digest),
             );
             Some((epoch, finality.ok()??))
         });
@@ -151,14 +151,15 @@ impl Reader {
 
     fn proof(&self, view: &View, height: u64) -> Result<Option<FinalHeaderProof>, Stop> {
         let found = final_header_with((&self.store, view), &self.anchor, height, |height, digest| {
-            self.endorsements(height, digest)
+            self.endorsements(view, height, digest)
         })?;
         Ok(found)
     }
 
-    /// Votes with their certificates, as stored: the auditor checks them.
-    fn endorsements(&self, height: u64, header: &Digest) -> Result<Endorsements, StoreError> {
+    /// Stored endorsements whose certificates count for the block. A liar can get others stored too. The auditor checks the signatures.
+    fn endorsements(&self, view: &View, height: u64, header: &Digest) -> Result<Endorsements, StoreError> {
         let mut found = Endorsements::new();
+        let counts = counts_at(&self.anchor, view, height)?;
         for (actor, vote) in self.store.votes(height)? {
             let names_it =
                 matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == *header);
@@ -166,7 +167,7 @@ impl Reader {
                 continue;
             }
             let der = self.store.certificate(&vote.signature.certificate)?;
-            if let Some(certificate) = der.and_then(|der| Certificate::parse(&der).ok()) {
+            if let Some(certificate) = der.and_then(|der| Certificate::parse(&der).ok()).filter(&counts) {
                 found.insert(actor, (vote, certificate));
             }
         }
