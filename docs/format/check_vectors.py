@@ -1086,7 +1086,8 @@ def verify_config_change(proof, anchor):
     chain = [finality["header"], *finality["descendants"]]
     check_chain(chain)
     endorsed, follows = chain[-1][0], header["config_root"] == known.root
-    judge = known.config if follows and len(chain) == 1 else {**known.config, "revoked": config["revoked"]}
+    loses_voter = any(known.is_gone(actor, epoch) for actor in known.voters)
+    judge = known.config if (follows or loses_voter) and len(chain) == 1 else {**known.config, "revoked": config["revoked"]}
     try:
         actors = endorsers(finality, chain[-1], known, known, judge)
         check_quorum(known, actors, lambda: epoch if endorsed["next_config_root"] == named else anchor.after(endorsed))

@@ -87,6 +87,11 @@ impl Quorum {
                 && stay.all(|(actor, _)| has_endorsed(actor)))
     }
 
+    /// Whether any voter is [gone](Self::is_gone) in `after`.
+    pub(crate) fn loses_voter(&self, after: &Self) -> bool {
+        self.voters().any(|(actor, _)| self.is_gone(actor, after))
+    }
+
     /// Whether an actor has left the network, or has replaced its peer and kept its authorities. An actor that only lost its vote can still
     /// endorse earlier heights. New authorities may belong to somebody else, who would then sign in the actor's name.
     fn is_gone(&self, actor: &str, after: &Self) -> bool {

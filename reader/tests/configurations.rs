@@ -68,12 +68,12 @@ fn a_former_quorum_adds_no_change_below_those_that_are_known() {
 }
 
 #[test]
-fn a_past_change_is_not_learned_unless_it_leads_to_the_known_final_header() {
+fn a_past_change_that_contradicts_a_final_header_is_refused() {
     let vectors: Value = serde_json::from_str(VECTORS).unwrap();
     let file: GenesisFile =
         serde_json::from_value(vectors["proofs"]["genesis_files"]["three-actors"].clone()).unwrap();
     let anchor = Anchor::new(&file).unwrap();
-    // By height 10 the change was undone. The liar does not show that.
+    // Block 10 still has the configuration of the genesis.
     anchor.know_final(&Header {
         height: 10,
         ..file.genesis.header()
@@ -82,6 +82,24 @@ fn a_past_change_is_not_learned_unless_it_leads_to_the_known_final_header() {
     let signed = vectors.find(|vector| vector["name"] == "one that skips two others");
     let signed = bytes(&signed.unwrap()["encoding"]);
     let liar = |_| std::future::ready(Ok::<_, Box<dyn std::error::Error>>(vec![signed.clone()]));
-    assert!(!block_on(learn_changes_from(&anchor, liar)).unwrap());
+    assert!(block_on(learn_changes_from(&anchor, liar)).is_err());
     assert!(block_on(learn_changes_from(&anchor.afresh(), liar)).unwrap());
+}
+
+#[test]
+fn a_change_may_repeat_revoked_keys_that_another_peer_has_shown() {
+    let vectors: Value = serde_json::from_str(VECTORS).unwrap();
+    let genesis = &vectors["proofs"]["genesis_files"]["three-actors"];
+    let anchor = Anchor::new(&serde_json::from_value(genesis.clone()).unwrap()).unwrap();
+    let vectors = vectors["proofs"]["vectors"].as_array().unwrap();
+    let vector = |name| vectors.iter().find(|vector| vector["name"] == name).unwrap();
+    // Both proofs are made for the genesis, so both name the key that the first change revokes.
+    for signed in [
+        &vector("the rest, after the first")["after"][0],
+        &vector("one that skips two others")["encoding"],
+    ] {
+        let peer = |_| std::future::ready(Ok::<_, Box<dyn std::error::Error>>(vec![bytes(signed)]));
+        assert!(block_on(learn_changes_from(&anchor, peer)).unwrap());
+    }
+    assert_eq!(anchor.newest_from(), 4);
 }

@@ -393,7 +393,7 @@ async fn a_new_voter_takes_its_seat_although_the_proof_of_it_runs_past_an_unfina
     let members = Members::of(&network).unwrap();
     let move_peer = || {
         network
-            .e2l_command("user", &["peer", "move", "127.0.0.1:9"])
+            .e2l_command("user", &["peer", "move", "--force", "127.0.0.1:9"])
             .spawn()
     };
     let mut moving = ordered(&network, move_peer).unwrap();

@@ -2,7 +2,7 @@
 //! says who and why. A peer that calls final what it has told nobody is not believed.
 
 use e2l_client::wire::refusal::Reason;
-use e2l_tests::{CollectorProcess, LyingPeer, Members, Network, RefusingPeer, wait_until};
+use e2l_tests::{CollectorProcess, LyingPeer, Members, Network, PATIENCE, RefusingPeer, wait_until};
 use serde_json::Value;
 use std::process::ExitStatus;
 use std::sync::Arc;
@@ -129,4 +129,36 @@ fn a_peer_that_is_always_busy_keeps_no_collector_from_the_others() {
     assert!(ended.success(), "{ended}\n{}", network.collector_log(1));
     assert!(liar.refused() > 0, "it was not asked");
     network.wait_for_agreement(100);
+}
+
+#[test]
+fn a_liar_and_a_peer_with_outdated_limits_stop_no_collector() {
+    let mut network = Network::start(1);
+    let members = Members::of(&network).unwrap();
+    network.decide(&["proposal", "create", "limits", "batch_max_transactions=5"]);
+    let id = network.run(
+        "user",
+        &["proposal", "create", "limits", "batch_max_transactions=500"],
+    );
+    network.stop_peer("user");
+    network.wait_for_leader();
+    for actor in ["provider", "developer"] {
+        network.run(actor, &["proposal", "approve", &id]);
+    }
+    network.configure_synthetic(1, 500.0, 15_000);
+    let mut collector = network.collector(1, &["--source", "synthetic"]);
+    let header = network.collector_home(1).join("spool/final-header-1");
+    wait_until("it submits", PATIENCE, || header.exists().then_some(()));
+    for actor in ["provider", "developer"] {
+        network.stop_peer(actor);
+    }
+    let _liar = RefusingPeer::start(&members, "provider", Reason::Malformed).unwrap();
+    network.start_peer("user");
+    wait_until("it tries the lagging peer again", PATIENCE, || {
+        let log = network.collector_log(1);
+        assert_eq!(collector.try_wait().unwrap(), None, "{log}");
+        (log.matches("may have other limits").count() > 3).then_some(())
+    });
+    collector.kill().unwrap();
+    collector.wait().unwrap();
 }

@@ -1,5 +1,6 @@
 //! `e2l peer`: what a peer knows of itself and of the others, and which peers the network has.
 
+mod relocate;
 mod replace;
 mod status;
 mod view;
@@ -68,6 +69,9 @@ pub enum PeerCommand {
         /// The address at which the other peers call it from now on, host:port
         #[arg(value_name = "ADDRESS", value_parser = peer_address)]
         address: String,
+        /// Move although nothing listens there yet and the ledger needs this peer
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         life: Lifetime,
     },
@@ -107,16 +111,7 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
             };
             replace::run(session, peer, life).await
         }
-        PeerCommand::Move { address, life } => {
-            let next = format!(
-                "next: if your peer does not listen at {address} yet, set `listen` in its peer.toml and restart it. Check \
-                 it with `e2l peer status --all`. Then add the address to `contacts` in each collector.toml, so that your collectors depend on no other actor"
-            );
-            let (actor, address) = (own_actor(session), address.clone());
-            propose(session, Change::MovePeer { actor, address }, Vec::new(), life).await?;
-            session.note(&next);
-            Ok(())
-        }
+        PeerCommand::Move { address, force, life } => relocate::run(session, address, *force, life).await,
     }
 }
 

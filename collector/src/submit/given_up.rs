@@ -49,10 +49,23 @@ impl Submitter {
 
     /// A peer does not take a batch for its form. The actors may have agreed on other limits since it was signed.
     pub(super) async fn resolve_form(&mut self, peer: usize, refusal: Refusal) {
+        let status = self.peers.client(peer).status().await;
         let _ = learn_changes(self.peers.client(peer), &self.anchor).await;
         let config = self.anchor.newest();
         let mut batches = self.unfinal.iter().map(|unfinal| &unfinal.batch);
         if batches.all(|batch| batch.is_within(&config.limits)) {
+            // An honest peer has other limits if it lacks the newest change, or has executed one that is not final yet.
+            let may_differ = status.map_or_else(
+                |error| !is_final(&error),
+                |status| {
+                    status.applied_height.saturating_add(1) < self.anchor.newest_from()
+                        || status.applied_height > status.final_height
+                },
+            );
+            if may_differ {
+                tracing::warn!(peer = self.peers.actor(peer), %refusal, "it may have other limits for a while: trying again");
+                return self.peers.is_behind(peer);
+            }
             return self.refused_by(peer, refusal);
         }
         self.resolve_code(peer, &refusal.to_string()).await;

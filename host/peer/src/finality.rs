@@ -126,8 +126,12 @@ impl Finality {
     }
 
     /// Disputes with this actor about proposals no longer hold back the era that ends at this height. Later heights still wait.
-    pub fn release(&mut self, actor: &str, era_end: u64) {
-        self.released.insert(actor.to_owned(), era_end);
+    /// `None` withdraws that.
+    pub fn release(&mut self, actor: &str, era_end: Option<u64>) {
+        match era_end {
+            Some(height) => self.released.insert(actor.to_owned(), height),
+            None => self.released.remove(actor),
+        };
     }
 
     /// The next unfinal height whose block changes the voters or the policy; `u64::MAX` if none is executed.

@@ -57,15 +57,20 @@ pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
                 began: Instant::now(),
                 two_faced: BTreeMap::new(),
             });
-            watched.learn(&node, heard_by(&links, &dispute).await).await;
+            watched
+                .learn(&node, heard_by(&links, &actor, dispute.height).await)
+                .await;
             if watched.began.elapsed() < PATIENCE {
                 continue;
             }
             if !watched.is_alone(&node, dispute.height).await {
                 // The disputed height may need a new voter, and that voter waits until the block that admits it is final.
                 let era_end = node.with_finality(Finality::era_end);
-                if era_end < dispute.height && watched.is_alone(&node, era_end).await {
-                    node.release(&actor, era_end);
+                if era_end < dispute.height {
+                    watched
+                        .learn(&node, heard_by(&links, &actor, era_end).await)
+                        .await;
+                    node.release(&actor, watched.is_alone(&node, era_end).await.then_some(era_end));
                 }
                 continue;
             }
@@ -185,11 +190,11 @@ fn stored_endorsers(node: &Node, height: u64) -> Vec<String> {
 }
 
 /// Votes that the other actor's peer has heard; none if it does not answer.
-async fn heard_by(links: &Links, dispute: &Divergence) -> Vec<Signed<Vote>> {
-    let link = links.all().into_iter().find(|link| link.actor == dispute.actor);
+async fn heard_by(links: &Links, actor: &str, height: u64) -> Vec<Signed<Vote>> {
+    let link = links.all().into_iter().find(|link| link.actor == actor);
     let Some(link) = link else { return Vec::new() };
     let request = FetchProposalRequest {
-        height: dispute.height,
+        height,
         votes: Vec::new(),
     };
     match tokio::time::timeout(ANSWERS_WITHIN, link.fetch_proposal(request)).await {
@@ -202,9 +207,12 @@ async fn heard_by(links: &Links, dispute: &Divergence) -> Vec<Signed<Vote>> {
 fn contradictor(node: &Node, vote: &Signed<Vote>) -> Option<String> {
     let certificate = Certificate::parse(&vote.certificate).ok()?;
     let (signer, said) = (certificate.member(), &vote.statement);
+    // An unfinal block may have taken the signer's vote on this chain only.
+    let next_final = node.with_finality(Finality::final_height).saturating_add(1);
+    let votes_at = |height| node.anchor.config_at(height).is_voting_peer(signer);
     let is_other = !node.fits_chain(said)
         && *said.network() == node.network
-        && node.anchor.config_at(said.height()).is_voting_peer(signer)
+        && (votes_at(said.height()) || votes_at(next_final))
         && is_of_peer(node, &certificate, |_| true)
         && !node.anchor.newest().revokes(&certificate)
         && !is_retired(node, &certificate)

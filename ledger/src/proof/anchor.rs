@@ -244,9 +244,7 @@ impl Anchor {
     /// Notes a header that the caller knows to be final. The one with the latest time is kept.
     ///
     /// A proof judges certificates by the time of its own block, so an expired key could endorse a backdated block. From now on, a key that
-    /// had expired at this header's time proves no later block, and no change that replaces this header's configuration.
-    ///
-    /// Only programs that follow the ledger call this. They may then miss an old change that was undone before this header.
+    /// had expired at this header's time proves no later block. No change below this header can replace its configuration.
     pub fn know_final(&self, header: &Header) {
         let mut latest = self.latest_final.lock().unwrap_or_else(PoisonError::into_inner);
         let place = |header: &Header| (header.time_nano, header.height);
@@ -269,13 +267,20 @@ impl Anchor {
         below.map_or(i64::MIN, |latest| latest.time_nano)
     }
 
-    /// The same for a change. A change at an earlier height also matters now if no known change follows it.
-    pub(super) fn time_floor_of_change(&self, height: u64) -> i64 {
-        let replaced = self.latest_final().filter(|latest| {
-            let epoch = self.epoch_at(latest.height);
-            epoch.from <= height && epoch.root == latest.config_root
-        });
-        replaced.map_or_else(|| self.time_floor(height), |latest| latest.time_nano)
+    /// Checks a change at this height against the latest final header. A configuration never comes into force twice, so nothing has changed
+    /// between the start of that header's configuration and the header.
+    pub(super) fn check_may_change(&self, height: u64) -> Result<(), ProofError> {
+        let Some(latest) = self.latest_final() else {
+            return Ok(());
+        };
+        let epoch = self.epoch_at(latest.height);
+        if epoch.root == latest.config_root && (epoch.from..latest.height).contains(&height) {
+            return Err(ProofError::Inconsistent(format!(
+                "block {height} changes a configuration that the final block {} still has",
+                latest.height
+            )));
+        }
+        Ok(())
     }
 
     /// Frees the proofs of all changes, which stay known. A liar can pad a valid proof to many megabytes, so a program that runs

@@ -4,6 +4,7 @@ use crate::canonical::Canonical;
 use crate::config::NetworkConfig;
 use crate::hash::Digest;
 use crate::in_force::InForce;
+use crate::quorum::Quorum;
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::sync::Arc;
 
@@ -33,13 +34,21 @@ impl ConfigChange {
     pub fn new(known: &InForce, next: &InForce, mut finality: FinalHeaderProof) -> Self {
         // Those whose endorsements do not count by what is known voted later, or had other certificates then.
         if !finality.descendants.is_empty() || finality.header.config_root != known.root() {
-            finality.retain_counted(&known.with_revoked_of(next));
+            finality.retain_counted(&judge(known, next, &finality));
         }
         Self {
             config: next.config().clone(),
             revoked: next.revoked_since(known.revocations.count),
             finality,
         }
+    }
+
+    /// Leaves out the revoked keys that `anchor` knows already. The sender may have made this proof for an earlier configuration.
+    pub fn without_known_keys(mut self, anchor: &Anchor) -> Self {
+        let known = anchor.config_at(self.finality.header.height).revocations.count;
+        let new = usize::try_from(self.config.revocations.count.saturating_sub(known)).unwrap_or(usize::MAX);
+        self.revoked.drain(..self.revoked.len().saturating_sub(new));
+        self
     }
 
     /// Checks the change against what is known of the heights below. Returns the header of the block that made it.
@@ -54,6 +63,7 @@ impl ConfigChange {
     pub(super) fn prove(&self, anchor: &Anchor) -> Result<(Header, InForce), ProofError> {
         let header = &self.finality.header;
         anchor.check_network(header)?;
+        anchor.check_may_change(header.height)?;
         let known = anchor.epoch_at(header.height);
         let not_included = |what| ProofError::NotIncluded {
             what,
@@ -92,13 +102,8 @@ impl ConfigChange {
         endorsed: &Header,
     ) -> Result<(), ProofError> {
         let header = &self.finality.header;
-        // The block that revokes a key may still be endorsed with it, and none above.
-        let is_own = endorsed.height == header.height && header.config_root == known.root();
-        let judge = match is_own {
-            true => known.clone(),
-            false => known.with_revoked_of(next),
-        };
-        let time_floor = anchor.time_floor_of_change(header.height);
+        let judge = judge(known, next, &self.finality);
+        let time_floor = anchor.time_floor(header.height);
         let endorsed_by = self
             .finality
             .check_endorsements([&judge; 2], endorsed, time_floor)?;
@@ -109,4 +114,17 @@ impl ConfigChange {
             }
         })
     }
+}
+
+/// The configuration and the revoked keys by which the endorsers of a change are judged.
+///
+/// A key may endorse the block that revokes it, and none above. A proof that skips changes does not show which block has revoked a key, so
+/// usually none of its keys count. They do count if a voter is gone, because the skipped changes may be provable only after this one.
+/// That does not help a forger, who could simply leave the revocations out.
+fn judge(known: &InForce, next: &InForce, finality: &FinalHeaderProof) -> InForce {
+    let skips = finality.header.config_root != known.root();
+    if finality.descendants.is_empty() && (!skips || Quorum::of(known).loses_voter(&Quorum::of(next))) {
+        return known.clone();
+    }
+    known.with_revoked_of(next)
 }

@@ -3,8 +3,8 @@
 use super::source::Source;
 use super::unproven::Unproven;
 use bytes::Bytes;
-use e2l_ledger::proof::{Anchor, ConfigChange, ProofError};
-use e2l_ledger::{Canonical, Header};
+use e2l_ledger::Canonical;
+use e2l_ledger::proof::{Anchor, ConfigChange};
 use std::collections::BTreeSet;
 
 /// Names of all actors that there are or were, as far as the configurations are known.
@@ -32,56 +32,22 @@ where
     E: From<Unproven>,
 {
     let before = anchor.count();
-    let latest = anchor
-        .latest_final()
-        .filter(|header| anchor.config_of(header).is_ok());
-    let final_height = latest.as_ref().map_or(0, |header| header.height);
-    let mut skipped_below = 0;
     loop {
         // The source may have sent the newest change alone. So the question is for all after the first that is missing.
-        let known = anchor.known_from().max(skipped_below);
-        let (mut past, mut later) = (Vec::new(), Vec::new());
+        let known = anchor.known_from();
         for bytes in ask(known).await? {
             let change = ConfigChange::decode(&bytes).map_err(Unproven::from)?;
-            match change.finality.header.height {
-                // Every change there is known. Somebody who once was a quorum alone could sign another one.
-                height if height < known => {}
-                height if height < final_height => past.push(change),
-                _ => later.push(change),
+            // Every change below `known` is known. Somebody who once was a quorum alone could sign another one there.
+            // Known changes are skipped too. Verifying one takes a millisecond, and a liar could send it thousands of times.
+            let height = change.finality.header.height;
+            if height >= known && !anchor.begins(height.saturating_add(1)) {
+                anchor
+                    .learn(&change.without_known_keys(anchor))
+                    .map_err(Unproven::from)?;
             }
         }
-        // They may be true changes that were undone, and whose endorsers have expired since. That must not hide later changes.
-        if latest
-            .as_ref()
-            .is_some_and(|latest| learn_past(anchor, &past, latest).is_err())
-        {
-            skipped_below = final_height;
-        }
-        learn_new(anchor, &later).map_err(Unproven::from)?;
-        if anchor.known_from().max(skipped_below) == known {
+        if anchor.known_from() == known {
             return Ok(anchor.count() != before);
         }
     }
-}
-
-/// Skips known changes. Verifying one takes a millisecond, and a liar could send it thousands of times.
-fn learn_new(anchor: &Anchor, changes: &[ConfigChange]) -> Result<(), ProofError> {
-    changes
-        .iter()
-        .filter(|change| !anchor.begins(change.finality.header.height.saturating_add(1)))
-        .try_for_each(|change| anchor.learn(change))
-}
-
-/// Learns changes below a final header, but only if together they lead to that header's configuration.
-fn learn_past(anchor: &Anchor, changes: &[ConfigChange], latest: &Header) -> Result<(), ProofError> {
-    if changes.is_empty() {
-        return Ok(());
-    }
-    let trial = anchor.afresh();
-    trial.learn_all(anchor);
-    trial.know_final(latest);
-    learn_new(&trial, changes)?;
-    trial.config_of(latest)?;
-    anchor.learn_all(&trial);
-    Ok(())
 }

@@ -779,8 +779,9 @@ class Anchor:
         check_chain(headers)
         top, skips = headers[-1], h["config_root"] != known.root
         after = new if top["next_config_root"] == h["next_config_root"] else self.at(top["height"] + 1)
+        keys_count = len(headers) == 1 and (not skips or any(is_gone(a, known, new) for a in known.voters()))
         try:
-            self.check_endorsements(finality, known, known, after, change["revoked"] if skips or len(headers) > 1 else ())
+            self.check_endorsements(finality, known, known, after, () if keys_count else change["revoked"])
         except Fail as f:
             if not skips:
                 raise

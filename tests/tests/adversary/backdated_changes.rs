@@ -3,13 +3,10 @@
 use super::malicious_peer::ACTOR;
 use super::retired_keys::{FAR, expired_key, forged_proof};
 use super::stage::{HONEST, Stage};
-use bytes::Bytes;
-use e2l_client::VerifyError;
 use e2l_client::wire::GetBlockReply;
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Block, Canonical, Header};
-use e2l_reader::learn_changes_from;
 use e2l_tests::{CollectorProcess, PATIENCE, wait_until};
 use std::time::Duration;
 use time::OffsetDateTime;
@@ -96,28 +93,18 @@ async fn an_expired_key_proves_no_change_to_a_restarted_collector() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_expired_keys_change_at_a_past_height_is_skipped_and_hides_no_later_one() {
+async fn an_expired_key_proves_old_blocks_and_no_new_ones() {
     let (stage, expired) = expired_key().await;
     let header = Block::decode(&stage.liar.fetch_block(HONEST[0], 1).await.block)
         .unwrap()
         .header;
     let anchor = stage.members.anchor();
     anchor.know_final(&Header { height: 10, ..header });
-    let valid = stage.peer_identity(HONEST[1], Validity::days(OffsetDateTime::now_utc(), 1));
-    let changes = [takeover(&stage, &expired, 5), takeover(&stage, &valid, 20)];
-    let one_at_a_time = |after| {
-        let next = changes
-            .iter()
-            .find(|change| change.finality.header.height >= after);
-        let answer = Vec::from_iter(next.map(|change| Bytes::from(change.encode())));
-        std::future::ready(Ok::<_, VerifyError>(answer))
+    let proves = |height| {
+        takeover(&stage, &expired, height)
+            .finality
+            .verify(&anchor)
+            .is_ok()
     };
-    // Old blocks stay provable, and new ones are not.
-    changes[0].finality.verify(&anchor).unwrap();
-    takeover(&stage, &expired, 11)
-        .finality
-        .verify(&anchor)
-        .unwrap_err();
-    learn_changes_from(&anchor, one_at_a_time).await.unwrap();
-    assert_eq!((anchor.count(), anchor.newest_from()), (2, 21));
+    assert_eq!([9, 10, 11].map(proves), [true, false, false]);
 }

@@ -366,3 +366,32 @@ async fn a_dispute_that_needs_the_successor_does_not_keep_it_out() {
     stage.liar.stop().await;
     becomes_final(&stage, 2).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unendorsed_change_is_provable_by_a_replacement_that_revokes_an_endorser() {
+    let stage = Stage::set("all").await;
+    stage.liar.sign_no_votes();
+    let (actor, address) = (ACTOR.to_owned(), "127.0.0.1:1".to_owned());
+    let labels = Change::Labels(["team".to_owned()].into());
+    let key = stage
+        .members
+        .identity(HONEST[LEAVING], Role::Peer, "peer")
+        .unwrap();
+    let peer = PeerPlace {
+        name: "successor".to_owned(),
+        address,
+    };
+    // The two honest actors stay, so both must endorse.
+    let changes = vec![Change::ReplacePeer { actor, peer }, revocation(&key)];
+    let mut story = stage.liar.beginning.clone();
+    let mut blocks = deciding_blocks(&stage, &mut story, ACTOR, vec![labels], &HONEST);
+    blocks.extend(deciding_blocks(&stage, &mut story, ACTOR, changes, &HONEST));
+    for actor in HONEST {
+        stage
+            .liar
+            .append(actor, blocks.iter().cloned().map(Some).collect(), true)
+            .await;
+    }
+    becomes_final(&stage, story.height).await;
+    stage.network.run(HONEST[STAYING], &["proposal", "list"]);
+}

@@ -79,24 +79,31 @@ async fn an_endorsement_that_does_not_count_does_not_fail_an_offline_audit() {
     stage
         .until_one(0, "it is final", |status| status.final_height == 1)
         .await;
-    passes_offline_audit(&mut stage);
+    let (code, said) = audit_offline(&mut stage);
+    assert_eq!(code, Some(0), "{said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn unfinal_blocks_do_not_fail_an_offline_audit() {
+async fn unfinal_blocks_leave_an_offline_audit_undecided() {
     let mut stage = Stage::set("all").await;
     stage.liar.sign_no_votes();
     stage.order(&mut stage.liar.beginning.clone(), 3).await;
     endorsement_of(&stage, HONEST[0], 3);
-    passes_offline_audit(&mut stage);
+    let (code, said) = audit_offline(&mut stage);
+    assert!(
+        code == Some(2) && said.contains("blocks 1 to 3 are not final"),
+        "{code:?}: {said}"
+    );
 }
 
-fn passes_offline_audit(stage: &mut Stage) {
+/// Returns the exit code and the output.
+fn audit_offline(stage: &mut Stage) -> (Option<i32>, String) {
     stage.network.stop_peer(HONEST[0]);
     let data = stage.members.home(HONEST[0], "peer").join("data");
-    stage
+    let output = stage
         .network
-        .run(HONEST[0], &["audit", "--data-dir", data.to_str().unwrap()]);
+        .e2l(HONEST[0], &["audit", "--data-dir", data.to_str().unwrap()]);
+    (output.status.code(), e2l_tests::said(&output))
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -210,3 +210,14 @@ fn a_peer_restores_its_ledger_from_a_successor_at_the_same_address() {
     network.start_peer("provider");
     assert!(network.peer_log("provider").contains("the ledger is restored"));
 }
+
+#[test]
+fn a_peer_that_the_ledger_needs_is_not_moved_to_a_dead_address() {
+    let mut network = Network::start(1);
+    network.stop_peer("developer");
+    network.wait_for_leader();
+    let refused = network.e2l("user", &["peer", "move", "127.0.0.1:9"]);
+    let said = e2l_tests::said(&refused);
+    assert!(!refused.status.success() && said.contains("--force"), "{said}");
+    collect(&network, 1);
+}

@@ -201,8 +201,8 @@ impl Node {
         Ok(())
     }
 
-    /// Lets the era that ends at this height become final, although a dispute with this actor goes on.
-    pub fn release(&self, actor: &str, era_end: u64) {
+    /// Lets the era that ends at this height become final, although a dispute with this actor goes on. `None` withdraws that.
+    pub fn release(&self, actor: &str, era_end: Option<u64>) {
         self.finality.lock().release(actor, era_end);
         self.advance();
     }

@@ -13,6 +13,16 @@ use std::path::{Path, PathBuf};
 /// Why nothing can be said about a ledger.
 #[derive(Debug, thiserror::Error)]
 pub enum OfflineError {
+    /// The ledger ends with several blocks that have no proof yet.
+    #[error(
+        "blocks {first} to {last} are not final, so they and the state were not audited: run the peer until they are final"
+    )]
+    NotFinal {
+        /// Height of the first one.
+        first: u64,
+        /// Height of the newest block.
+        last: u64,
+    },
     /// The genesis.
     #[error("the genesis {path} cannot be used: {why}")]
     Genesis {
@@ -103,9 +113,17 @@ impl Reader {
                 return Err(Stop::Finding(format!("index of block {height}: {fault}")));
             }
             let Some(proof) = self.proof(&view, height)? else {
-                // The audit ends at the first block that is not final yet. A liar can leave hundreds of those.
-                if height == view.height() || height > self.store.final_height() {
-                    break;
+                // The newest block often lacks its endorsements when a peer stops.
+                if height == view.height() {
+                    continue;
+                }
+                // A liar can leave hundreds of unfinal blocks. But an intruder can lower the saved final height, so this is not "valid" either.
+                if height > self.store.final_height() {
+                    pipe.flush()?;
+                    return Err(Stop::Failed(OfflineError::NotFinal {
+                        first: height,
+                        last: view.height(),
+                    }));
                 }
                 let why = format!("block {height}: its files hold no endorsements that make it final");
                 return Err(Stop::Finding(why));
