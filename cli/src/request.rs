@@ -5,7 +5,7 @@ use crate::session::Session;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::{ClientError, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
-use e2l_ledger::{Call, Canonical, Digest, Envelope, SignedRequest};
+use e2l_ledger::{Call, Canonical, Digest, Envelope, NetworkConfig, SignedRequest, StateKey};
 use std::time::Duration;
 
 /// How often, and how far apart, a receipt is asked for.
@@ -17,8 +17,7 @@ const RECEIPT_PAUSE: Duration = Duration::from_millis(200);
 /// # Errors
 /// A peer refuses it, none answers, or none proves it.
 pub async fn request(session: &Session, call: Call) -> CliResult<VerifiedTransaction> {
-    let config = session.current_config().await?;
-    let expires_at = config.limits.request_expiry(session.status().await?.final_height);
+    let expires_at = expiry(session).await?;
     let nonce: [u8; 16] = rand::random();
     let request = SignedRequest::sign(session.network(), nonce, expires_at, call, session.signer());
     let tx_id = request.header.transaction_id();
@@ -38,6 +37,26 @@ pub async fn request(session: &Session, call: Call) -> CliResult<VerifiedTransac
         )),
         Err(error) => Err(error.into()),
     }
+}
+
+/// The configuration that a peer has executed last. It may not be final, and nothing proves it.
+///
+/// # Errors
+/// No peer answers.
+pub async fn unproven_config(session: &Session) -> CliResult<Option<NetworkConfig>> {
+    let (newest, _) = session.client().newest_state_value(&StateKey::config()).await?;
+    Ok(newest.and_then(|bytes| NetworkConfig::decode(&bytes).ok()))
+}
+
+/// The last height of a new request. Peers apply a lower lifetime before it is final. A peer that lies here can only shorten the request's life.
+async fn expiry(session: &Session) -> CliResult<u64> {
+    let config = session.current_config().await?;
+    let height = session.status().await?.final_height;
+    let proven = config.limits.request_expiry(height);
+    Ok(match unproven_config(session).await {
+        Ok(Some(newest)) if newest.check().is_ok() => proven.min(newest.limits.request_expiry(height)),
+        _ => proven,
+    })
 }
 
 /// What became of a transaction that a peer has called final. Another peer that is asked may be a moment behind.

@@ -236,3 +236,43 @@ async fn a_lost_peer_is_replaced_where_all_must_endorse() {
     let output = network.e2l("provider", &["audit", "--replay"]);
     assert!(output.status.success(), "{}", said(&output));
 }
+
+#[test]
+fn an_actor_is_removed_while_a_shorter_request_lifetime_is_not_final() {
+    let mut network = Network::start(1);
+    set_finality(&network, "all");
+    let id = network.run(
+        "user",
+        &["proposal", "create", "limits", "request_lifetime_blocks=20000"],
+    );
+    approve(&network, &["provider"], &id);
+    wait_until("both know that the approval is final", PATIENCE, || {
+        let heights = Heights::without("user", &network);
+        let newest = heights.iter().map(|peer| peer.executed).max()?;
+        heights.iter().all(|peer| peer.last_final == newest).then_some(())
+    });
+    network.stop_peer("user");
+    network.wait_for_leader();
+    let mut approving = network
+        .e2l_command("developer", &["proposal", "approve", &id])
+        .spawn()
+        .unwrap();
+    wait_until("the change is executed", PATIENCE, || {
+        let heights = Heights::without("user", &network);
+        heights
+            .iter()
+            .all(|peer| peer.executed > peer.last_final)
+            .then_some(())
+    });
+    let (mut proposing, id) = propose_removal(&network, "provider", "user");
+    wait_until("the removal is on the ledger", PATIENCE, || {
+        network
+            .e2l("developer", &["proposal", "show", &id])
+            .status
+            .success()
+            .then_some(())
+    });
+    network.run("developer", &["proposal", "approve", &id]);
+    assert!(proposing.wait().unwrap().success());
+    approving.wait().unwrap();
+}

@@ -8,11 +8,12 @@ use crate::component::engine;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::limits::{parse_setting, with_settings};
+use crate::request::unproven_config;
 use crate::session::Session;
 use e2l_ledger::governance::{
     Change, GOVERNANCE, GovernanceProposal, MAX_NOTE, ProposedChange, Proposing, function,
 };
-use e2l_ledger::{Call, Canonical, Certificate, Digest, EngineProfile, NetworkConfig, Policy, StateKey};
+use e2l_ledger::{Call, Canonical, Certificate, Digest, EngineProfile, Policy, StateKey};
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -259,9 +260,7 @@ async fn propose_changes(
 async fn follow_unfinal_changes(session: &Session, proposal: &mut GovernanceProposal) -> CliResult<()> {
     let changes = proposal.changes.iter_mut();
     for removal in changes.filter(|proposed| matches!(proposed.change, Change::RemoveActor(_))) {
-        let (newest, _) = session.client().newest_state_value(&StateKey::config()).await?;
-        let newest = newest.and_then(|bytes| NetworkConfig::decode(&bytes).ok());
-        if let Some(newest) = newest {
+        if let Some(newest) = unproven_config(session).await? {
             *removal = ProposedChange::of(&newest, removal.change.clone());
         }
     }
