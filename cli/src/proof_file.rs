@@ -44,6 +44,7 @@ pub struct ProofFile {
     /// Hash of the network's genesis.
     pub network: Digest,
     /// What is proven, in words.
+    #[serde(deserialize_with = "crate::strict_json::value")]
     pub claim: Value,
     /// Canonical encodings, hexadecimal: one receipt, piece of evidence or final header, or the pages of a history.
     pub proofs: Vec<String>,

@@ -19,6 +19,14 @@ pub fn read<T: DeserializeOwned + Serialize>(text: &str) -> Result<T, Error> {
     }
 }
 
+/// Reads any JSON. `Value`'s own reader takes one name for an internal marker, and anybody can give a container a label of that name.
+///
+/// # Errors
+/// It is no JSON, or an object has a name twice.
+pub fn value<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Value, D::Error> {
+    deserializer.deserialize_any(PlainVisitor)
+}
+
 /// Where something stands in another form than it would be written in, and in which.
 fn misfit(given: &Value, written: &Value) -> Option<String> {
     match (given, written) {
@@ -52,7 +60,7 @@ struct Plain(Value);
 
 impl<'de> Deserialize<'de> for Plain {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(PlainVisitor).map(Self)
+        value(deserializer).map(Self)
     }
 }
 
@@ -139,6 +147,18 @@ mod tests {
             {"suffrage": "nonvoter", "finality": "all"}]}"#;
         assert_eq!(read::<Outer>(text).unwrap(), serde_json::from_str(text).unwrap());
         assert!(read::<Outer>(r#"{"claim": 1, "list": []}"#).is_ok());
+    }
+
+    #[test]
+    fn a_claim_may_have_a_label_named_like_the_parsers_marker() {
+        let claim = serde_json::json!({"$serde_json::private::RawValue": "x"});
+        let file = serde_json::json!({"kind": "receipt", "version": 1, "network": "00".repeat(32), "claim": claim, "proofs": []});
+        assert_eq!(
+            read::<crate::proof_file::ProofFile>(&file.to_string())
+                .unwrap()
+                .claim,
+            claim
+        );
     }
 
     #[test]

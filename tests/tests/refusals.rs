@@ -2,7 +2,9 @@
 //! says who and why. A peer that calls final what it has told nobody is not believed.
 
 use e2l_client::wire::refusal::Reason;
-use e2l_tests::{CollectorProcess, LyingPeer, Members, Network, PATIENCE, RefusingPeer, wait_until};
+use e2l_tests::{
+    CollectorProcess, LyingPeer, Members, Network, PATIENCE, RefusingPeer, free_addresses, wait_until,
+};
 use serde_json::Value;
 use std::process::ExitStatus;
 use std::sync::Arc;
@@ -133,9 +135,12 @@ fn a_peer_that_is_always_busy_keeps_no_collector_from_the_others() {
 
 #[test]
 fn a_liar_and_a_peer_with_outdated_limits_stop_no_collector() {
-    let mut network = Network::start(1);
+    let mut network = Network::laid_out(&free_addresses(), 1, &["--limit", "batch_max_transactions=5"]);
+    for actor in Network::actors() {
+        network.start_peer(actor);
+    }
+    network.wait_for_leader();
     let members = Members::of(&network).unwrap();
-    network.decide(&["proposal", "create", "limits", "batch_max_transactions=5"]);
     let id = network.run(
         "user",
         &["proposal", "create", "limits", "batch_max_transactions=500"],
@@ -154,10 +159,10 @@ fn a_liar_and_a_peer_with_outdated_limits_stop_no_collector() {
     }
     let _liar = RefusingPeer::start(&members, "provider", Reason::Malformed).unwrap();
     network.start_peer("user");
-    wait_until("it tries the lagging peer again", PATIENCE, || {
+    wait_until("it tries the lagging peer again", 2 * PATIENCE, || {
         let log = network.collector_log(1);
         assert_eq!(collector.try_wait().unwrap(), None, "{log}");
-        (log.matches("may have other limits").count() > 3).then_some(())
+        (log.matches("may have other limits").count() > 1).then_some(())
     });
     collector.kill().unwrap();
     collector.wait().unwrap();

@@ -4,7 +4,7 @@ use super::leaving::{LEAVING, STAYING, decide, decide_as, deciding_blocks, has_c
 use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::stage::{HONEST, Stage};
 use super::unprovable::{endorsement_of, tell};
-use e2l_client::wire::{ForwardRequest, StandingRequest};
+use e2l_client::wire::{ForwardRequest, StandingRequest, StatusReply};
 use e2l_identity::{Identity, Validity};
 use e2l_ledger::governance::Change;
 use e2l_ledger::{Acknowledgement, Canonical, Digest, PackedProposal, PeerPlace, Role, Signer, Vote};
@@ -384,13 +384,15 @@ async fn an_unendorsed_change_is_provable_by_a_replacement_that_revokes_an_endor
     // The two honest actors stay, so both must endorse.
     let changes = vec![Change::ReplacePeer { actor, peer }, revocation(&key)];
     let mut story = stage.liar.beginning.clone();
-    let mut blocks = deciding_blocks(&stage, &mut story, ACTOR, vec![labels], &HONEST);
-    blocks.extend(deciding_blocks(&stage, &mut story, ACTOR, changes, &HONEST));
-    for actor in HONEST {
-        stage
-            .liar
-            .append(actor, blocks.iter().cloned().map(Some).collect(), true)
-            .await;
+    for changes in [vec![labels], changes] {
+        let entry = story.entry;
+        let blocks = deciding_blocks(&stage, &mut story, ACTOR, changes, &HONEST);
+        for actor in HONEST {
+            let blocks = blocks.iter().cloned().map(Some).collect();
+            stage.liar.append_after(entry, actor, blocks, true).await;
+        }
+        let executed = |all: &[StatusReply; 2]| all.iter().all(|one| one.applied_height == story.height);
+        stage.until("both have executed it", PATIENCE, executed).await;
     }
     becomes_final(&stage, story.height).await;
     stage.network.run(HONEST[STAYING], &["proposal", "list"]);
