@@ -7,9 +7,9 @@ use e2l_tests::{Members, Network, PATIENCE, event, eventually, free_addresses, r
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
-/// Moves an actor's peer to another address, as the guide says.
+/// Moves an actor's peer to another address, as the guide says. `--force` is needed while another peer is down.
 fn move_peer(network: &mut Network, actor: &str, address: &str) {
-    proposed(network, actor, &["peer", "move", address]);
+    proposed(network, actor, &["peer", "move", "--force", address]);
     network.stop_peer(actor);
     network.listen_at(actor, address);
     network.start_peer(actor);
