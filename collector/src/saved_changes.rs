@@ -25,7 +25,7 @@ pub struct SavedChanges {
     path: PathBuf,
     /// How many configurations the file has, that of the genesis included.
     count: usize,
-    /// A header from this time on is saved, in nanoseconds since the Unix epoch.
+    /// Block time at which the header is saved next, in nanoseconds since the Unix epoch.
     header_due: i64,
 }
 

@@ -54,7 +54,8 @@ impl Submitter {
         let config = self.anchor.newest();
         let mut batches = self.unfinal.iter().map(|unfinal| &unfinal.batch);
         if batches.all(|batch| batch.is_within(&config.limits)) {
-            // An honest peer has other limits if it lacks the newest change, or has executed one that is not final yet.
+            // An honest peer may use different limits than this collector for a while.
+            // It may lag behind the newest change. Or it may have executed a change that is not final yet.
             let may_differ = status.map_or_else(
                 |error| !is_final(&error),
                 |status| {

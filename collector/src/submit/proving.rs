@@ -20,7 +20,7 @@ const EVERY: Duration = Duration::from_secs(1);
 const AGAIN: Duration = Duration::from_millis(100);
 /// How long a peer may owe the proof of what it has called final.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// A header that is more nanoseconds ahead of this host's clock is not remembered.
+/// How far a remembered header may be ahead of this host's clock: ten minutes, in nanoseconds.
 const MAX_AHEAD: i64 = 600_000_000_000;
 
 /// Why nothing is proven.

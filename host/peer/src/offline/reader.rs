@@ -117,7 +117,8 @@ impl Reader {
                 if height == view.height() {
                     continue;
                 }
-                // A liar can leave hundreds of unfinal blocks. But an intruder can lower the saved final height, so this is not "valid" either.
+                // The audit stays undecided. A lying leader can leave many unfinal blocks in an honest ledger.
+                // A forged ledger looks the same if an intruder has lowered the saved final height.
                 if height > self.store.final_height() {
                     pipe.flush()?;
                     return Err(Stop::Failed(OfflineError::NotFinal {
