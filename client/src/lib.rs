@@ -97,3 +97,7 @@ pub use submit::{Outcome, SubmitReceiver, SubmitSender, SubmitStream};
 pub use target::Target;
 pub use threads::Threads;
 pub use verified_events::{VerifiedEvents, verified_events};
+
+/// How far a leader can date a block before its batches without an alarm, in nanoseconds: five minutes.
+/// Readers that select blocks by time look back this far.
+pub const UNNOTICED_BACKDATING_NANO: i64 = 300_000_000_000;

@@ -2,6 +2,7 @@
 //! make no conflicting blocks final while they hear each other, sealed ones never, and prove who lied.
 
 mod aftermath;
+mod backdated_blocks;
 mod backdated_changes;
 mod claims;
 mod copies;
@@ -13,6 +14,7 @@ mod messages;
 mod outgoing;
 mod outvoted;
 mod proven_change;
+mod quotas;
 mod restarts;
 mod retired_keys;
 mod split_logs;

@@ -840,6 +840,24 @@ pub struct RelayedQuestion {
     /// As in CrossCheckRequest.
     #[prost(bytes = "bytes", repeated, tag = "3")]
     pub proposals: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// Asks for a part of a block that the caller has executed.
+    #[prost(message, optional, tag = "4")]
+    pub block: ::core::option::Option<BlockPartRequest>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BlockPartRequest {
+    /// Height of the block.
+    #[prost(uint64, tag = "1")]
+    pub height: u64,
+    /// Where the part begins in the block's canonical bytes.
+    #[prost(uint64, tag = "2")]
+    pub offset: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BlockPart {
+    /// 32 KiB. The last part is shorter, and may be empty.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub bytes: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RelayedAnswer {
@@ -852,6 +870,9 @@ pub struct RelayedAnswer {
     /// As in CrossCheckReply.
     #[prost(bool, tag = "3")]
     pub executed: bool,
+    /// The part that was asked for. It is missing if the caller does not have it.
+    #[prost(message, optional, tag = "4")]
+    pub block: ::core::option::Option<BlockPart>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ConfigChangesRequest {

@@ -1,6 +1,7 @@
 //! What Raft drives: validates what a leader wants to append, applies what is committed.
 
 use crate::admission::inspect;
+use crate::backdating::check_not_backdated;
 use crate::block_time::{TimeError, check_time, slowest_clock_nano};
 use crate::catch_up::{catch_up, ordered_at};
 use crate::chain::{ChainError, check_calls, leader_certificate};
@@ -40,6 +41,17 @@ struct Objection {
 impl From<String> for Objection {
     fn from(why: String) -> Self {
         let retry = Retry::Never;
+        Self { why, retry }
+    }
+}
+
+impl From<TimeError> for Objection {
+    fn from(error: TimeError) -> Self {
+        let retry = match error {
+            TimeError::Refused(_) => Retry::Later,
+            TimeError::ClocksUnknown => Retry::Soon,
+        };
+        let why = error.to_string();
         Self { why, retry }
     }
 }
@@ -133,6 +145,7 @@ impl LedgerApplication {
                 false => Retry::WhenApplied,
             },
         })?;
+        check_not_backdated(&self.node, leader, &packed)?;
         loop {
             let config = self.node.config();
             let judged = self.judge_under(leader, &config, entry, &packed);
@@ -233,13 +246,7 @@ impl LedgerApplication {
     fn check_time(&self, leader: u64, time_nano: i64) -> Result<(), Objection> {
         let newest_nano = self.node.newest().header.time_nano;
         let reached_nano = newest_nano.max(self.latest_nano.load(Ordering::Acquire));
-        check_time(&self.node, leader, time_nano, reached_nano).map_err(|error| Objection {
-            why: error.to_string(),
-            retry: match error {
-                TimeError::Ahead(_) => Retry::Later,
-                TimeError::ClocksUnknown => Retry::Soon,
-            },
-        })?;
+        check_time(&self.node, leader, time_nano, reached_nano)?;
         self.latest_nano.fetch_max(time_nano, Ordering::AcqRel);
         Ok(())
     }

@@ -12,9 +12,9 @@ const CLOCKS_DIFFER: &str = "clocks differ";
 /// Why a block time is not accepted.
 #[derive(Debug, thiserror::Error)]
 pub enum TimeError {
-    /// It is too far ahead. The text names the clocks.
+    /// It is too far ahead, or backdated. The text names the clocks.
     #[error("{0}")]
-    Ahead(String),
+    Refused(String),
     /// This peer has just started, and cannot check its own clock yet.
     #[error("the other peers have not told their time yet")]
     ClocksUnknown,
@@ -33,7 +33,7 @@ pub fn check_time(node: &Node, leader: u64, time_nano: i64, reached_nano: i64) -
     let config = node.config();
     let earliest_clock = time_nano.saturating_sub(drift_nano(&config));
     if now_nano() < earliest_clock {
-        return Err(TimeError::Ahead(format!(
+        return Err(TimeError::Refused(format!(
             "its time {} is more than {} ms ahead of this peer's clock: check both clocks, and see \"A clock was ahead\" in \
              docs/operations/recovery.md",
             rfc3339(time_nano),
@@ -58,7 +58,7 @@ pub fn check_time(node: &Node, leader: u64, time_nano: i64, reached_nano: i64) -
     if refusing.is_empty() {
         return Ok(());
     }
-    Err(TimeError::Ahead(format!(
+    Err(TimeError::Refused(format!(
         "its time {} is ahead of the clocks of {}, and no majority is known to accept it: check this peer's clock",
         rfc3339(time_nano),
         refusing.join(", ")
@@ -96,7 +96,8 @@ pub fn compare_clocks(node: &Node) {
     node.alarms.tell(CLOCKS_DIFFER, alarm);
 }
 
-fn other_voters<'a>(node: &'a Node, config: &'a NetworkConfig) -> impl Iterator<Item = &'a str> {
+/// The voting actors, without this peer's own.
+pub fn other_voters<'a>(node: &'a Node, config: &'a NetworkConfig) -> impl Iterator<Item = &'a str> {
     let voters = config.voters().map(|(actor, _)| actor.name.as_str());
     voters.filter(|actor| *actor != node.me.member().actor)
 }

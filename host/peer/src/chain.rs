@@ -6,6 +6,7 @@ use crate::catch_up::ordered_at;
 use crate::evidence::check_ledger_batch;
 use crate::node::{Executed, HeadError, Node};
 use crate::rotation::needs_new_key;
+use crate::signed_tip::sign_receipt;
 use e2l_consensus::{Committed, OrderedAt};
 use e2l_execution::{
     ChainTip, Execution, ExecutionError, Executor, VoidProposal, check_chain, check_proposal, is_preparing,
@@ -459,6 +460,7 @@ impl Chain {
             self.is_spoiled = true;
             return Err(ChainError::Stopped);
         }
+        sign_receipt(&self.node, &block.header)?;
         self.write(execution, false)
     }
 

@@ -8,6 +8,7 @@ mod answer;
 mod ask;
 mod intentions;
 mod relay;
+mod relayed_blocks;
 mod rival;
 mod untrusted;
 
@@ -15,6 +16,7 @@ pub use answer::answer;
 pub use ask::{ask_all, stay_in_touch};
 pub use intentions::Intentions;
 pub use relay::Relay;
+pub use relayed_blocks::fetch_relayed;
 pub use rival::Rival;
 pub use untrusted::wait_for_trust;
 

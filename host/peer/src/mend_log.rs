@@ -221,7 +221,7 @@ async fn overdue_blocks(
             tracing::warn!(
                 height = header.height,
                 why,
-                "another peer has a block that does not come here; if that peer has left its address, it must listen there again"
+                "another peer has a block that does not come here"
             );
             None
         }

@@ -5,13 +5,13 @@ use crate::incident::Incident;
 use crate::node::Node;
 use crate::options::PeerOptions;
 use crate::pool::Pool;
-use crate::proofs::{self, NoProof};
+use crate::signed_tip::unendorsed;
 use crate::votes_in::now_nano;
 use anyhow::{Context, Result, anyhow, bail};
 use e2l_consensus::{LogStanding, begin_rejoining, marker_index};
 use e2l_execution::{Components, ExecutionError, Executor};
 use e2l_identity::CurrentIdentity;
-use e2l_ledger::{Genesis, Signer, Vote};
+use e2l_ledger::Genesis;
 use e2l_runtime::Runtime;
 use e2l_store::{
     LedgerStore, StoreError, condemned, is_database, set_aside, wait_until_closed, what_is_aside,
@@ -142,55 +142,6 @@ impl Opening<'_> {
             restoring,
         })
     }
-}
-
-/// What speaks against the newest header: one who edits a ledger can make all its hashes anew, and no signature.
-fn unendorsed(node: &Node) -> Result<Option<String>, StoreError> {
-    let header = node.newest().header;
-    if header.height == 0 {
-        return Ok(None);
-    }
-    let digest = header.digest();
-    let votes = match node.store.votes(header.height) {
-        Err(error) if error.is_damage() => Vec::new(),
-        votes => votes?,
-    };
-    for (_, vote) in votes {
-        let names_it = matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == digest);
-        let Some(certificate) = node
-            .endorsers
-            .get(&vote.signature.certificate)?
-            .filter(|_| names_it)
-        else {
-            continue;
-        };
-        let config = node.anchor.config_at(header.height);
-        // A leader can date a block back to before this peer's certificate began.
-        // The peer may also have been started with a certificate whose authority this block or a later one approves.
-        let trusted = [config, node.config()]
-            .iter()
-            .any(|config| certificate.check_since(config, header.time_nano).is_ok())
-            || certificate.digest() == node.me.signer().certificate().digest();
-        let signed = node
-            .signatures
-            .verify(&vote.vote.digest(), &vote.signature, &certificate);
-        if certificate.member() == node.me.member() && trusted && signed.is_ok() {
-            return Ok(None);
-        }
-    }
-    // One that this peer was not free to sign, as after a restore, is proven by the others.
-    let proven = match proofs::final_header(node, header.height) {
-        Ok(proof) => proof.verify(&node.anchor).ok(),
-        Err(NoProof::Store(error)) if !error.is_damage() => return Err(error),
-        Err(_) => None,
-    };
-    if proven.is_some_and(|proven| proven.header == header) {
-        return Ok(None);
-    }
-    Ok(Some(format!(
-        "the newest header, of height {}, is neither endorsed by this peer nor proven by the others",
-        header.height
-    )))
 }
 
 impl OpenLedger {

@@ -45,8 +45,8 @@ struct Arguments {
     /// remove one that attacks them: see docs/operations/recovery.md.
     #[arg(long, value_name = "ACTOR")]
     without: Vec<String>,
-    /// Accept blocks that are dated up to this time, such as 2027-01-31T12:00:00Z. For when another peer's clock was ahead, and nothing
-    /// becomes final: see docs/operations/recovery.md.
+    /// Accept blocks that are dated up to this time, such as 2027-01-31T12:00:00Z. For when another peer's clock was ahead, or a block
+    /// looks backdated, and nothing becomes final: see docs/operations/recovery.md.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     accept_time: Option<i64>,
 }

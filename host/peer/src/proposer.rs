@@ -4,6 +4,7 @@ mod brought;
 mod pace;
 
 use crate::admission::is_request_on_ledger;
+use crate::backdating::would_be_backdated;
 use crate::block_time::{TimeError, check_time};
 use crate::forwarder::refuse;
 use crate::node::Node;
@@ -158,7 +159,7 @@ async fn lead(
             ) {
                 Ok(()) => cut(node, next, in_flight.len(), &head, &mut oldest, pace),
                 Err(TimeError::ClocksUnknown) => Cut::Soon,
-                Err(TimeError::Ahead(why)) => {
+                Err(TimeError::Refused(why)) => {
                     tracing::warn!(term, why, "this peer cannot date a block: it gives up the lead");
                     return raft.step_aside().await;
                 }
@@ -169,6 +170,13 @@ async fn lead(
                 tracing::warn!(
                     term,
                     "too much of what this peer has proposed was refused: it gives up the lead"
+                );
+                return raft.step_aside().await;
+            }
+            if would_be_backdated(node, next.time_nano, &envelopes) {
+                tracing::warn!(
+                    term,
+                    "this peer's clock is hours behind the others': it gives up the lead"
                 );
                 return raft.step_aside().await;
             }

@@ -10,8 +10,8 @@ use crate::votes_in::now_nano;
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
 use e2l_consensus::Leadership;
-use e2l_ledger::{Envelope, check_code, over_quota};
-use std::collections::HashSet;
+use e2l_ledger::{Digest, Envelope, QuotaUse, StateKey, check_code, over_quota};
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -46,10 +46,12 @@ pub async fn drop_expired(node: Arc<Node>, leadership: watch::Receiver<Leadershi
 
 /// Drops the envelopes that a block of this time would refuse. The same collector's later batches are dropped too.
 pub fn without_stale(node: &Node, mut cut: Vec<Pooled>, time_nano: i64) -> Vec<Pooled> {
-    let mut interrupted = HashSet::new();
+    let (mut interrupted, mut quotas) = (HashSet::new(), Quotas::default());
     cut.retain(|pooled| {
         let sender = pooled.envelope.sender();
-        let Err(why) = check_again(node, pooled, time_nano) else {
+        let checked =
+            check_again(node, pooled, time_nano).and_then(|()| quotas.charge(node, pooled, time_nano));
+        let Err(why) = checked else {
             return !interrupted.contains(sender);
         };
         if matches!(*pooled.envelope, Envelope::Batch(_)) {
@@ -61,9 +63,9 @@ pub fn without_stale(node: &Node, mut cut: Vec<Pooled>, time_nano: i64) -> Vec<P
     cut
 }
 
-/// Checks what may have changed since the envelope came: trust in its certificate, the approved code, and its sender's quota.
+/// Checks what may have changed since the envelope came: trust in its certificate, and the approved code.
 fn check_again(node: &Node, pooled: &Pooled, time_nano: i64) -> Result<(), String> {
-    let (config, sender) = (node.config(), pooled.envelope.sender());
+    let config = node.config();
     pooled
         .certificate
         .check(&config, time_nano)
@@ -71,13 +73,45 @@ fn check_again(node: &Node, pooled: &Pooled, time_nano: i64) -> Result<(), Strin
     if let Envelope::Batch(batch) = &*pooled.envelope {
         check_code(&batch.header, &config, time_nano).map_err(|refused| refused.reason)?;
     }
-    let quota = config.limits.actor_daily_bytes;
-    // If the quota cannot be read, the block decides.
-    match node.quota_use(sender) {
-        Ok(used) if !used.may_be_executed(&pooled.envelope, quota, time_nano) => {
-            Err(over_quota(sender, quota).reason)
+    Ok(())
+}
+
+/// What the envelopes of one cut will use of their senders' quotas. Fuel and writes are not known yet, and decisions are not charged for them.
+#[derive(Default)]
+struct Quotas {
+    used: HashMap<StateKey, QuotaUse>,
+    /// Digests of the certificates that are counted already.
+    certificates: HashSet<Digest>,
+}
+
+impl Quotas {
+    /// Counts the next envelope, unless the block would refuse it.
+    fn charge(&mut self, node: &Node, pooled: &Pooled, time_nano: i64) -> Result<(), String> {
+        let (sender, quota) = (pooled.envelope.sender(), node.config().limits.actor_daily_bytes);
+        let key = StateKey::quota(sender);
+        // If the quota cannot be read, the block decides.
+        let Some(mut used) = self
+            .used
+            .get(&key)
+            .copied()
+            .or_else(|| node.quota_use(sender).ok())
+        else {
+            return Ok(());
+        };
+        let certificate = pooled.certificate.digest();
+        // A block charges for a new certificate before it judges the envelope.
+        if !self.certificates.contains(&certificate) && matches!(node.certificate(&certificate), Ok(None)) {
+            used = used.after_certificate(pooled.certificate.der().len() as u64, quota, time_nano);
         }
-        _ => Ok(()),
+        if !used.may_be_executed(&pooled.envelope, quota, time_nano) {
+            return Err(over_quota(sender, quota).reason);
+        }
+        self.certificates.insert(certificate);
+        self.used.insert(
+            key,
+            used.after_envelope(&pooled.envelope, (0, 0), quota, time_nano),
+        );
+        Ok(())
     }
 }
 

@@ -6,11 +6,12 @@
 //! (docs/decisions/0041-the-ledger-has-the-last-word.md).
 
 use crate::application::execute;
+use crate::backdating::check_not_backdated;
 use crate::block_time::check_time;
 use crate::catch_up::ordered_at;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
-use crate::cross_check::ask_all;
+use crate::cross_check::{ask_all, fetch_relayed};
 use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::unfinal::check_pile;
@@ -31,6 +32,14 @@ const RUN_BYTES: usize = 16 << 20;
 const RUN_TIMEOUT: Duration = Duration::from_secs(5);
 /// After this time no further run is fetched.
 const TAKING: Duration = Duration::from_secs(60);
+
+/// How the blocks come.
+enum Transfer {
+    /// As the answer to a call.
+    Direct(Box<Streaming<GetBlockReply>>),
+    /// With the calls of a peer that cannot be called.
+    Relayed,
+}
 
 /// The blocks that another peer has above this peer's newest one.
 pub struct UnprovenBlocks {
@@ -125,9 +134,8 @@ impl UnprovenBlocks {
         };
         let mut digest = change.proposal;
         for height in (newest + 1..=change.height).rev() {
-            let blocks = self.link.fetch_unproven(height, 1).await;
-            let mut blocks = blocks.map_err(|status| status.message().to_owned())?;
-            let (block, _) = self.next_block(&mut blocks, height).await?;
+            let mut blocks = self.ask(node, height, 1).await?;
+            let (block, _) = self.next_block(node, &mut blocks, height).await?;
             if block.proposal.header.digest() != digest {
                 return Err(format!(
                     "its block {height} contradicts the final block {}",
@@ -140,26 +148,41 @@ impl UnprovenBlocks {
         Ok(())
     }
 
-    /// The next block of a stream, and its size in bytes.
+    /// Asks for at most `limit` blocks from a height on.
+    async fn ask(&self, node: &Node, first: u64, limit: u32) -> Result<Transfer, String> {
+        if node.relay.is_one_way(self.link.peer.raft_id, Instant::now()) {
+            return Ok(Transfer::Relayed);
+        }
+        let blocks = self.link.fetch_unproven(first, limit).await;
+        let blocks = blocks.map_err(|status| status.message().to_owned())?;
+        Ok(Transfer::Direct(Box::new(blocks)))
+    }
+
+    /// The next block of a transfer, and its size in bytes.
     async fn next_block(
         &self,
-        blocks: &mut Streaming<GetBlockReply>,
+        node: &Node,
+        blocks: &mut Transfer,
         height: u64,
     ) -> Result<(Block, usize), String> {
-        let reply = self.link.next_block(blocks, RUN_TIMEOUT).await?;
-        let reply = reply.ok_or_else(|| format!("it has no block {height}"))?;
-        let block = Block::decode(&reply.block).map_err(|error| error.to_string())?;
-        Ok((block, reply.block.len()))
+        let bytes = match blocks {
+            Transfer::Direct(stream) => {
+                let reply = self.link.next_block(stream, RUN_TIMEOUT).await?;
+                reply.ok_or_else(|| format!("it has no block {height}"))?.block
+            }
+            Transfer::Relayed => fetch_relayed(node, self.link.peer.raft_id, height).await?,
+        };
+        let block = Block::decode(&bytes).map_err(|error| error.to_string())?;
+        Ok((block, bytes.len()))
     }
 
     /// Fetches at most `limit` proposals after the newest block, up to the first that is not acceptable.
     async fn fetch_run(&mut self, node: &Node, limit: u32) -> Result<(), String> {
         let newest = node.newest();
         let (first, mut below, mut bytes) = (newest.header.height + 1, newest.ordered, 0);
-        let blocks = self.link.fetch_unproven(first, limit).await;
-        let mut blocks = blocks.map_err(|status| status.message().to_owned())?;
+        let mut blocks = self.ask(node, first, limit).await?;
         for height in first..first + u64::from(limit) {
-            let (block, size) = self.next_block(&mut blocks, height).await?;
+            let (block, size) = self.next_block(node, &mut blocks, height).await?;
             let proposal = PackedProposal::pack(&block.proposal);
             below = self.check(node, &proposal, height, &below)?;
             self.run.push((below, proposal.encode().into()));
@@ -190,6 +213,7 @@ impl UnprovenBlocks {
             ));
         }
         check_time(node, sender, header.time_nano, node.newest().header.time_nano)
+            .and_then(|()| check_not_backdated(node, sender, proposal))
             .map_err(|error| error.to_string())?;
         check_pile(node, sender, proposal).map(|()| entry)
     }

@@ -15,6 +15,7 @@ mod database;
 mod disputes;
 mod error;
 mod format;
+mod import_receipts;
 mod intruder;
 mod kept;
 mod ledger_store;

@@ -7,7 +7,7 @@ use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::wire::{CrossCheckRequest, StatusReply};
 use e2l_client::{Target, connect_lazy};
 use e2l_consensus::{MessageKind, forge};
-use e2l_ledger::{Block, Canonical, Envelope, PackedProposal, Role};
+use e2l_ledger::{Block, Canonical, Envelope, PackedProposal, Role, Signer};
 use e2l_tests::{PATIENCE, event, eventually, wait_until};
 use std::time::Duration;
 
@@ -407,4 +407,30 @@ async fn a_peer_that_can_call_but_cannot_be_called_is_not_forked() {
             one.header == other.header
         })
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_is_fetched_from_a_peer_that_cannot_be_called() {
+    let mut stage = Stage::set_among(&["fourth", "fifth"], &[]).await;
+    stage.liar.sign_no_votes();
+    stage.cut_calls_to(0, true);
+    // This block needs several parts.
+    let collector = &mut stage.collectors[0];
+    let batch = Envelope::Batch(collector.batch(vec![event("web", "start"); 500]));
+    let batch = (batch, collector.identity.certificate().der().to_vec());
+    let block = stage
+        .liar
+        .continue_story(&mut stage.liar.beginning.clone(), batch);
+    stage.liar.append(HONEST[0], vec![Some(block)], true).await;
+    stage
+        .until_one(0, "it is executed", |status| status.applied_height == 1)
+        .await;
+    stage.liar.stop().await;
+    stage
+        .until_one(1, "it is final", |status| status.final_height == 1)
+        .await;
+    stage.network.run(
+        HONEST[1],
+        &["--timeout", "60s", "proposal", "create", "labels", "team"],
+    );
 }

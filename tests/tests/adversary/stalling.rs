@@ -2,6 +2,8 @@
 
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::StatusReply;
+use e2l_ledger::proof::FinalHeaderProof;
+use e2l_ledger::{Block, Canonical};
 use e2l_store::Intruder;
 use e2l_tests::{PATIENCE, wait_until};
 use serde_json::Value;
@@ -57,4 +59,45 @@ async fn a_peer_that_never_answers_holds_up_neither_a_repair_nor_a_restore() {
     assert!(found.iter().any(restored), "{found:?}");
     stage.until("all have endorsed", PATIENCE, stands).await;
     stage.the_honest_live();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restore_goes_on_after_a_restart_at_a_block_that_only_a_later_one_proves() {
+    let (mut stage, [other, victim]) = (Stage::set("majority").await, HONEST);
+    stage.order(&mut stage.liar.beginning.clone(), 2).await;
+    stage
+        .until("both are final", PATIENCE, |all| {
+            all.iter().all(|one| one.final_height == 2)
+        })
+        .await;
+    let mut first = stage.liar.fetch_block(other, 1).await;
+    let mut proof = FinalHeaderProof::decode(&stage.liar.fetch_block(other, 2).await.finality).unwrap();
+    let second = std::mem::replace(&mut proof.header, Block::decode(&first.block).unwrap().header);
+    proof.descendants.push(second);
+    first.finality = proof.encode().into();
+    stage.liar.show_blocks(vec![first]);
+    stage.network.stop_peer(other);
+    stage.network.stop_peer(victim);
+    stage.network.set_ledger_aside(victim);
+
+    let home = stage.members.home(victim, "peer");
+    let mut restoring = tokio::process::Command::new(e2l_tests::binary("e2l-peer"))
+        .arg("--config")
+        .arg(home.join("peer.toml"))
+        .stderr(std::fs::File::create(home.join("log")).unwrap())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    wait_until("it has the first block", 2 * PATIENCE, || {
+        stage
+            .network
+            .peer_log(victim)
+            .contains("it sent block 1 out of order")
+            .then_some(())
+    });
+    restoring.kill().await.unwrap();
+    stage.network.start_peer(other);
+    stage.network.start_peer(victim);
+    let set_aside = std::fs::read_dir(home.join("data/damaged")).unwrap().count();
+    assert_eq!(set_aside, 1, "{}", stage.network.peer_log(victim));
 }

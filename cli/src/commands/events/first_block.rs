@@ -2,17 +2,19 @@
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
+use e2l_client::UNNOTICED_BACKDATING_NANO;
 use e2l_ledger::{Block, Canonical};
 use std::time::Duration;
 
 /// Height of the first block that may have events of `since` or later, nanoseconds since the Unix epoch. A collector's clock may be ahead
-/// of the ledger's by the collection window; of those that were further ahead nothing is looked for below.
+/// by the collection window, and a leader may date a block back by [`UNNOTICED_BACKDATING_NANO`]. Events that are further ahead of their block can be missed.
 ///
 /// # Errors
 /// No peer answers, or a block is not proven.
 pub async fn first_block(session: &Session, since: i64, verify: bool) -> CliResult<u64> {
     let window = Duration::from_millis(session.config().limits.collection_window_ms);
     let earliest = since.saturating_sub(i64::try_from(window.as_nanos()).unwrap_or(i64::MAX));
+    let earliest = earliest.saturating_sub(UNNOTICED_BACKDATING_NANO);
     let last = session.status().await?.final_height;
     let time = async |height| time(session, height, verify).await;
     bisect(last, earliest, time).await

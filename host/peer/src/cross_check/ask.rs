@@ -9,7 +9,7 @@ use crate::finality::SUSPECT_AFTER;
 use crate::links::Link;
 use crate::node::Node;
 use bytes::Bytes;
-use e2l_client::wire::CrossCheckRequest;
+use e2l_client::wire::{CrossCheckReply, CrossCheckRequest, RelayedAnswer, RelayedQuestion};
 use e2l_ledger::Digest;
 use futures::future::join_all;
 use std::sync::Arc;
@@ -66,7 +66,12 @@ pub(super) async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Dige
             .collect(),
         answer: None,
     };
-    let relayed = node.relay.offer(link.peer.raft_id, &request);
+    let question = RelayedQuestion {
+        height,
+        proposals: request.proposals.clone(),
+        ..RelayedQuestion::default()
+    };
+    let relayed = node.relay.offer(link.peer.raft_id, question);
     let given_up = async {
         // The wait is counted in steps. If this peer's own threads stall, that time does not count against the other peer.
         let (mut waited, mut looked) = (Duration::ZERO, Duration::ZERO);
@@ -106,7 +111,7 @@ pub(super) async fn ask(node: &Node, link: &Link, height: u64, proposals: &[Dige
     let reply = tokio::select! {
         biased;
         reply = tokio::time::timeout(LONGEST, answered) => reply.ok().flatten(),
-        Ok(reply) = relayed => Some(reply),
+        Ok(RelayedAnswer { rival, executed, .. }) = relayed => Some(CrossCheckReply { rival, executed, question: None }),
         () = given_up => None,
     };
     if began.elapsed() > LINKED + SUSPECT_AFTER && dissents(node, link, height, proposals) {

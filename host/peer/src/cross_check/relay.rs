@@ -3,9 +3,10 @@
 //! Each peer sends an empty question every second. The reply then carries this peer's question, and the next call brings the answer.
 
 use super::answer::find_rival;
+use super::relayed_blocks::Sending;
 use crate::links::Link;
 use crate::node::Node;
-use e2l_client::wire::{CrossCheckReply, CrossCheckRequest, RelayedAnswer, RelayedQuestion};
+use e2l_client::wire::{CrossCheckRequest, RelayedAnswer, RelayedQuestion};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,7 +35,7 @@ struct Mailbox {
     /// Number of questions so far.
     count: u64,
     /// Oldest first. There is one for each task that is asking.
-    open: Vec<(RelayedQuestion, oneshot::Sender<CrossCheckReply>)>,
+    open: Vec<(RelayedQuestion, oneshot::Sender<RelayedAnswer>)>,
 }
 
 impl Relay {
@@ -74,16 +75,15 @@ impl Relay {
             if mailbox.is_unreachable && answer.is_some() {
                 mailbox.called = Some(now);
             }
-            if let Some(RelayedAnswer { id, rival, executed }) = answer
-                && let Some(place) = mailbox.open.iter().position(|(question, _)| question.id == id)
+            if let Some(answer) = answer
+                && let Some(place) = mailbox
+                    .open
+                    .iter()
+                    .position(|(question, _)| question.id == answer.id)
             {
                 let (_, asker) = mailbox.open.remove(place);
                 // The asker may have just given up.
-                let _ = asker.send(CrossCheckReply {
-                    rival,
-                    executed,
-                    question: None,
-                });
+                let _ = asker.send(answer);
             }
             let oldest = mailbox.open.first().map(|(question, _)| question);
             mailbox
@@ -93,21 +93,17 @@ impl Relay {
     }
 
     /// Whether a peer cannot be called, but has brought an answer lately. A peer that has crashed made its last call before it became unreachable.
-    pub(super) fn is_one_way(&self, peer: u64, now: Instant) -> bool {
+    pub fn is_one_way(&self, peer: u64, now: Instant) -> bool {
         let called = self.with(peer, |mailbox| mailbox.called);
         called.is_some_and(|at| now < at + CALL_COUNTS)
     }
 
-    /// Offers a question to a peer until the receiver is dropped.
-    pub(super) fn offer(&self, peer: u64, request: &CrossCheckRequest) -> oneshot::Receiver<CrossCheckReply> {
+    /// Offers a question to a peer until the receiver is dropped. The question gets its id here.
+    pub(super) fn offer(&self, peer: u64, mut question: RelayedQuestion) -> oneshot::Receiver<RelayedAnswer> {
         let (sender, receiver) = oneshot::channel();
         self.with(peer, |mailbox| {
             mailbox.count += 1;
-            let question = RelayedQuestion {
-                id: self.first_id.wrapping_add(mailbox.count),
-                height: request.height,
-                proposals: request.proposals.clone(),
-            };
+            question.id = self.first_id.wrapping_add(mailbox.count);
             mailbox.open.push((question, sender));
         });
         receiver
@@ -116,7 +112,7 @@ impl Relay {
 
 /// Sends a peer an empty question, and answers the questions in its replies until it has no more.
 pub(super) async fn answer_relayed(node: &Arc<Node>, link: &Link) {
-    let (peer, mut answer) = (link.peer.raft_id, None);
+    let (peer, mut answer, mut sending) = (link.peer.raft_id, None, Sending::default());
     // A stopping peer has closed its port. The others must not begin to wait for its answers.
     while !node.stopping.has_begun() {
         let request = CrossCheckRequest {
@@ -128,11 +124,16 @@ pub(super) async fn answer_relayed(node: &Arc<Node>, link: &Link) {
         let Some(question) = reply.ok().and_then(|reply| reply.question) else {
             return;
         };
+        let block = match question.block {
+            Some(asked) => sending.part(node, asked).await,
+            None => None,
+        };
         let found = find_rival(node, peer, question.height, &question.proposals).await;
         answer = found.ok().map(|found| RelayedAnswer {
             id: question.id,
             rival: found.rival,
             executed: found.executed,
+            block,
         });
         tokio::time::sleep(PAUSE).await;
     }
@@ -160,7 +161,7 @@ mod tests {
         let (relay, now) = (Relay::new(0), Instant::now());
         relay.on_outgoing(1, false);
         let ask = || {
-            let waiting = relay.offer(1, &CrossCheckRequest::default());
+            let waiting = relay.offer(1, RelayedQuestion::default());
             let id = relay.on_incoming(1, None, now).unwrap().id;
             (
                 waiting,

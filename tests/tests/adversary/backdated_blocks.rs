@@ -1,0 +1,99 @@
+//! A leader puts a new batch into a block with an old time.
+
+use super::malicious_peer::now_nano;
+use super::stage::{HONEST, Stage};
+use e2l_ledger::{Block, Canonical, Envelope, PackedProposal, SignedProposal, Signer};
+use e2l_tests::{HostClock, PATIENCE, event};
+
+const HOUR: i64 = 3_600_000_000_000;
+
+/// Both honest peers have one clock that can be set. The liar has signed a proposal whose batch is 13 hours newer.
+async fn stage() -> (Stage, HostClock, SignedProposal) {
+    let (mut stage, clock) = (Stage::set("majority").await, HostClock::new());
+    for actor in HONEST {
+        stage.network.stop_peer(actor);
+        stage.network.start_peer_with_clock(actor, &clock);
+        stage.liar.others_vote().await;
+    }
+    let collector = &mut stage.collectors[0];
+    let mut batch = collector.batch(vec![event("web", "start")]);
+    batch.header.created_nano += 13 * HOUR;
+    let batch = Envelope::Batch(collector.sign(batch.header, batch.calls));
+    let certificate = collector.identity.certificate().der().to_vec();
+    let proposal = stage
+        .liar
+        .sign(&stage.liar.beginning, now_nano(), (batch, certificate));
+    (stage, clock, proposal)
+}
+
+async fn hours_pass(clock: &HostClock, hours: i64) {
+    clock.set(hours * 3600);
+    // The peers tell each other their time and height at least once a second.
+    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backdated_block_is_taken_neither_through_raft_nor_from_its_leaders_ledger() {
+    let (mut stage, clock, proposal) = stage().await;
+    hours_pass(&clock, 13).await;
+    stage
+        .liar
+        .propose(PackedProposal::pack(&proposal).encode().into(), None);
+    stage.both_log("before one of its batches");
+
+    let block = Block {
+        header: e2l_ledger::Header {
+            height: 1,
+            ..stage.genesis_header()
+        },
+        proposal: proposal.clone(),
+        results: Vec::new(),
+    };
+    stage.liar.show_blocks(vec![e2l_client::wire::GetBlockReply {
+        block: block.encode().into(),
+        ..Default::default()
+    }]);
+    stage.liar.claim(proposal);
+    let refuses =
+        |line: &str| line.contains("does not come here") && line.contains("before one of its batches");
+    stage
+        .until("it is fetched and refused", PATIENCE, |_| {
+            HONEST
+                .iter()
+                .any(|actor| stage.network.peer_log(actor).lines().any(refuses))
+        })
+        .await;
+    stage.the_honest_go_on(1).await;
+    assert_eq!(stage.outcome().await.finals, [1, 1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_follower_that_lags_takes_an_old_block_with_the_batch_of_a_fast_clock() {
+    let (stage, clock, proposal) = stage().await;
+    stage.liar.sign_no_votes();
+    let entries = vec![Some(PackedProposal::pack(&proposal).encode().into())];
+    stage.liar.append(HONEST[0], entries.clone(), true).await;
+    stage
+        .until_one(0, "it is executed", |status| status.applied_height == 1)
+        .await;
+    hours_pass(&clock, 13).await;
+    stage.liar.append(HONEST[1], entries, true).await;
+    stage
+        .until_one(1, "it is final", |status| status.final_height == 1)
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_that_is_dated_back_by_an_hour_raises_an_alarm() {
+    let (stage, clock, proposal) = stage().await;
+    hours_pass(&clock, 1).await;
+    stage
+        .liar
+        .propose(PackedProposal::pack(&proposal).encode().into(), None);
+    stage
+        .until("it is final, and its leader is named", PATIENCE, |all| {
+            let mut alarms = all.iter().flat_map(|one| &one.alarms);
+            all[0].final_height == 1 && alarms.any(|alarm| alarm.contains("developer has dated block 1"))
+        })
+        .await;
+}
