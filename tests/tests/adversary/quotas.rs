@@ -54,7 +54,7 @@ async fn decisions_with_new_certificates_at_the_end_of_a_quota_cost_the_leader_n
 
     let decide = async |nonce: u64| {
         let validity = Validity::days(time::OffsetDateTime::now_utc(), 1);
-        let key = stage.another_identity(admin.member().clone(), validity);
+        let key = stage.another_identity(admin.certificate().member().clone(), validity);
         let request = approval(
             &stage,
             &key,

@@ -414,6 +414,8 @@ async fn a_block_is_fetched_from_a_peer_that_cannot_be_called() {
     let mut stage = Stage::set_among(&["fourth", "fifth"], &[]).await;
     stage.liar.sign_no_votes();
     stage.cut_calls_to(0, true);
+    // After 5 s without calls that peer cannot lead, so it cannot spread the block through Raft.
+    tokio::time::sleep(Duration::from_secs(6)).await;
     // This block needs several parts.
     let collector = &mut stage.collectors[0];
     let batch = Envelope::Batch(collector.batch(vec![event("web", "start"); 500]));
