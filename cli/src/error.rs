@@ -134,7 +134,7 @@ impl From<Unproven> for CliError {
                 format!("the answer is out of date: {error}"),
                 "ask again a little later, or another actor's peer with --actor NAME",
             ),
-            error @ Unproven::Older { .. } => Self::not_proven(
+            error @ (Unproven::Older { .. } | Unproven::Outdated { .. }) => Self::not_proven(
                 format!("the answer is not proven: {error}"),
                 "ask again a little later, or another actor's peer with --actor NAME",
             ),

@@ -250,3 +250,37 @@ fn an_actor_that_is_gone_is_not_waited_for_where_all_must_endorse() {
     needed.iter().for_each(|change| anew.learn(change).unwrap());
     proof.verify(&anew).unwrap();
 }
+
+#[test]
+fn a_change_that_rests_on_one_that_only_a_removal_proves_comes_with_that_removal() {
+    let mut ledger = Ledger::new();
+    let known = changed(
+        &mut ledger,
+        &[
+            &|next: &mut InForce| next.finality = Policy::All,
+            &|next: &mut InForce| {
+                next.finality = Policy::Majority;
+                limit(400)(next);
+            },
+            &limit(401),
+            &|next: &mut InForce| next.actors.retain(|actor| actor.name != "user"),
+        ],
+    );
+    let rest = ["developer", "provider"].map(|actor| ledger.members.peer(actor));
+    let anchor = Anchor::new(&ledger.members.genesis).unwrap();
+    for (from, height, endorsed) in [(0, 1, 1), (1, 4, 4), (1, 2, 4), (2, 3, 3)] {
+        let finality = ledger.finality_by(height, endorsed, &rest.each_ref());
+        anchor
+            .learn(&ConfigChange::new(
+                &known[from],
+                &known[height as usize],
+                finality,
+            ))
+            .unwrap();
+    }
+    let stranger = anchor.afresh();
+    for change in anchor.changes_for(&[2, 4].into()) {
+        stranger.learn(&change).unwrap();
+    }
+    assert_eq!(stranger.config_at(4).limits.block_max_transactions, 401);
+}

@@ -51,14 +51,18 @@ pub async fn settled_place(
     }
 }
 
-/// The newest of what peers say.
-fn newest(places: Vec<SenderPlace>) -> SenderPlace {
+/// The newest of what peers say. Each place comes with the height of its proof. The highest block decides, because old keys can forge a
+/// head at an old height.
+fn newest(places: Vec<(u64, SenderPlace)>) -> SenderPlace {
     let order = |head: &SenderHead| (head.incarnation, head.sequence);
     let (heads, waiting): (Vec<_>, Vec<_>) = places
         .into_iter()
-        .map(|place| (place.head, place.waiting))
+        .map(|(height, place)| ((height, place.head), place.waiting))
         .unzip();
-    let head = heads.into_iter().max_by_key(order).unwrap_or_default();
+    let (_, head) = heads
+        .into_iter()
+        .max_by_key(|(height, head)| (*height, order(head)))
+        .unwrap_or_default();
     let is_near = |waiting: &SenderHead| waiting.incarnation <= head.incarnation.saturating_add(FARTHEST);
     let waiting = waiting.into_iter().flatten().filter(is_near).max_by_key(order);
     // At a peer that is behind there may wait what is on the ledger already.
@@ -78,12 +82,12 @@ pub async fn newest_place(
 ) -> Result<SenderPlace, SubmitError> {
     let mut pauses = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
     loop {
-        let peers = voters(client, anchor);
+        let (known, peers) = (anchor.count(), voters(client, anchor));
         let mut standings = Standings::new(peers.iter().map(|(actor, _)| actor.clone()));
         let (mut places, mut failures) = (Vec::new(), Vec::new());
         let mut answers = FuturesUnordered::new();
         for (index, (_, peer)) in peers.iter().enumerate() {
-            answers.push(async move { (index, peer.sender_place(sender).await) });
+            answers.push(async move { (index, peer.sender_place_at(sender).await) });
         }
         let mut rest = None;
         loop {
@@ -97,7 +101,7 @@ pub async fn newest_place(
             };
             let Ok(Some((index, answer))) = answer else { break };
             match answer {
-                Ok(place) => places.push(place),
+                Ok((place, block)) => places.push((block.map_or(0, |block| block.header.height), place)),
                 Err(error) => {
                     failures.push(format!("{}: {error}", peers[index].0));
                     match error {
@@ -109,10 +113,11 @@ pub async fn newest_place(
                 }
             }
         }
-        // The answers' proofs may have shown that other actors vote now.
-        if !voting_actors(client, anchor)
-            .iter()
-            .eq(peers.iter().map(|(actor, _)| actor))
+        // The answers' proofs may have shown that other actors vote now, or that a key of an earlier answer is revoked.
+        if anchor.count() != known
+            || !voting_actors(client, anchor)
+                .iter()
+                .eq(peers.iter().map(|(actor, _)| actor))
         {
             continue;
         }
@@ -189,6 +194,11 @@ pub fn fit(head: &SenderHead, unfinal: &[&Prepared]) -> Fit {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// All places are proven at one height.
+    fn newest(places: Vec<SenderPlace>) -> SenderPlace {
+        super::newest(places.into_iter().map(|place| (1, place)).collect())
+    }
 
     fn head(incarnation: u64, sequence: u64) -> SenderHead {
         SenderHead {

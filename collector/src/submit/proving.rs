@@ -7,6 +7,7 @@ use crate::spool::Prepared;
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Header, Member, SenderHead};
+use e2l_reader::Unproven;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use std::collections::VecDeque;
@@ -195,26 +196,20 @@ async fn proven_head(verifier: Verifier, anchor: Arc<Anchor>, sender: Member) ->
         .await
         .map_err(|error| match error {
             VerifyError::Client(error) => Owing::Unable(error.to_string()),
+            VerifyError::Unproven(error @ Unproven::Outdated { .. }) => Owing::Unable(error.to_string()),
             error => Owing::Lie(error.to_string()),
         })?;
     if let Some(block) = block {
-        advance(&anchor, &block.header, now_nano())?;
+        advance(&anchor, &block.header, now_nano());
     }
     Ok(head)
 }
 
-/// Notes a proven header. Refuses one below the newest that is known, because expired keys can still prove old heights.
-fn advance(anchor: &Anchor, header: &Header, now_nano: i64) -> Result<(), Owing> {
+/// Notes a proven header. Heads that are proven for a lower block are refused from then on.
+fn advance(anchor: &Anchor, header: &Header, now_nano: i64) {
     // A former quorum could prove a block with any time. With a time in the future, all true certificates would count as expired.
     if header.height >= anchor.newest_from() && header.time_nano <= now_nano.saturating_add(MAX_AHEAD) {
         anchor.know_final(header);
-    }
-    match anchor.latest_final() {
-        Some(latest) if header.height < latest.height => Err(Owing::Unable(format!(
-            "its proof is for block {}, but block {} is final already",
-            header.height, latest.height
-        ))),
-        _ => Ok(()),
     }
 }
 
@@ -280,7 +275,7 @@ mod tests {
     use e2l_ledger::{Digest, GenesisFile, ValidationCode};
 
     #[test]
-    fn a_proof_below_a_known_height_is_refused_and_a_time_in_the_future_is_not_kept() {
+    fn an_older_header_and_a_time_in_the_future_are_not_kept() {
         let vectors: serde_json::Value =
             serde_json::from_str(include_str!("../../../docs/format/vectors.json")).unwrap();
         let file: GenesisFile =
@@ -295,10 +290,13 @@ mod tests {
                     ..file.genesis.header()
                 },
                 0,
-            )
+            );
+            anchor.latest_final().unwrap().height
         };
-        assert!(show(5, 0).is_ok() && show(4, -1).is_err());
-        assert!(show(900, MAX_AHEAD + 1).is_ok() && show(5, 0).is_ok());
+        assert_eq!(
+            [show(5, 0), show(4, -1), show(900, MAX_AHEAD + 1), show(6, 1)],
+            [5, 5, 5, 6]
+        );
     }
 
     /// A batch of two events, of which the first so many failed.

@@ -292,8 +292,8 @@ fn proven_block(node: &Node, reply: &GetBlockReply) -> Result<(Block, FinalHeade
     ))
 }
 
-/// Keeps the endorsements of a proof that holds: this peer heard none of them itself, and has to prove the block to
-/// others. One that contradicts what its signer told this peer is evidence.
+/// Stores the endorsements of a proof, so that this peer can prove the block to others. The caller has verified them.
+/// One that contradicts what its signer told this peer is evidence.
 ///
 /// # Errors
 /// The store cannot be written.

@@ -195,7 +195,11 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
     let is_final = |epoch: &Epoch| epoch.from <= final_height.saturating_add(1);
     let (new, later) = new.split_at(new.partition_point(is_final).min(MAX_CHANGES));
     let asker = node.anchor.afresh_with(known);
-    let prove = |epoch: &Epoch| Ok((epoch.clone(), final_change(node, epoch.from - 1)?));
+    let prove = |epoch: &Epoch| {
+        let height = epoch.from - 1;
+        let proof = final_change(node, height).inspect_err(|_| node.missed_proofs.want(height, height))?;
+        Ok((epoch.clone(), proof))
+    };
     let mut proofs: Vec<_> = new.iter().map(prove).collect::<Result<_, NoProof>>()?;
     let mut changes = asker.reach_all(proofs.clone());
     proofs.retain(|(epoch, _)| !asker.begins(epoch.from));
@@ -338,7 +342,7 @@ pub(crate) fn counts_at(
 }
 
 /// The endorsements of a header that are known here and prove something, by actor: with a certificate that was trusted at that height.
-fn endorsements(node: &Node, height: u64, header: &Digest) -> Result<Endorsements, StoreError> {
+pub(crate) fn endorsements(node: &Node, height: u64, header: &Digest) -> Result<Endorsements, StoreError> {
     let mut found = BTreeMap::new();
     let counts = counts_at(&node.anchor, &node.newest().view, height)?;
     for (actor, vote) in node.store.votes(height)? {

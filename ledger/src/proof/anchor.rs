@@ -344,9 +344,10 @@ impl Anchor {
                 let (below, above) =
                     epochs.split_at(epochs.partition_point(|epoch| epoch.from <= wanted.from));
                 let ahead = below.iter().rev().take_while(|epoch| epoch.from > known);
-                // Perhaps an actor has not endorsed this change, and has left later. Then the endorsements of that later change prove this one.
+                // Perhaps an actor has not endorsed one of these changes, and has left later. Then that later change is needed first.
+                let may_need_later = ahead.clone().any(Epoch::is_proven_above);
                 let later = above.iter();
-                let later = later.filter(|epoch| wanted.is_proven_above() && !learner.begins(epoch.from));
+                let later = later.filter(|epoch| may_need_later && !learner.begins(epoch.from));
                 let reach = |epoch: &Epoch| learner.reach(epoch, &epoch.proof.as_ref()?.finality);
                 let Some(change) = ahead.chain(later).find_map(reach) else {
                     break;

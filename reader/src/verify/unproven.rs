@@ -47,6 +47,14 @@ pub enum Unproven {
         /// Highest that was shown before.
         newest: u64,
     },
+    /// The answer is for an older block than one that is known to be final.
+    #[error("its proof is for block {shown}, but block {known} is final already")]
+    Outdated {
+        /// Height of the answer.
+        shown: u64,
+        /// Height that is known to be final.
+        known: u64,
+    },
     /// Two blocks that do not follow each other, though both are final.
     #[error(
         "block {0} does not follow the block that was shown beside it: the peers show two ledgers, and a majority's keys \

@@ -202,7 +202,14 @@ impl<S: Source> Verifier<S> {
         Ok(self.sender_place_at(sender).await?.0)
     }
 
-    async fn sender_place_at(&self, sender: &Member) -> Result<(SenderPlace, Option<FinalHeader>), S::Error> {
+    /// Like [`sender_place`](Self::sender_place), with the block that proves it. There is none if the peer has no block yet.
+    ///
+    /// # Errors
+    /// No peer answers, or what it sends does not prove it, or the anchor knows a later final block.
+    pub async fn sender_place_at(
+        &self,
+        sender: &Member,
+    ) -> Result<(SenderPlace, Option<FinalHeader>), S::Error> {
         let sent = self.source.sender_head(sender).await?;
         let waiting = self.waiting_batch(sender, &sent.waiting);
         if sent.proof.is_empty() && sent.is_new {
@@ -213,6 +220,15 @@ impl<S: Source> Verifier<S> {
         let block = self.proven(|anchor| proof.verify(anchor)).await?;
         if proof.sender != *sender {
             return Err(Unproven::OtherSubject(format!("where {} stands", proof.sender)).into());
+        }
+        // Revoked and expired keys can still prove anything about old heights.
+        let latest = self.anchor.latest_final().map_or(0, |latest| latest.height);
+        let (shown, known) = (
+            block.header.height,
+            latest.max(self.anchor.newest_from().saturating_sub(1)),
+        );
+        if shown < known {
+            return Err(Unproven::Outdated { shown, known }.into());
         }
         let head = proof.head;
         Ok((SenderPlace { head, waiting }, Some(block)))

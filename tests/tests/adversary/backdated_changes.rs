@@ -1,12 +1,12 @@
-//! A liar and an honest peer's expired key endorse a backdated change of the configuration.
+//! A liar and an honest peer's expired key endorse a backdated change of the configuration, or a false state.
 
 use super::malicious_peer::ACTOR;
 use super::retired_keys::{FAR, expired_key, forged_proof};
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::GetBlockReply;
 use e2l_identity::{Authority, Identity, Validity};
-use e2l_ledger::proof::ConfigChange;
-use e2l_ledger::{Block, Canonical, Header};
+use e2l_ledger::proof::{ConfigChange, MapProof, SenderHeadProof};
+use e2l_ledger::{Block, Canonical, Domain, Header, SenderHead, StateKey};
 use e2l_tests::{CollectorProcess, PATIENCE, wait_until};
 use std::time::Duration;
 use time::OffsetDateTime;
@@ -107,4 +107,54 @@ async fn an_expired_key_proves_old_blocks_and_no_new_ones() {
             .is_ok()
     };
     assert_eq!([9, 10, 11].map(proves), [true, false, false]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_forged_head_at_an_old_height_does_not_stop_a_collector() {
+    let (stage, key) = expired_key().await;
+    stage.liar.raft.shutdown().await;
+    stage.network.run(
+        HONEST[1],
+        &["--timeout", "60s", "proposal", "create", "labels", "team"],
+    );
+    let sender = stage.collectors[1].member();
+    let head = SenderHead {
+        incarnation: 5000,
+        sequence: 1,
+        ..SenderHead::default()
+    };
+    let header = Header {
+        height: 1,
+        state_root: Domain::MapLeaf.hash_pair(
+            &StateKey::sender(&sender).hash(),
+            &Domain::Value.hash(&head.encode()),
+        ),
+        ..stage.genesis_header()
+    };
+    let proof = SenderHeadProof {
+        sender: sender.clone(),
+        head,
+        head_proof: MapProof {
+            siblings: Vec::new(),
+            other: None,
+        },
+        finality: forged_proof(&stage, &key, &header),
+    };
+    stage.liar.show_head(proof.encode().into());
+
+    // It convinces only a verifier that knows no later block.
+    let verifier = e2l_client::Verifier::new(
+        stage.members.reader(ACTOR).unwrap(),
+        stage.members.anchor().into(),
+    );
+    assert_eq!(verifier.sender_head(&sender).await.unwrap(), proof.head);
+    verifier.anchor().know_final(&Header { height: 2, ..header });
+    verifier.sender_head(&sender).await.unwrap_err();
+
+    stage.network.configure_synthetic(2, 5.0, 100_000);
+    let collector = CollectorProcess::synthetic(&stage.network, 2);
+    stage
+        .until_one(0, "its events are recorded", |status| status.final_height > 5)
+        .await;
+    collector.kill();
 }

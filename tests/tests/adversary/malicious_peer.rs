@@ -83,6 +83,8 @@ struct Lies {
     blocks: Mutex<Vec<GetBlockReply>>,
     /// Proofs of changes, by the actor that receives them. Each is shown once.
     changes: Mutex<BTreeMap<String, Bytes>>,
+    /// The proof that answers every `SenderHead` request.
+    head: Mutex<Option<Bytes>>,
     /// Votes that it claims to have heard.
     votes: Mutex<Option<Vec<Bytes>>>,
     /// What it says of its log instead of its usual claims, and how often it has.
@@ -370,6 +372,11 @@ impl MaliciousPeer {
     /// Answers an actor's next `ConfigChanges` request with this proof.
     pub fn show_change(&self, actor: &str, change: Bytes) {
         self.lies.changes.lock().unwrap().insert(actor.to_owned(), change);
+    }
+
+    /// Answers every `SenderHead` request with this proof.
+    pub fn show_head(&self, proof: Bytes) {
+        *self.lies.head.lock().unwrap() = Some(proof);
     }
 
     pub fn has_shown_changes(&self) -> bool {

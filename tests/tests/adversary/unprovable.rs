@@ -346,3 +346,35 @@ async fn a_peer_learns_what_is_final_from_one_that_cannot_prove_its_final_height
         .until("the other has learned of final blocks", PATIENCE, has_learned)
         .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn peers_that_each_lack_the_others_endorsement_put_a_proof_together() {
+    let mut stage = Stage::set("all").await;
+    stage.liar.sign_no_votes();
+    stage.cut(true);
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, 2).await;
+    let second = endorsement_of(&stage, HONEST[0], 2);
+    stage.order(&mut story, 3).await;
+    stage
+        .until("both have them", PATIENCE, |all| {
+            all.iter().all(|one| one.applied_height == 5)
+        })
+        .await;
+    // After a restart a peer announces only its newest votes.
+    for actor in HONEST {
+        stage.network.stop_peer(actor);
+    }
+    stage.cut(false);
+    for actor in HONEST {
+        stage.network.start_peer(actor);
+    }
+    tell(&stage, HONEST[0], &stage.liar.identity, &second).await;
+    stage.liar.stop().await;
+    let verifier = e2l_client::Verifier::new(stage.readers[0].clone(), stage.members.anchor().into());
+    eventually("the first block is proven", PATIENCE, || async {
+        Ok(verifier.block(1).await?)
+    })
+    .await
+    .unwrap();
+}

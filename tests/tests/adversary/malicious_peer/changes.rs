@@ -1,7 +1,9 @@
-//! The only call of the `Ledger` service that the malicious peer answers: `ConfigChanges`.
+//! The calls of the `Ledger` service that the malicious peer answers: `ConfigChanges` and `SenderHead`.
 
 use super::*;
-use e2l_client::wire::{ConfigChangesReply, ConfigChangesRequest, ledger_server};
+use e2l_client::wire::{
+    ConfigChangesReply, ConfigChangesRequest, SenderHeadReply, SenderHeadRequest, ledger_server,
+};
 use std::convert::Infallible;
 use std::future::{Ready, ready};
 use std::task::{Context, Poll};
@@ -25,6 +27,20 @@ impl UnaryService<ConfigChangesRequest> for Changes {
     }
 }
 
+struct Head(Bytes);
+
+impl UnaryService<SenderHeadRequest> for Head {
+    type Response = SenderHeadReply;
+    type Future = Ready<Result<Response<SenderHeadReply>, Status>>;
+
+    fn call(&mut self, _: Request<SenderHeadRequest>) -> Self::Future {
+        ready(Ok(Response::new(SenderHeadReply {
+            proof: self.0.clone(),
+            ..SenderHeadReply::default()
+        })))
+    }
+}
+
 impl NamedService for Changes {
     const NAME: &'static str = ledger_server::SERVICE_NAME;
 }
@@ -39,6 +55,12 @@ impl tonic::codegen::Service<http::Request<Body>> for Changes {
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+        if request.uri().path().ends_with("/SenderHead")
+            && let Some(proof) = self.0.head.lock().unwrap().clone()
+        {
+            let mut grpc = Grpc::new(tonic_prost::ProstCodec::default());
+            return async move { Ok(grpc.unary(Head(proof), request).await) }.boxed();
+        }
         if !request.uri().path().ends_with("/ConfigChanges") || self.0.changes.lock().unwrap().is_empty() {
             return ready(Ok(Status::unimplemented("").into_http())).boxed();
         }
