@@ -50,6 +50,7 @@ impl From<TimeError> for Objection {
         let retry = match error {
             TimeError::Refused(_) => Retry::Later,
             TimeError::ClocksUnknown => Retry::Soon,
+            TimeError::SignerUnknown(_) => Retry::WhenApplied,
         };
         let why = error.to_string();
         Self { why, retry }
@@ -476,7 +477,7 @@ fn point_of(block: &Executed) -> SnapshotPoint {
 }
 
 /// Checks that a peer of some known configuration has signed a proposal.
-fn check_signed(node: &Node, proposal: &SignedProposal) -> Result<(), String> {
+pub(crate) fn check_signed(node: &Node, proposal: &SignedProposal) -> Result<(), String> {
     let certificate = leader_certificate(node, proposal).map_err(|error| error.to_string())?;
     let certificate = certificate.ok_or("its signer's certificate is not known here")?;
     let signer = &proposal.header.leader;

@@ -18,6 +18,9 @@ pub enum TimeError {
     /// This peer has just started, and cannot check its own clock yet.
     #[error("the other peers have not told their time yet")]
     ClocksUnknown,
+    /// It may be backdated, and its signature cannot be verified. A block below may bring the certificate.
+    #[error("{0}")]
+    SignerUnknown(String),
 }
 
 /// Checks that the leader with this Raft id does not date a proposal too far ahead. That leader may be this peer. `reached_nano` is the

@@ -2,6 +2,7 @@
 //! runs on one thread with a stack that deep contract calls need.
 
 use crate::admission::inspect;
+use crate::backdating::report_backdated;
 use crate::catch_up::ordered_at;
 use crate::evidence::check_ledger_batch;
 use crate::node::{Executed, HeadError, Node};
@@ -311,6 +312,7 @@ impl Chain {
     /// with the endorsement.
     fn acknowledge_and_execute(&mut self, inspected: InspectedProposal) -> Result<(), ChainError> {
         self.check_can_execute()?;
+        report_backdated(&self.node, &inspected.proposal);
         let votes = self.node.me.votes_under(&self.config);
         let together = self.quick && inspected.proposal.transactions() <= SMALL_BLOCK;
         if votes && !together {

@@ -43,7 +43,6 @@ struct Wait<T> {
 
 impl<T: PartialEq> Waiting<T> {
     /// Whether this peer has waited at `place` for [`STUCK`]. If it follows a leader whose messages have not come, the line is merely slow.
-    /// After a yes the time begins anew.
     fn is_stuck(&mut self, place: T, raft: &RaftNode) -> bool {
         let (now, messages) = (Instant::now(), raft.log_messages());
         let known = self.0.take().filter(|wait| wait.place == place);
@@ -62,9 +61,13 @@ impl<T: PartialEq> Waiting<T> {
         } else {
             wait.followed
         };
-        let is_stuck = now - since >= STUCK;
-        self.0 = (!is_stuck).then_some(wait);
-        is_stuck
+        self.0 = Some(wait);
+        now - since >= STUCK
+    }
+
+    /// Begins the wait anew.
+    fn reset(&mut self) {
+        self.0 = None;
     }
 }
 
@@ -212,10 +215,12 @@ async fn overdue_blocks(
         }
     };
     let fetched = tokio::select! {
-        fetched = UnprovenBlocks::fetch(node, raft, links, link) => fetched,
-        () = needless => return None,
+        fetched = UnprovenBlocks::fetch(node, raft, links, link) => Some(fetched),
+        () = needless => None,
     };
-    match fetched {
+    // A transfer that a diverged log interrupts does not come this far. It is repeated at once, before the rewind.
+    awaited.reset();
+    match fetched? {
         Ok(blocks) => is_needed().then_some(blocks),
         Err(why) => {
             tracing::warn!(

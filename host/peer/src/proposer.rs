@@ -158,7 +158,7 @@ async fn lead(
                 head.time_nano,
             ) {
                 Ok(()) => cut(node, next, in_flight.len(), &head, &mut oldest, pace),
-                Err(TimeError::ClocksUnknown) => Cut::Soon,
+                Err(TimeError::ClocksUnknown | TimeError::SignerUnknown(_)) => Cut::Soon,
                 Err(TimeError::Refused(why)) => {
                     tracing::warn!(term, why, "this peer cannot date a block: it gives up the lead");
                     return raft.step_aside().await;

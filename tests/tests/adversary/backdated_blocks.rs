@@ -1,6 +1,6 @@
 //! A leader puts a new batch into a block with an old time.
 
-use super::malicious_peer::now_nano;
+use super::malicious_peer::{Story, now_nano};
 use super::stage::{HONEST, Stage};
 use e2l_ledger::{Block, Canonical, Envelope, PackedProposal, SignedProposal, Signer};
 use e2l_tests::{HostClock, PATIENCE, event};
@@ -87,6 +87,25 @@ async fn a_follower_that_lags_takes_an_old_block_with_the_batch_of_a_fast_clock(
 async fn a_block_that_is_dated_back_by_an_hour_raises_an_alarm() {
     let (stage, clock, proposal) = stage().await;
     hours_pass(&clock, 1).await;
+    // A void proposal must not take the alarm's place.
+    let mut story = stage.liar.beginning.clone();
+    let batch = ((*proposal.envelopes[0]).clone(), proposal.certificates[1].clone());
+    let void = stage.liar.sign(
+        &Story {
+            height: 50,
+            ..story.clone()
+        },
+        now_nano(),
+        batch.clone(),
+    );
+    stage
+        .liar
+        .raft
+        .propose(PackedProposal::pack(&void).encode().into())
+        .await
+        .unwrap();
+    story.entry += 1;
+    let proposal = stage.liar.sign(&story, now_nano(), batch);
     stage
         .liar
         .propose(PackedProposal::pack(&proposal).encode().into(), None);

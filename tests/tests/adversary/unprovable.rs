@@ -370,10 +370,20 @@ async fn peers_that_each_lack_the_others_endorsement_put_a_proof_together() {
         stage.network.start_peer(actor);
     }
     tell(&stage, HONEST[0], &stage.liar.identity, &second).await;
-    stage.liar.stop().await;
-    let verifier = e2l_client::Verifier::new(stage.readers[0].clone(), stage.members.anchor().into());
     eventually("the first block is proven", PATIENCE, || async {
-        Ok(verifier.block(1).await?)
+        let request = FetchBlocksRequest {
+            from_height: 1,
+            limit: 1,
+            unproven: false,
+        };
+        let mut blocks = stage
+            .liar
+            .stub(HONEST[0])
+            .fetch_blocks(request)
+            .await?
+            .into_inner();
+        let reply = blocks.message().await?.unwrap_or_default();
+        Ok(FinalHeaderProof::decode(&reply.finality)?.verify(&stage.members.anchor())?)
     })
     .await
     .unwrap();
