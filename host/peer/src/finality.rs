@@ -59,6 +59,8 @@ pub struct Finality {
     accepted: BTreeMap<String, u64>,
     /// See [`Finality::release`].
     released: BTreeMap<String, u64>,
+    /// See [`Finality::stop_below`].
+    ceiling: u64,
 }
 
 impl Finality {
@@ -77,6 +79,7 @@ impl Finality {
             told: BTreeMap::new(),
             accepted: BTreeMap::new(),
             released: BTreeMap::new(),
+            ceiling: u64::MAX,
         };
         finality.hear(&first);
         finality
@@ -132,6 +135,11 @@ impl Finality {
             Some(height) => self.released.insert(actor.to_owned(), height),
             None => self.released.remove(actor),
         };
+    }
+
+    /// Keeps this height and all above it from becoming final, whatever the votes are. `None` withdraws that.
+    pub fn stop_below(&mut self, height: Option<u64>) {
+        self.ceiling = height.map_or(u64::MAX, |height| height.saturating_sub(1));
     }
 
     /// The next unfinal height whose block changes the voters or the policy; `u64::MAX` if none is executed.
@@ -417,7 +425,11 @@ impl Finality {
     /// Advances as far as those who vote about the next height allow; says whether that is where their votes end.
     fn advance_in_era(&mut self, now: Instant) -> bool {
         let end = self.era_end();
-        let endorsed = self.endorsed_to_policy().min(self.applied).min(end);
+        let endorsed = self
+            .endorsed_to_policy()
+            .min(self.applied)
+            .min(end)
+            .min(self.ceiling);
         self.judge_pace(endorsed, now);
         let era = self.current();
         let in_step = self

@@ -9,6 +9,7 @@ use crate::finality::Finality;
 use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::off_workers::off_workers;
+use crate::proofs::{NoProof, final_change};
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Canonical, Certificate};
 use e2l_store::StoreError;
@@ -28,6 +29,46 @@ pub fn unfinal_changes(node: &Node, final_height: u64) -> impl Iterator<Item = u
     };
     let heights = epochs.into_iter().map(|epoch| epoch.from.saturating_sub(1));
     heights.filter(move |height| *height > final_height)
+}
+
+/// The first change that must wait because it has no proof, and an unfinal new authority could keep it from ever getting one.
+///
+/// Endorsements of different heights usually add up, because each honest peer has endorsed all those heights. That proves no change if a
+/// peer has signed the higher one with its new authority.
+pub fn first_unprovable(node: &Node, final_height: u64) -> Option<u64> {
+    let executed =
+        unfinal_changes(node, final_height).take_while(|height| *height <= node.newest().header.height);
+    let changes: Vec<u64> = executed.collect();
+    let last = changes
+        .iter()
+        .rposition(|height| changes_authorities(node, *height))?;
+    changes
+        .into_iter()
+        .take(last + 1)
+        .find(|height| !has_proof(node, *height))
+}
+
+/// Whether the block of this height gives a voter other authorities.
+fn changes_authorities(node: &Node, height: u64) -> bool {
+    let [before, after] = [height, height + 1].map(|height| node.anchor.config_at(height));
+    before.voters().any(|(voter, _)| {
+        after
+            .actor(&voter.name)
+            .is_some_and(|next| next.authorities != voter.authorities)
+    })
+}
+
+/// Whether the stored endorsements prove a change to somebody who knows the configuration before it.
+fn has_proof(node: &Node, height: u64) -> bool {
+    let before = node.anchor.config_at(height);
+    let is_known = |der: &Vec<u8>| {
+        Certificate::parse(der).is_ok_and(|certificate| certificate.check_issued(&before).is_ok())
+    };
+    match final_change(node, height) {
+        Ok(proof) => proof.certificates.iter().all(is_known),
+        // What cannot be read is damage, and is repaired elsewhere.
+        Err(error) => !matches!(error, NoProof::NotEndorsed(_)),
+    }
 }
 
 /// Runs until the process ends.

@@ -1,9 +1,11 @@
 //! A peer tries to make blocks final that nobody can prove.
 
+use super::leaving::deciding_blocks;
 use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::stage::{FULL_PILE, HONEST, Stage};
 use e2l_client::wire::{FetchBlocksRequest, GetBlockReply, StatusReply};
-use e2l_identity::{Identity, Validity};
+use e2l_identity::{Authority, Identity, Validity};
+use e2l_ledger::governance::Change;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Canonical, Digest, Endorsement, PackedProposal, SignedVote, Vote};
 use e2l_tests::{PATIENCE, eventually, wait_until};
@@ -387,4 +389,50 @@ async fn peers_that_each_lack_the_others_endorsement_put_a_proof_together() {
     })
     .await
     .unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_authority_is_not_final_by_a_height_that_its_peer_has_endorsed_with_it() {
+    let (mut stage, early) = (Stage::set("all").await, HONEST[1]);
+    stage.liar.sign_no_votes();
+    let validity = Validity::days(OffsetDateTime::now_utc(), 1);
+    let authority = Authority::create(early, validity).unwrap();
+    let mut authorities = stage.members.config().actor(early).unwrap().authorities.clone();
+    authorities.push(authority.certificate_der().to_vec());
+    let change = Change::Authorities {
+        actor: early.to_owned(),
+        authorities,
+    };
+    let mut story = stage.liar.beginning.clone();
+    for block in deciding_blocks(&stage, &mut story, ACTOR, vec![change], &HONEST) {
+        stage.liar.raft.propose(block).await.unwrap();
+    }
+    let decided = story.height;
+    let of_change = endorsement_of(&stage, early, decided);
+    let has_heard = |status: &StatusReply| {
+        status
+            .peers
+            .iter()
+            .any(|peer| peer.actor == early && peer.endorsed_height == decided)
+    };
+    stage
+        .until_one(0, "it has the other's endorsement", has_heard)
+        .await;
+
+    // This peer is restarted with its new certificate too early.
+    stage.liar.trust(early, &authority);
+    stage.network.stop_peer(early);
+    stage.renew_peer_by(&authority, early, validity);
+    stage.network.start_peer(early);
+    stage.order(&mut story, 1).await;
+    let above = endorsement_of(&stage, HONEST[0], decided + 1);
+    tell(&stage, HONEST[0], &stage.liar.identity, &above).await;
+    stage
+        .until_one(0, "it is counted", |status| status.final_height > 0)
+        .await;
+    assert_eq!(stage.status(0).await.final_height, decided - 1);
+    tell(&stage, HONEST[0], &stage.liar.identity, &of_change).await;
+    stage
+        .until_one(0, "the change is final", |status| status.final_height >= decided)
+        .await;
 }

@@ -17,8 +17,10 @@ use tokio::sync::oneshot;
 const CALL_COUNTS: Duration = Duration::from_secs(3);
 /// Longest wait for the reply to an empty question.
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// Pause before each answer that brings no part of a block. It bounds the work that a liar's questions cause.
+/// Pause before each answer. It bounds the work that a liar's questions cause.
 const PAUSE: Duration = Duration::from_millis(50);
+/// The pause while a block is being sent.
+const TRANSFER_PAUSE: Duration = Duration::from_millis(1);
 
 /// The questions that wait for other peers, by their Raft ids.
 pub struct Relay {
@@ -128,7 +130,6 @@ pub(super) async fn answer_relayed(node: &Arc<Node>, link: &Link) {
             Some(asked) => sending.part(node, asked).await,
             None => None,
         };
-        let has_sent_part = block.is_some();
         let found = find_rival(node, peer, question.height, &question.proposals).await;
         answer = found.ok().map(|found| RelayedAnswer {
             id: question.id,
@@ -136,9 +137,8 @@ pub(super) async fn answer_relayed(node: &Arc<Node>, link: &Link) {
             executed: found.executed,
             block,
         });
-        if !has_sent_part {
-            tokio::time::sleep(PAUSE).await;
-        }
+        let is_transfer = sending.is_under_way() && question.proposals.is_empty();
+        tokio::time::sleep(if is_transfer { TRANSFER_PAUSE } else { PAUSE }).await;
     }
 }
 

@@ -43,6 +43,11 @@ pub async fn fetch_relayed(node: &Node, peer: u64, height: u64) -> Result<Bytes,
 pub(super) struct Sending(Option<(u64, Bytes)>);
 
 impl Sending {
+    /// Whether further parts will be asked for.
+    pub fn is_under_way(&self) -> bool {
+        self.0.is_some()
+    }
+
     /// Returns `None` if the block cannot be read, or ends before the offset.
     pub async fn part(&mut self, node: &Arc<Node>, asked: BlockPartRequest) -> Option<BlockPart> {
         let block = match self.0.take().filter(|(height, _)| *height == asked.height) {

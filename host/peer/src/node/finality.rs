@@ -4,7 +4,7 @@ use super::{Executed, Node};
 use crate::dispute::{AcceptError, Dispute};
 use crate::finality::{Divergence, Finality, Own};
 use crate::pool::{Pooled, heads_after};
-use crate::unfinal_changes::unfinal_changes;
+use crate::unfinal_changes::{first_unprovable, unfinal_changes};
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
 use e2l_ledger::{Block, Header, InForce, Quorum, SignedVote, Vote};
@@ -225,6 +225,10 @@ impl Node {
     /// The height that is final by the votes, after what is in the way of more is told and kept.
     fn advance_finality(&self) -> u64 {
         let mut finality = self.finality.lock();
+        if finality.endorsed_height() > finality.final_height() {
+            let unprovable = first_unprovable(self, finality.final_height());
+            finality.stop_below(unprovable);
+        }
         let height = finality.advance(Instant::now());
         let disputes: Vec<Divergence> = finality.disputes().cloned().collect();
         // A dispute has an alarm that says more. What an actor's peer says of later heights follows from the first.
