@@ -36,7 +36,7 @@ pub fn check_not_backdated(node: &Node, sender: u64, proposal: &PackedProposal) 
     if behind_nano(header.time_nano, batches(), i64::MAX) <= REFUSED_NANO {
         return Ok(());
     }
-    // No clock decides this. So no honest peer takes a forgery in its own name, and is blamed when it passes that on later.
+    // No clock decides this. So no honest peer takes a forged header in its own name, and is blamed when it passes that on later.
     check_signed(node, &proposal.clone().into_statement()).map_err(TimeError::SignerUnknown)?;
     let (behind, signer) = (
         behind_nano(header.time_nano, batches(), now_nano()),
@@ -47,7 +47,7 @@ pub fn check_not_backdated(node: &Node, sender: u64, proposal: &PackedProposal) 
         || header.time_nano <= node.clocks.accepted_nano()
         // If another actor passes it on, one of the two is honest and has checked it.
         || config.actor_of_raft_id(sender).is_some_and(|(actor, _)| actor.name != *signer)
-        || has_witness(node, header)
+        || is_executed_elsewhere(node, header)
     {
         return Ok(());
     }
@@ -58,16 +58,18 @@ pub fn check_not_backdated(node: &Node, sender: u64, proposal: &PackedProposal) 
     Err(TimeError::Refused(describe(header, behind)))
 }
 
-/// Raises the alarm if a proposal that becomes a block looks backdated. The first such block has the earliest time, so its alarm stays.
+/// Raises the alarm if a proposal that becomes a block looks backdated. A leader's first such block has the earliest time, so its alarm stays.
 pub fn report_backdated(node: &Node, proposal: &SignedProposal) {
     let batches = proposal
         .envelopes
         .iter()
         .filter_map(|envelope| created_nano(envelope));
     let behind = behind_nano(proposal.header.time_nano, batches, now_nano());
-    if behind > UNNOTICED_BACKDATING_NANO && !has_witness(node, &proposal.header) {
-        node.alarms
-            .tell_first("backdated block", describe(&proposal.header, behind));
+    if behind > UNNOTICED_BACKDATING_NANO && !is_executed_elsewhere(node, &proposal.header) {
+        node.alarms.tell_first(
+            &format!("backdated by {}", proposal.header.leader.actor),
+            describe(&proposal.header, behind),
+        );
     }
 }
 
@@ -81,7 +83,7 @@ pub fn would_be_backdated(node: &Node, time_nano: i64, cut: &[Pooled]) -> bool {
 }
 
 /// Whether a voter other than the signer has executed this height. If that was another proposal, the cross-check stops this one.
-fn has_witness(node: &Node, header: &ProposalHeader) -> bool {
+fn is_executed_elsewhere(node: &Node, header: &ProposalHeader) -> bool {
     let config = node.config();
     let mut others = other_voters(node, &config).filter(|actor| *actor != header.leader.actor);
     others.any(|actor| node.with_finality(|finality| finality.claimed(actor)) >= header.height)

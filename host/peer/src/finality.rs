@@ -4,6 +4,7 @@
 //! A height is final when endorsements of it, or of a block above it on this peer's own chain, meet the
 //! policy of that height ([`Quorum`](e2l_ledger::Quorum)), and every other voting peer that is in step has acknowledged the same
 //! proposals. A peer that has no link, or that keeps a height waiting longer than `suspect_after`, is out of step until it has caught up.
+//! A change of authorities also waits for its proof: see [`Finality::stop_below`].
 
 mod divergence;
 mod eras;
@@ -140,6 +141,11 @@ impl Finality {
     /// Keeps this height and all above it from becoming final, whatever the votes are. `None` withdraws that.
     pub fn stop_below(&mut self, height: Option<u64>) {
         self.ceiling = height.map_or(u64::MAX, |height| height.saturating_sub(1));
+    }
+
+    /// The height that [`stop_below`](Self::stop_below) has named.
+    pub fn stopped_below(&self) -> Option<u64> {
+        self.ceiling.checked_add(1)
     }
 
     /// The next unfinal height whose block changes the voters or the policy; `u64::MAX` if none is executed.
@@ -509,7 +515,7 @@ impl Finality {
         self.final_height
     }
 
-    /// The highest height that enough actors have endorsed. It is above the final height during a dispute, or while an acknowledgement is missing.
+    /// The highest height that enough actors have endorsed. It is above the final height during a dispute, or while an acknowledgement or the proof of a change is missing.
     pub fn endorsed_height(&self) -> u64 {
         self.endorsed_to_policy().min(self.applied).max(self.final_height)
     }

@@ -218,7 +218,7 @@ async fn overdue_blocks(
         fetched = UnprovenBlocks::fetch(node, raft, links, link) => Some(fetched),
         () = needless => None,
     };
-    // A transfer that a diverged log interrupts does not come this far. It is repeated at once, before the rewind.
+    // `mend_log` cancels this future when the log diverges. The block then stays overdue, and is fetched again before the rewind.
     awaited.reset();
     match fetched? {
         Ok(blocks) => is_needed().then_some(blocks),

@@ -1,4 +1,4 @@
-//! Collects endorsements for a final height that no single peer can prove.
+//! Collects endorsements for a height that no single peer can prove.
 //!
 //! Endorsements of different heights make a block final, but a proof needs them all of one height. After outages each honest peer may lack
 //! the other's endorsement of the only height that a liar has endorsed. Each peer has stored its own, so it is asked for that.

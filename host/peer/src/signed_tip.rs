@@ -8,7 +8,7 @@ use e2l_store::StoreError;
 /// Notes that this peer has seen the proof of the block that it writes next.
 ///
 /// A peer that restores its ledger must not endorse old heights again, and the proof may rest on later blocks that it does not have yet.
-/// So it signs a receipt for itself. The receipt is never sent to anybody.
+/// So it signs an import receipt for itself. Unlike a transaction's receipt, it is never sent to anybody.
 ///
 /// # Errors
 /// The store cannot be written.

@@ -10,6 +10,7 @@ use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::off_workers::off_workers;
 use crate::proofs::{NoProof, final_change};
+use crate::scattered_votes::collect_endorsements;
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Canonical, Certificate};
 use e2l_store::StoreError;
@@ -19,6 +20,8 @@ use std::time::Duration;
 
 /// How long a change may wait for votes before the others are asked.
 const PAUSE: Duration = Duration::from_secs(1);
+/// Cause of the alarm.
+const NO_PROOF: &str = "change without proof";
 
 /// Heights above the final one whose blocks change the configuration, ascending.
 pub fn unfinal_changes(node: &Node, final_height: u64) -> impl Iterator<Item = u64> + use<> {
@@ -31,7 +34,7 @@ pub fn unfinal_changes(node: &Node, final_height: u64) -> impl Iterator<Item = u
     heights.filter(move |height| *height > final_height)
 }
 
-/// The first change that must wait because it has no proof, and an unfinal new authority could keep it from ever getting one.
+/// The lowest unfinal change without a proof, at or below the last change of a voter's authorities. It must not become final yet.
 ///
 /// Endorsements of different heights usually add up, because each honest peer has endorsed all those heights. That proves no change if a
 /// peer has signed the higher one with its new authority.
@@ -81,14 +84,31 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
         let change = change.filter(|height| *height <= node.newest().header.height);
         if change.is_some() && final_height() == known && !node.with_finality(Finality::is_held_back) {
             count_known_proofs(&node);
+            seek_proof(&node, &links).await;
             let links = links.all();
             off_workers(join_all(links.iter().map(|link| learn_from(&node, link, known)))).await;
         }
         known = final_height();
         if change.is_some_and(|height| height <= known) {
+            node.alarms.end(NO_PROOF);
             // Endorsements with certificates of a new authority were ignored, and count now.
             node.count_stored_endorsements();
         }
+    }
+}
+
+/// If a change waits only for its proof, tells the operator and asks the other peers for their endorsements.
+async fn seek_proof(node: &Arc<Node>, links: &Links) {
+    let Some(height) = node.with_finality(Finality::stopped_below) else {
+        return;
+    };
+    let alarm = format!(
+        "block {height} changes the configuration, and its endorsements do not prove it yet: if a peer was restarted with a new authority, \
+         renew it with its old one, before you remove any actor"
+    );
+    node.alarms.tell(NO_PROOF, alarm);
+    if let Err(error) = collect_endorsements(node, links, height).await {
+        tracing::error!(%error, "endorsements cannot be kept");
     }
 }
 

@@ -17,7 +17,7 @@ use tokio::sync::oneshot;
 const CALL_COUNTS: Duration = Duration::from_secs(3);
 /// Longest wait for the reply to an empty question.
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// Pause before each answer. It bounds the work that a liar's questions cause.
+/// Pause before each answer. It bounds the work that a liar's cross-checks cause.
 const PAUSE: Duration = Duration::from_millis(50);
 /// The pause while a block is being sent.
 const TRANSFER_PAUSE: Duration = Duration::from_millis(1);
@@ -137,7 +137,7 @@ pub(super) async fn answer_relayed(node: &Arc<Node>, link: &Link) {
             executed: found.executed,
             block,
         });
-        let is_transfer = sending.is_under_way() && question.proposals.is_empty();
+        let is_transfer = sending.is_under_way() && question.height == 0;
         tokio::time::sleep(if is_transfer { TRANSFER_PAUSE } else { PAUSE }).await;
     }
 }

@@ -38,25 +38,26 @@ pub async fn fetch_relayed(node: &Node, peer: u64, height: u64) -> Result<Bytes,
     Err(format!("its block {height} is too large, or comes too slowly"))
 }
 
-/// The height and the bytes of the block that is being sent to one peer.
+/// The height and the bytes of the block that is being sent to one peer, and when its last part was asked for.
 #[derive(Default)]
-pub(super) struct Sending(Option<(u64, Bytes)>);
+pub(super) struct Sending(Option<(u64, Bytes, Instant)>);
 
 impl Sending {
-    /// Whether further parts will be asked for.
-    pub fn is_under_way(&self) -> bool {
+    /// Whether further parts are expected to be asked for. Frees the block if the other peer has given up.
+    pub fn is_under_way(&mut self) -> bool {
+        self.0.take_if(|(.., asked)| asked.elapsed() > TIMEOUT);
         self.0.is_some()
     }
 
     /// Returns `None` if the block cannot be read, or ends before the offset.
     pub async fn part(&mut self, node: &Arc<Node>, asked: BlockPartRequest) -> Option<BlockPart> {
-        let block = match self.0.take().filter(|(height, _)| *height == asked.height) {
-            Some((_, block)) => block,
+        let block = match self.0.take().filter(|(height, ..)| *height == asked.height) {
+            Some((_, block, _)) => block,
             None => read(node.clone(), asked.height).await?,
         };
         let rest = block.get(usize::try_from(asked.offset).ok()?..)?;
         let bytes = Bytes::copy_from_slice(rest.get(..PART).unwrap_or(rest));
-        self.0 = (bytes.len() == PART).then_some((asked.height, block));
+        self.0 = (bytes.len() == PART).then_some((asked.height, block, Instant::now()));
         Some(BlockPart { bytes })
     }
 }

@@ -144,6 +144,8 @@ impl Node {
 
     /// Forgets lapsed acknowledgements, advances finality and saves the sealed height. Called on a timer.
     pub fn tick(&self) {
+        // The search for a missing proof is too costly to repeat for each vote. `advance` repeats it now.
+        self.finality.lock().stop_below(None);
         let actors = self.finality.lock().forget_abandoned(Instant::now());
         for actor in actors {
             tracing::info!(
@@ -225,7 +227,7 @@ impl Node {
     /// The height that is final by the votes, after what is in the way of more is told and kept.
     fn advance_finality(&self) -> u64 {
         let mut finality = self.finality.lock();
-        if finality.endorsed_height() > finality.final_height() {
+        if finality.stopped_below().is_none() && finality.endorsed_height() > finality.final_height() {
             let unprovable = first_unprovable(self, finality.final_height());
             finality.stop_below(unprovable);
         }
