@@ -162,7 +162,9 @@ fn a_liar_and_a_peer_with_outdated_limits_stop_no_collector() {
     wait_until("it tries the lagging peer again", 2 * PATIENCE, || {
         let log = network.collector_log(1);
         assert_eq!(collector.try_wait().unwrap(), None, "{log}");
-        (log.matches("may have other limits").count() > 1).then_some(())
+        // The collector notices the lag by that peer's outdated proof, or else by its refusal.
+        let tries = log.matches("is final already").count() + log.matches("may have other limits").count();
+        (tries > 1).then_some(())
     });
     collector.kill().unwrap();
     collector.wait().unwrap();

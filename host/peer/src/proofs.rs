@@ -16,7 +16,7 @@ use e2l_ledger::{
     Vote,
 };
 use e2l_store::{LedgerStore, StoreError, View};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -205,8 +205,12 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
     proofs.retain(|(epoch, _)| !asker.begins(epoch.from));
     let reach = |proof: &&FinalHeaderProof| proof.descendants.last().unwrap_or(&proof.header).height;
     if let Some(highest) = proofs.iter().map(|(_, proof)| proof).max_by_key(reach) {
-        let later = changes_above(later, highest);
-        changes.extend(asker.reach_all([later, proofs].concat()));
+        // A removal's own endorsements may be from an authority that can only be learned after the removal.
+        let missing = proofs.iter().map(|(epoch, _)| epoch);
+        let above = changes_above(&Vec::from_iter(missing.chain(later).cloned()), highest);
+        changes.extend(asker.reach_all([above, proofs].concat()));
+        let mut heights = BTreeSet::new();
+        changes.retain(|change| heights.insert(change.finality.header.height));
     }
     // Endorsements of a header above do not prove a change to everybody. Others may have those of its own.
     match new.iter().find(|epoch| !asker.begins(epoch.from)) {

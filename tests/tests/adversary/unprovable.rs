@@ -391,8 +391,8 @@ async fn peers_that_each_lack_the_others_endorsement_put_a_proof_together() {
     .unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_new_authority_is_not_final_by_a_height_that_its_peer_has_endorsed_with_it() {
+/// The second honest peer is restarted with a new authority before that change is final. Also returns the endorsement of the change.
+async fn restarted_too_early() -> (Stage, Story, Vote) {
     let (mut stage, early) = (Stage::set("all").await, HONEST[1]);
     stage.liar.sign_no_votes();
     let validity = Validity::days(OffsetDateTime::now_utc(), 1);
@@ -419,11 +419,17 @@ async fn a_new_authority_is_not_final_by_a_height_that_its_peer_has_endorsed_wit
         .until_one(0, "it has the other's endorsement", has_heard)
         .await;
 
-    // This peer is restarted with its new certificate too early.
     stage.liar.trust(early, &authority);
     stage.network.stop_peer(early);
     stage.renew_peer_by(&authority, early, validity);
     stage.network.start_peer(early);
+    (stage, story, of_change)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_authority_is_not_final_by_a_height_that_its_peer_has_endorsed_with_it() {
+    let (mut stage, mut story, of_change) = restarted_too_early().await;
+    let decided = story.height;
     stage.order(&mut story, 1).await;
     let above = endorsement_of(&stage, HONEST[0], decided + 1);
     tell(&stage, HONEST[0], &stage.liar.identity, &above).await;
@@ -435,4 +441,19 @@ async fn a_new_authority_is_not_final_by_a_height_that_its_peer_has_endorsed_wit
     stage
         .until_one(0, "the change is final", |status| status.final_height >= decided)
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removal_that_was_endorsed_with_an_unfinal_authority_is_proven_by_a_later_block() {
+    let (mut stage, mut story, _) = restarted_too_early().await;
+    let removal = Change::RemoveActor(ACTOR.to_owned());
+    for block in deciding_blocks(&stage, &mut story, HONEST[0], vec![removal], &HONEST[1..]) {
+        stage.liar.raft.propose(block).await.unwrap();
+    }
+    stage.both_log(&format!("configuration changes from={}", story.height + 1));
+    stage.network.stop_peer(HONEST[1]);
+    stage.renew_peer(HONEST[1], Validity::days(OffsetDateTime::now_utc(), 1));
+    stage.network.start_peer(HONEST[1]);
+    stage.the_honest_go_on(0).await;
+    stage.network.run(HONEST[0], &["proposal", "list"]);
 }
