@@ -1,7 +1,7 @@
 //! Notices a leader that puts new batches into a block with an old time. Readers select blocks by time, and would miss those events.
 //!
 //! An old time alone proves nothing, because a follower that lags is sent old blocks. A newer batch alone proves nothing either, because
-//! its collector's clock may be ahead. Even both can meet in an honest proposal, and refusing that can stop ordering. So a small
+//! its collector's clock may be ahead. An honest proposal can even have both, and refusing it can stop ordering. So a small
 //! difference only raises an alarm. This check depends on clocks. It is not a rule of the ledger, and proven blocks skip it.
 
 use crate::application::check_signed;
@@ -36,7 +36,8 @@ pub fn check_not_backdated(node: &Node, sender: u64, proposal: &PackedProposal) 
     if behind_nano(header.time_nano, batches(), i64::MAX) <= REFUSED_NANO {
         return Ok(());
     }
-    // No clock decides this. So no honest peer takes a forged header in its own name, and is blamed when it passes that on later.
+    // Check the signature before the clock. Otherwise this peer could accept a forged header that names it as the signer.
+    // The other peers would blame it when it passes that header on.
     check_signed(node, &proposal.clone().into_statement()).map_err(TimeError::SignerUnknown)?;
     let (behind, signer) = (
         behind_nano(header.time_nano, batches(), now_nano()),

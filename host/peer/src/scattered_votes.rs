@@ -40,7 +40,8 @@ pub async fn collect_endorsements(node: &Arc<Node>, links: &Links, height: u64) 
     try_join_all(asked).await.map(drop)
 }
 
-/// For each voter of a height, the first height from there on at which its endorsement is stored here and could prove a change.
+/// Returns `from`, and the height of each voter's first stored endorsement at or above it.
+/// An endorsement counts only if the configuration at `from` knows its authority.
 fn first_endorsed(node: &Node, from: u64) -> Result<BTreeSet<u64>, StoreError> {
     let (config, view) = (node.anchor.config_at(from), node.newest().view);
     let mut missing: BTreeSet<&String> = config.voters().map(|(actor, _)| &actor.name).collect();

@@ -43,7 +43,7 @@ pub async fn fetch_relayed(node: &Node, peer: u64, height: u64) -> Result<Bytes,
 pub(super) struct Sending(Option<(u64, Bytes, Instant)>);
 
 impl Sending {
-    /// Whether further parts are expected to be asked for. Frees the block if the other peer has given up.
+    /// Whether the other peer is still fetching a block. Frees the block if the other peer has given up.
     pub fn is_under_way(&mut self) -> bool {
         self.0.take_if(|(.., asked)| asked.elapsed() > TIMEOUT);
         self.0.is_some()
@@ -62,7 +62,7 @@ impl Sending {
     }
 }
 
-/// One peer can keep one thread busy with this. `FetchBlocks` gives it more.
+/// Reads a block's canonical bytes. Another peer can keep one thread busy this way, which is less than it can with `FetchBlocks`.
 async fn read(node: Arc<Node>, height: u64) -> Option<Bytes> {
     // The background check reports a damaged block.
     let read = move || Some(node.store.view().block(height).ok()??.encode().into());
