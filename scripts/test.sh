@@ -107,6 +107,8 @@ awk -v skips="$(wc -l <"$E2L_SKIP_LOG")" -v built="$(cat "$target/build-seconds"
 ' "$log" >"$target/test-summary.txt"
 
 sed '$d' "$target/test-summary.txt"
+# CI keeps only a part of a long log, so the reasons of failures are repeated at its end.
+grep -a -m 5 -A 3 "^thread '.*::.*panicked at" "$log" | cut -c 1-1000 || true
 sed 's/^/SKIPPED: /' "$E2L_SKIP_LOG"
 tail -n 1 "$target/test-summary.txt"
 

@@ -6,11 +6,11 @@ use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};
 use crate::money::{self, Exact, fixed, parse, round};
 use crate::record::{Record, TariffName};
 use crate::reporting::Words;
-use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement};
+use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement, dating_of};
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued, logs};
 use e2l_reader::{
-    Budget, Container, Gathered, Gatherer, Interval, Question, ReadLimit, Source, Unproven, Verifier,
+    Budget, Container, Dating, Gathered, Gatherer, Interval, Question, ReadLimit, Source, Unproven, Verifier,
     actor_of, actors_of, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,6 +64,8 @@ struct Billed {
     time: Interval,
     height: u64,
     rules: u32,
+    /// Usually that of `rules`. It is the only part of the rules that changes amounts.
+    dating: Dating,
 }
 
 impl<'a, S: Source> Biller<'a, S> {
@@ -135,32 +137,64 @@ impl<'a, S: Source> Biller<'a, S> {
             time: Interval::new(since, until),
             height: draft.height,
             rules,
+            dating: dating_of(rules),
         };
-        self.statement(record, number, billed, &draft.extras).await
+        self.checked_statement(record, number, billed, &draft.extras)
+            .await
     }
 
     /// Computes a statement that was issued again from the ledger. If its issuer was honest, the result is the same.
     ///
     /// # Errors
-    /// As for [`record`](Self::record); there is no such statement.
+    /// As for [`record`](Self::record); there is no such statement; it is not accepted yet, and its older rules bill more than the current ones.
     pub async fn again(&self, record: &Record, number: u32) -> Result<Statement, BillingError<S::Error>> {
-        self.again_by(record, number, None).await
+        let (billed, extras) = self.as_issued(record, number)?;
+        self.checked_statement(record, number, billed, extras).await
     }
 
-    /// Computes an issued statement again. `rules` replaces the version of the rules that its issuer has named.
-    async fn again_by(
+    /// What an issued statement bills, and its extras.
+    fn as_issued<'r>(
         &self,
-        record: &Record,
+        record: &'r Record,
         number: u32,
-        rules: Option<u32>,
-    ) -> Result<Statement, BillingError<S::Error>> {
+    ) -> Result<(Billed, &'r [Extra]), BillingError<S::Error>> {
         let issued = self.issued(record, number)?;
         let billed = billed(record, issued, &self.versions(record, number)?);
         let billed =
             billed.ok_or_else(|| BillingError::Question(format!("statement {number} bills no time")))?;
-        let rules = rules.unwrap_or(billed.rules);
-        self.statement(record, number, Billed { rules, ..billed }, &issued.extras)
-            .await
+        Ok((billed, &issued.extras))
+    }
+
+    /// Computes a statement. Its issuer chooses the rules, so older rules must not bill more than the current ones, unless the customer has accepted that.
+    async fn checked_statement(
+        &self,
+        record: &Record,
+        number: u32,
+        billed: Billed,
+        extras: &[Extra],
+    ) -> Result<Statement, BillingError<S::Error>> {
+        let statement = self.statement(record, number, billed, extras).await?;
+        let dating = dating_of(RULES);
+        if billed.dating == dating || record.state(number).is_some_and(|state| state.is_accepted) {
+            return Ok(statement);
+        }
+        // Only the dating changes, so the proofs in a statement's file are enough.
+        let current = self
+            .statement(record, number, Billed { dating, ..billed }, extras)
+            .await?;
+        if parse(&statement.total) <= parse(&current.total) {
+            return Ok(statement);
+        }
+        let Statement {
+            rules,
+            total,
+            currency,
+            ..
+        } = statement;
+        Err(BillingError::OutdatedRules(format!(
+            "version {rules} of the rules makes statement {number} too high: {total} {currency} instead of {} {currency}",
+            current.total
+        )))
     }
 
     /// Computes what a statement that somebody shows must be: as it was issued, or else the next one up to its end.
@@ -198,7 +232,14 @@ impl<'a, S: Source> Biller<'a, S> {
         let versions = self.versions(record, statement.number)?;
         let time = statement.time().unwrap_or(Interval::new(0, 0));
         let scopes = scopes(&versions, time);
-        let read = self.read(&versions, statement.height, statement.rules).await?;
+        let read = self
+            .read(
+                &versions,
+                statement.height,
+                statement.rules,
+                dating_of(statement.rules),
+            )
+            .await?;
         Ok(parts(&scopes, &Book::of(&versions, &read)))
     }
 
@@ -225,8 +266,15 @@ impl<'a, S: Source> Biller<'a, S> {
             .worth_computing()
             .filter(|number| has_corrections(*number) == Some(true))
         {
-            // The amounts are the same by all rules, and the newest read least.
-            match limited.again_by(record, number, Some(RULES)).await {
+            let Ok((billed, extras)) = self.as_issued(record, number) else {
+                continue;
+            };
+            // The newest rules read least. With the statement's own dating they give the same amounts.
+            let billed = Billed {
+                rules: RULES,
+                ..billed
+            };
+            match limited.statement(record, number, billed, extras).await {
                 Ok(later) => {
                     let earlier = later.corrections.iter().map(|one| (one.statement, number));
                     corrected.by.extend(earlier);
@@ -305,12 +353,17 @@ impl<'a, S: Source> Biller<'a, S> {
         let Some(last) = scopes.last().map(|scope| &scope.terms.tariff) else {
             return Err(self.nobody_agreed(record));
         };
-        let read = self.read(&versions, billed.height, billed.rules).await?;
+        let read = self
+            .read(&versions, billed.height, billed.rules, billed.dating)
+            .await?;
         let book = Book::of(&versions, &read);
         let sums = lines(&scopes, &book);
         let corrections = match record.before(number) {
             Some(before) => {
-                let then = self.read(&versions, before.height, billed.rules).await?;
+                // Corrections start from what was billed, so they include what a change of the rules has changed.
+                let then = self
+                    .read(&versions, before.height, billed.rules, dating_of(before.rules))
+                    .await?;
                 self.corrections(record, number, (&Book::of(&versions, &then), &book))?
             }
             None => Vec::new(),
@@ -358,10 +411,12 @@ impl<'a, S: Source> Biller<'a, S> {
         versions: &[Terms],
         height: u64,
         rules: u32,
+        dating: Dating,
     ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
         let progress = |_: &'static str, _: u64, _: u64| {};
         let gatherer = Gatherer::new(self.verifier, self.events, None, &progress)
             .up_to(height)
+            .dating(dating)
             .within(Arc::new(Budget::new(self.budget.limit().clone())));
         let gatherer = if rules == FIRST_RULES {
             gatherer.reading_everything()
@@ -405,7 +460,7 @@ impl<'a, S: Source> Biller<'a, S> {
 
     /// Up to when all collectors have reported that matter.
     async fn reported(&self, versions: &[Terms], height: u64) -> Result<i64, BillingError<S::Error>> {
-        let read = self.read(versions, height, RULES).await?;
+        let read = self.read(versions, height, RULES, dating_of(RULES)).await?;
         let reported = Words::of(&read, versions).all();
         reported.ok_or_else(|| {
             BillingError::Question(format!(
@@ -467,6 +522,7 @@ fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<Billed
         time: Interval::new(since, issued.until_nano),
         height: issued.height,
         rules: issued.rules,
+        dating: dating_of(issued.rules),
     })
 }
 

@@ -12,6 +12,9 @@ pub enum BillingError<E> {
     /// What is asked for makes no sense.
     #[error("{0}")]
     Question(String),
+    /// A statement by older rules bills more than the current rules give.
+    #[error("{0}")]
+    OutdatedRules(String),
     /// The recordings of this actor are over the reader's limit.
     #[error("what {0} has recorded is over the read limit")]
     OverReadLimit(String),

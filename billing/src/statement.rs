@@ -3,14 +3,22 @@
 use crate::money::{fixed, parse, round, whole};
 use billing_terms::{Extra, Issued, Rounding, Unit};
 use e2l_ledger::{Digest, Domain};
-use e2l_reader::{Interval, nano_of};
+use e2l_reader::{Dating, Interval, nano_of};
 use serde::{Deserialize, Serialize};
 
 /// Version of the rules by which statements are computed. Raise it when the same ledger would give another statement, also another word in it.
 /// What older rules have computed, a release must still compute, or name the one that can.
-pub const RULES: u32 = 2;
-/// The first rules. They give the same amounts, but read all routine events and do not say which events were left out.
+pub const RULES: u32 = 3;
+/// The first rules. They give the same amounts as the second, but read all routine events and do not say which events were left out.
 pub const FIRST_RULES: u32 = 1;
+
+/// How a version of the rules dates events.
+pub(crate) fn dating_of(rules: u32) -> Dating {
+    match rules {
+        ..=2 => Dating::ByBlock,
+        _ => Dating::ByCollector,
+    }
+}
 
 /// What a customer is to pay for a time. Numbers are text and exact. The same ledger gives the same bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

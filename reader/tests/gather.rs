@@ -1,5 +1,6 @@
 //! What is read from days comes to the same, whether containers are added up day by day or put together one by one.
 
+mod backdated;
 mod budget;
 
 use bytes::Bytes;

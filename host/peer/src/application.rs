@@ -476,8 +476,8 @@ fn point_of(block: &Executed) -> SnapshotPoint {
     }
 }
 
-/// Checks that a peer of some known configuration has signed a proposal.
-pub(crate) fn check_signed(node: &Node, proposal: &SignedProposal) -> Result<(), String> {
+/// Checks that a peer of some known configuration has signed a proposal. Returns its certificate.
+pub(crate) fn check_signed(node: &Node, proposal: &SignedProposal) -> Result<Certificate, String> {
     let certificate = leader_certificate(node, proposal).map_err(|error| error.to_string())?;
     let certificate = certificate.ok_or("its signer's certificate is not known here")?;
     let signer = &proposal.header.leader;
@@ -488,7 +488,8 @@ pub(crate) fn check_signed(node: &Node, proposal: &SignedProposal) -> Result<(),
     }
     node.signatures
         .verify(&proposal.header.digest(), &proposal.signature, &certificate)
-        .map_err(|error| error.to_string())
+        .map_err(|error| error.to_string())?;
+    Ok(certificate)
 }
 
 /// Whether a payload is the proposal with this digest, and has the content that was signed.

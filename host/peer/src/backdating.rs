@@ -10,7 +10,7 @@ use crate::node::Node;
 use crate::pool::Pooled;
 use crate::votes_in::now_nano;
 use e2l_client::UNNOTICED_BACKDATING_NANO;
-use e2l_ledger::{Envelope, PackedProposal, ProposalHeader, SignedProposal, StatementHeader};
+use e2l_ledger::{Certificate, Envelope, PackedProposal, ProposalHeader, SignedProposal, StatementHeader};
 use e2l_reader::rfc3339;
 use std::time::Instant;
 
@@ -38,13 +38,14 @@ pub fn check_not_backdated(node: &Node, sender: u64, proposal: &PackedProposal) 
     }
     // Check the signature before the clock. Otherwise this peer could accept a forged header that names it as the signer.
     // The other peers would blame it when it passes that header on.
-    check_signed(node, &proposal.clone().into_statement()).map_err(TimeError::SignerUnknown)?;
+    let certificate =
+        check_signed(node, &proposal.clone().into_statement()).map_err(TimeError::SignerUnknown)?;
     let (behind, signer) = (
         behind_nano(header.time_nano, batches(), now_nano()),
         &header.leader.actor,
     );
     if behind <= REFUSED_NANO
-        || header.height <= node.newest().header.height
+        || is_void_for_good(node, header, &certificate)
         || header.time_nano <= node.clocks.accepted_nano()
         // If another actor passes it on, one of the two is honest and has checked it.
         || config.actor_of_raft_id(sender).is_some_and(|(actor, _)| actor.name != *signer)
@@ -83,6 +84,15 @@ pub fn would_be_backdated(node: &Node, time_nano: i64, cut: &[Pooled]) -> bool {
     slowest.is_some_and(|clock| behind_nano(time_nano, batches, clock) > REFUSED_NANO / 2)
 }
 
+/// Whether no new block can ever come of this proposal. A liar can sign such a proposal with an honest peer's old key, so refusing it could blame that peer.
+fn is_void_for_good(node: &Node, header: &ProposalHeader, signer: &Certificate) -> bool {
+    let newest = &node.newest().header;
+    header.height <= newest.height
+        || header.time_nano < newest.time_nano
+        || !(signer.not_before()..=signer.not_after()).contains(&header.time_nano.div_euclid(SECOND))
+        || node.config().revokes(signer)
+}
+
 /// Whether a voter other than the signer has executed this height. If that was another proposal, the cross-check stops this one.
 fn is_executed_elsewhere(node: &Node, header: &ProposalHeader) -> bool {
     let config = node.config();
@@ -92,8 +102,8 @@ fn is_executed_elsewhere(node: &Node, header: &ProposalHeader) -> bool {
 
 fn describe(header: &ProposalHeader, behind_nano: i64) -> String {
     format!(
-        "{} has dated block {} at {}, which is {} s before one of its batches and this peer's clock; that can falsify usage and \
-         bills: see \"A block is backdated\" in docs/operations/recovery.md",
+        "{} has dated block {} at {}, which is {} s before one of its batches and this peer's clock; that can hide events from \
+         readings by time: see \"A block is backdated\" in docs/operations/recovery.md",
         header.leader.actor,
         header.height,
         rfc3339(header.time_nano),

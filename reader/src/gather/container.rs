@@ -35,7 +35,7 @@ pub struct Container {
     pub id: String,
     /// The collector.
     pub recorder: Recorder,
-    told: LifeEvents,
+    pub(super) told: LifeEvents,
     /// Attributes of the first event that describes it.
     described: Attributes,
     /// Its names, one after the other. Long names are shortened: a statement repeats the name for each run.

@@ -1,12 +1,13 @@
 //! What the log of one day tells of containers.
 
+use super::dating::Dating;
 use super::recorder::Recorder;
 use super::told::Told;
 use crate::budget::{COLLECTOR, ENTRY};
 use crate::usage::{Interval, inventory};
 use crate::verify::{Summary, Unproven};
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::event::{Day, Event, Subject, is_probe};
+use e2l_ledger::event::{Day, Event, Subject};
 use e2l_ledger::proof::PageEntry;
 use e2l_ledger::{LogHead, Member};
 use std::collections::{BTreeSet, HashMap};
@@ -48,10 +49,11 @@ pub struct DayRecord {
 }
 
 impl Summary for DayRecord {
-    const NAME: &str = "day-2";
+    const NAME: &str = "day-3";
 
     fn push(&mut self, _: u64, entry: PageEntry) -> Result<u64, Unproven> {
-        let event = credible(Event::decode(&entry.value)?, entry.provenance.block_time_nano);
+        let event =
+            Dating::ByCollector.limit_probe(Event::decode(&entry.value)?, entry.provenance.block_time_nano);
         let collectors = self.recorders.len();
         let recorder = self.number_of(&entry.provenance.sender);
         let mut grown = COLLECTOR * (self.recorders.len() - collectors) as u64;
@@ -139,14 +141,6 @@ impl DayRecord {
     pub fn recorder(&self, number: u32) -> Option<&Recorder> {
         self.recorders.get(number as usize)
     }
-}
-
-/// Dates a probe no later than its block: it cannot show that a container is alive in the future.
-pub fn credible(mut event: Event, block_time_nano: i64) -> Event {
-    if is_probe(&event.action) {
-        event.time_nano = event.time_nano.min(block_time_nano);
-    }
-    event
 }
 
 /// Whether this is the whole id of a container.

@@ -1,24 +1,22 @@
-//! Reads the histories of single containers, and those of their collectors.
+//! Reads the histories of single containers.
 
-use super::day::credible;
-use super::{Container, EventRef, Gatherer, Recorder};
-use crate::budget::{COLLECTOR, decoded_size};
-use crate::usage::{Interval, Watch, merged};
+use super::{Container, Dating, EventRef, Gatherer, Recorder};
+use crate::budget::decoded_size;
+use crate::usage::{Interval, merged};
 use crate::verify::{Source, Unproven};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Index;
-use e2l_ledger::event::{Day, Event, Observation};
+use e2l_ledger::event::{Day, Event};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 /// Most container ids of one actor that are looked up without a check. Above this limit, the ids are first checked against their
 /// collectors' lists of containers. Otherwise each made-up id in an inventory would cost a request.
 const MOST_NAMED: usize = 500;
 /// Reading so many entries of a list costs about as much as looking up one id.
 const LISTED_PER_ID: u64 = 16;
-/// Collectors' histories that are asked for at the same time.
-const AT_ONCE: usize = 8;
+/// Collectors whose logs are asked for at the same time.
+pub(super) const AT_ONCE: usize = 8;
 /// Actions that decide how much a container has used.
 const DECIDING: [&str; 7] = ["start", "die", "inspect", "pause", "unpause", "update", "gap"];
 
@@ -116,96 +114,22 @@ impl<S: Source> Gatherer<'_, S> {
         self.sparse_history(&recorder.recording(id).log(), needed, keep)
             .await?;
         self.budget.refund(&recorder.actor, charged);
-        Ok(whole(recorder.clone(), id.to_owned(), &entries)?)
-    }
-
-    /// What collectors say of themselves, without the containers in their inventories.
-    pub(super) async fn own_words(&self, recorders: &[Recorder]) -> Result<Vec<Arc<Watch>>, S::Error> {
-        // Hold the lock while reading, so that concurrent days do not fetch the same history twice.
-        let mut known = self.watches.lock().await;
-        let missing: Vec<Recorder> = recorders
-            .iter()
-            .filter(|one| !known.contains_key(one))
-            .cloned()
-            .collect();
-        let read = futures::stream::iter(missing).map(|recorder| self.watch(recorder, &[], u64::MAX));
-        let mut read = std::pin::pin!(read.buffer_unordered(AT_ONCE));
-        while let Some((recorder, watch)) = read.try_next().await? {
-            known.insert(recorder, watch);
-        }
-        Ok(recorders
-            .iter()
-            .filter_map(|one| known.get(one).cloned())
-            .collect())
-    }
-
-    /// A collector's own history. Of its inventories only these containers are kept, whose events are complete up to `height`.
-    async fn watch(
-        &self,
-        recorder: Recorder,
-        containers: &[&Container],
-        height: u64,
-    ) -> Result<(Recorder, Arc<Watch>), S::Error> {
-        let ids: BTreeSet<&str> = containers.iter().map(|one| one.id.as_str()).collect();
-        let needed = merged(containers.iter().flat_map(|one| one.doubtful_times()).collect());
-        let mut watch = Watch::default();
-        let note = |entry: LogEntry| {
-            let mut event = Event::decode(&entry.value)?;
-            // A later sign of life would prolong a run whose end an older answer has left out.
-            if entry.provenance.height > height && event.observation != Observation::Gap {
-                return Ok(());
-            }
-            // A collector whose clock is ahead has not watched the time to come.
-            event.time_nano = event.time_nano.min(entry.provenance.block_time_nano);
-            let before = watch.size();
-            watch.note(&event, |id| ids.contains(id));
-            self.budget.charge(&recorder.actor, watch.size() - before)
-        };
-        self.sparse_history(&recorder.own_log(), &needed, note).await?;
-        Ok((recorder, Arc::new(watch)))
-    }
-
-    /// What collectors say of themselves and of containers.
-    pub(super) async fn watches(
-        &self,
-        recorders: &BTreeSet<Recorder>,
-        containers: &[Container],
-    ) -> Result<BTreeMap<Recorder, Arc<Watch>>, S::Error> {
-        let mut wanted: BTreeMap<Recorder, Vec<&Container>> = BTreeMap::new();
-        for container in containers {
-            wanted
-                .entry(container.recorder.clone())
-                .or_default()
-                .push(container);
-        }
-        for recorder in wanted.keys().filter(|one| !recorders.contains(one)) {
-            self.budget.charge(&recorder.actor, COLLECTOR)?;
-        }
-        let (height, _) = self.as_of();
-        let read: Vec<_> = wanted
-            .iter()
-            .map(|(recorder, own)| self.watch(recorder.clone(), own, height))
-            .collect();
-        let read = futures::stream::iter(read).buffer_unordered(AT_ONCE);
-        let mut watches: BTreeMap<_, _> = read.try_collect().await?;
-        let others: Vec<Recorder> = recorders
-            .iter()
-            .filter(|one| !wanted.contains_key(one))
-            .cloned()
-            .collect();
-        let own = self.own_words(&others).await?;
-        watches.extend(others.into_iter().zip(own));
-        Ok(watches)
+        Ok(whole(recorder.clone(), id.to_owned(), &entries, self.dating)?)
     }
 }
 
 /// A container as its whole history tells it, in the order in which the days have it; `None` if there is no history.
-fn whole(recorder: Recorder, id: String, entries: &[LogEntry]) -> Result<Option<Container>, Unproven> {
+fn whole(
+    recorder: Recorder,
+    id: String,
+    entries: &[LogEntry],
+    dating: Dating,
+) -> Result<Option<Container>, Unproven> {
     let events = entries.iter().map(|entry| {
         let event = Event::decode(&entry.value)?;
         Ok((
             Day::filed(event.time_nano, entry.provenance.block_time_nano),
-            credible(event, entry.provenance.block_time_nano),
+            dating.limit_probe(event, entry.provenance.block_time_nano),
         ))
     });
     let mut events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
@@ -227,6 +151,9 @@ fn whole(recorder: Recorder, id: String, entries: &[LogEntry]) -> Result<Option<
     let begun = (entry.provenance.height, entry.provenance.index);
     let mut container = Container::new(recorder, id, first, begun);
     events.iter().for_each(|(_, event)| container.note(event));
+    if let (Dating::ByCollector, Some(last)) = (dating, entries.last()) {
+        container.told.recorded_until(last.provenance.block_time_nano);
+    }
     container.deciding = deciding;
     container.skipped = entries.last().map_or(0, |last| last.position + 1) - entries.len() as u64;
     Ok(Some(container))

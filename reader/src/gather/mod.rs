@@ -6,6 +6,7 @@
 mod attributes;
 mod compared;
 mod container;
+mod dating;
 mod day;
 mod fold;
 mod histories;
@@ -22,9 +23,11 @@ mod search;
 mod seen;
 mod sparse;
 mod told;
+mod watches;
 
 pub use compared::compared_life;
 pub use container::{Container, EventRef};
+pub use dating::Dating;
 pub use day::{DAY, time_of};
 pub use key::{Filter, Key};
 pub use recorder::Recorder;
@@ -155,6 +158,7 @@ pub struct Gatherer<'a, S> {
     shelf: Option<&'a dyn Shelf>,
     /// What was recorded above this height is left out, and no older answer counts.
     up_to: Option<u64>,
+    dating: Dating,
     skips_routine: bool,
     reads_one_page_after: bool,
     budget: Arc<Budget>,
@@ -182,6 +186,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             chaincode,
             shelf,
             up_to: None,
+            dating: Dating::ByCollector,
             skips_routine: true,
             reads_one_page_after: false,
             budget: Arc::new(Budget::new(ReadLimit::NONE)),
@@ -205,6 +210,11 @@ impl<'a, S: Source> Gatherer<'a, S> {
     /// [left out](Budget::left_out). Without this there is no limit.
     pub fn within(self, budget: Arc<Budget>) -> Self {
         Self { budget, ..self }
+    }
+
+    /// Dates probes and collectors' statements by this rule, for questions that lists answer.
+    pub fn dating(self, dating: Dating) -> Self {
+        Self { dating, ..self }
     }
 
     /// Reads routine events too. The usage is the same, but statements of the first rules carry the proofs of such a reading.

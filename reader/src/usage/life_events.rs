@@ -96,6 +96,8 @@ pub struct LifeEvents {
     before_first: Option<usize>,
     /// How many runs have not ended.
     open: usize,
+    /// Time of the last event's block, if it is known.
+    recorded_until: Option<i64>,
 }
 
 impl LifeEvents {
@@ -132,6 +134,11 @@ impl LifeEvents {
             self.limits.note(event, resources, since);
         }
         self.after_gap = false;
+    }
+
+    /// Notes the time of the last event's block. No sign of life prolongs an open run beyond it, because a fast clock would bill the future.
+    pub(crate) fn recorded_until(&mut self, block_time_nano: i64) {
+        self.recorded_until = Some(block_time_nano);
     }
 
     fn note_gap(&mut self, event: &Event) {
@@ -380,7 +387,9 @@ impl LifeEvents {
             }
             (None, None) => {
                 let last = watch.last_word().unwrap_or(started);
-                (last.max(self.last_alive((started, i64::MAX))), End::Open)
+                let alive = self.last_alive((started, i64::MAX));
+                let alive = alive.min(self.recorded_until.unwrap_or(i64::MAX));
+                (last.max(alive).max(started), End::Open)
             }
         };
         let time = Interval::new(started, ended);

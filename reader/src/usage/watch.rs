@@ -88,6 +88,16 @@ impl Index {
 impl Watch {
     /// Adds what the collector has said next of itself. Of its inventories only those containers are kept that are `wanted`.
     pub fn note(&mut self, event: &Event, wanted: impl Fn(&str) -> bool) {
+        self.note_in_block(event, i64::MAX, wanted);
+    }
+
+    /// Like [`note`](Self::note), for an event whose block has this time. A collector with a fast clock has not watched beyond that time.
+    pub(crate) fn note_in_block(
+        &mut self,
+        event: &Event,
+        block_time_nano: i64,
+        wanted: impl Fn(&str) -> bool,
+    ) {
         if event.kind != EventKind::Collector {
             return;
         }
@@ -106,7 +116,7 @@ impl Watch {
             return;
         }
         self.first.get_or_insert(event.time_nano);
-        self.last = self.last.max(Some(event.time_nano));
+        self.last = self.last.max(Some(event.time_nano.min(block_time_nano)));
         self.size += 32 * u64::from(self.days.insert(Day::of(event.time_nano)));
         match event.action.as_str() {
             INVENTORY => {

@@ -47,7 +47,7 @@ pub enum Unproven {
         /// Highest that was shown before.
         newest: u64,
     },
-    /// The answer is for an older block than one that is known to be final.
+    /// The answer is outdated: the reader already knows a newer final block.
     #[error("its proof is for block {shown}, but block {known} is final already")]
     Outdated {
         /// Height of the answer.

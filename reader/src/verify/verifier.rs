@@ -202,10 +202,10 @@ impl<S: Source> Verifier<S> {
         Ok(self.sender_place_at(sender).await?.0)
     }
 
-    /// Like [`sender_place`](Self::sender_place), with the block that proves it. There is none if the peer has no block yet.
+    /// Like [`sender_place`](Self::sender_place), but also returns the block that proves the answer. That is `None` if the peer has no block yet.
     ///
     /// # Errors
-    /// No peer answers, or what it sends does not prove it, or the anchor knows a later final block.
+    /// No peer answers, the proof is invalid, or the anchor knows a newer final block.
     pub async fn sender_place_at(
         &self,
         sender: &Member,

@@ -9,12 +9,8 @@ const HOUR: i64 = 3_600_000_000_000;
 
 /// Both honest peers have one clock that can be set. The liar has signed a proposal whose batch is 13 hours newer.
 async fn stage() -> (Stage, HostClock, SignedProposal) {
-    let (mut stage, clock) = (Stage::set("majority").await, HostClock::new());
-    for actor in HONEST {
-        stage.network.stop_peer(actor);
-        stage.network.start_peer_with_clock(actor, &clock);
-        stage.liar.others_vote().await;
-    }
+    let clock = HostClock::new();
+    let mut stage = Stage::set_on(Some(&clock), &[], &["--finality", "majority"]).await;
     let collector = &mut stage.collectors[0];
     let mut batch = collector.batch(vec![event("web", "start")]);
     batch.header.created_nano += 13 * HOUR;
@@ -72,12 +68,26 @@ async fn a_follower_that_lags_takes_an_old_block_with_the_batch_of_a_fast_clock(
     let (stage, clock, proposal) = stage().await;
     stage.liar.sign_no_votes();
     let entries = vec![Some(PackedProposal::pack(&proposal).encode().into())];
-    stage.liar.append(HONEST[0], entries.clone(), true).await;
-    stage
-        .until_one(0, "it is executed", |status| status.applied_height == 1)
-        .await;
-    hours_pass(&clock, 13).await;
-    stage.liar.append(HONEST[1], entries, true).await;
+    // A peer refuses entries until it knows the others' clocks, so each append is repeated.
+    for (honest, hours) in [(0, 0), (1, 13)] {
+        clock.set(hours * 3600);
+        let append = || async {
+            stage.liar.append(HONEST[honest], entries.clone(), true).await;
+            tokio::time::sleep(std::time::Duration::from_millis(300)).await;
+            let status = stage.status(honest).await;
+            anyhow::ensure!(status.applied_height == 1, "{status:?}");
+            Ok(())
+        };
+        e2l_tests::eventually("it is executed", PATIENCE, append)
+            .await
+            .unwrap();
+    }
+    assert!(
+        !stage
+            .network
+            .peer_log(HONEST[1])
+            .contains("did not come through Raft")
+    );
     stage
         .until_one(1, "it is final", |status| status.final_height == 1)
         .await;
@@ -115,4 +125,34 @@ async fn a_block_that_is_dated_back_by_an_hour_raises_an_alarm() {
             all[0].final_height == 1 && alarms.any(|alarm| alarm.contains("developer has dated block 1"))
         })
         .await;
+}
+
+/// A liar can sign such a proposal with an honest peer's old key, and that peer passes it on when it leads.
+#[tokio::test(flavor = "multi_thread")]
+async fn nobody_is_blamed_for_a_backdated_proposal_that_cannot_become_a_block() {
+    let mut stage = Stage::set("majority").await;
+    let (mut story, batch) = (stage.liar.beginning.clone(), stage.batch(1));
+    let later = Story {
+        height: 50,
+        ..story.clone()
+    };
+    let void = stage.liar.sign(&later, now_nano() - 24 * HOUR, batch);
+    let committed = stage
+        .liar
+        .raft
+        .propose(PackedProposal::pack(&void).encode().into());
+    tokio::time::timeout(PATIENCE, committed)
+        .await
+        .expect("it is taken")
+        .unwrap();
+    story.entry += 1;
+    stage.order(&mut story, 1).await;
+    stage
+        .until("the next one is final", PATIENCE, |all| {
+            all.iter().all(|one| one.final_height == 1)
+        })
+        .await;
+    for actor in HONEST {
+        assert!(!stage.network.peer_log(actor).contains("has dated block"));
+    }
 }

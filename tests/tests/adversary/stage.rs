@@ -5,7 +5,9 @@ use crate::hostile_input::issue;
 use e2l_client::{ClientOptions, LedgerClient, PeerAddress, wire};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::{Envelope, Member, Role, Signer};
-use e2l_tests::{LedgerCopy, Line, Members, Network, Relay, TestCollector, event, free_ports, wait_until};
+use e2l_tests::{
+    HostClock, LedgerCopy, Line, Members, Network, Relay, TestCollector, event, free_ports, wait_until,
+};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -55,15 +57,20 @@ impl Stage {
 
     /// Like [`set_with`](Self::set_with), but with further honest actors.
     pub async fn set_among(further: &[&str], arguments: &[&str]) -> Self {
+        Self::set_on(None, further, arguments).await
+    }
+
+    /// Like [`set_among`](Self::set_among), but the honest peers can have this clock.
+    pub async fn set_on(clock: Option<&HostClock>, further: &[&str], arguments: &[&str]) -> Self {
         for _ in 0..3 {
-            if let Some(stage) = Self::try_set(further, arguments).await {
+            if let Some(stage) = Self::try_set(clock, further, arguments).await {
                 return stage;
             }
         }
         panic!("the malicious peer has lost the first election of three networks");
     }
 
-    async fn try_set(further: &[&str], arguments: &[&str]) -> Option<Self> {
+    async fn try_set(clock: Option<&HostClock>, further: &[&str], arguments: &[&str]) -> Option<Self> {
         let ports: [u16; 3] = free_ports();
         let [listen, one, other] = ports.map(|port| format!("127.0.0.1:{port}"));
         let between = [&one, &other].map(|address| Relay::to(address.clone(), Line::SHORT));
@@ -85,7 +92,10 @@ impl Stage {
         let mut network = Network::laid_out(&named, 2, &arguments);
         for (actor, address) in &behind {
             network.listen_at(actor, address);
-            network.start_peer(actor);
+            match clock {
+                Some(clock) => network.start_peer_with_clock(actor, clock),
+                None => network.start_peer(actor),
+            }
         }
         let members = Members::of(&network).unwrap();
         let liar = MaliciousPeer::start(&members, &listen, &behind).await?;

@@ -28,7 +28,7 @@ async fn object(client: &LedgerClient, signer: (Digest, &Identity), number: u128
 }
 
 /// Says something about the tariff, with a message of 65,000 bytes. Returns whether the contract takes it.
-async fn say(
+pub(super) async fn say(
     client: &LedgerClient,
     (network, admin): (Digest, &Identity),
     number: u128,

@@ -1,0 +1,83 @@
+//! Statements of the rules 1 and 2, whose amounts a leader can change by backdating a block.
+
+use super::padded::say;
+use super::{Office, PROJECT, TARIFF};
+use crate::usage::Scene;
+use e2l_event::Resources;
+use e2l_ledger::Role;
+use e2l_tests::{Members, now_nano};
+use serde_json::json;
+
+/// A host's CPUs change from 8 to `cpus`, in a block that is dated an hour earlier. The provider issues a statement by the rules 2.
+fn issued_by_old_rules(cpus: &str) -> Office {
+    let scene = Scene::set();
+    let mut events = scene.life("shop-1", 60, 0, &[PROJECT]);
+    events.truncate(2);
+    events[1].facts.as_mut().unwrap().resources = Some(Resources::default());
+    events.push(scene.word("engine", 120, &[("cpus", "8")]));
+    events.push(scene.word("engine", -3600, &[("cpus", cpus)]));
+    let mut office = Office::set(&[events], scene);
+    let tariff = TARIFF
+        .replace("\"second\"", "\"cpu-second\"")
+        .replace("0.01", "100");
+    let tariff = office.file("tariff.toml", &tariff);
+    office.does("provider", &["tariff", "propose", tariff.to_str().unwrap()]);
+    office.does("user", &["tariff", "agree", "provider/shop"]);
+    office.0.now = now_nano();
+    office.record(Vec::new());
+
+    let (network, now) = (&office.0.network, office.0.now);
+    let members = Members::of(network).unwrap();
+    let admin = members.identity("provider", Role::Admin, "admin").unwrap();
+    let height = network.view("provider").unwrap().final_height;
+    let deed = json!({"issue": {
+        "number": 1, "since_nano": 0, "until_nano": now, "height": height, "rules": 2, "version": 1,
+        "lines": 2, "total": "1", "digest": "0".repeat(64),
+    }});
+    office.0.runtime.block_on(async {
+        let client = members.client(&admin, "user").unwrap();
+        assert!(say(&client, (members.digest(), &admin), 1, deed).await);
+    });
+    office
+}
+
+#[test]
+fn an_issuer_cannot_bill_more_by_choosing_old_rules() {
+    let office = issued_by_old_rules("64");
+    for command in ["show", "accept"] {
+        office.is_refused(
+            "user",
+            &["statement", command, "provider/shop/1"],
+            "version 2 of the rules",
+        );
+    }
+    office.does(
+        "user",
+        &[
+            "statement",
+            "dispute",
+            "provider/shop/1",
+            "--line",
+            "1",
+            "--reason",
+            "old rules",
+        ],
+    );
+    office.does("provider", &["statement", "cancel", "provider/shop/1"]);
+    office.does("provider", &["statement", "issue"]);
+    office.does("user", &["statement", "accept", "provider/shop/2"]);
+}
+
+#[test]
+fn the_next_statement_corrects_what_old_rules_have_billed() {
+    let mut office = issued_by_old_rules("1");
+    office.0.now = now_nano();
+    office.record(Vec::new());
+    office.does("provider", &["statement", "issue"]);
+    let shown = office
+        .0
+        .network
+        .json("provider", &["statement", "show", "provider/shop/2"]);
+    let amount = shown["statement"]["corrections"][0]["amount"].as_str();
+    assert!(amount.is_some_and(|amount| !amount.starts_with('-')), "{shown}");
+}
