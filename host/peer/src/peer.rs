@@ -146,6 +146,7 @@ impl Peer {
             node.me.take_part_as(my_raft_id);
             chain.run(|chain| chain.endorse_tip()).await??;
         }
+        spawn_finality_work(&node, &links);
         let raft_dir = options.data_dir.join("raft");
         let application = LedgerApplication::new(node.clone(), chain.clone(), links.clone());
         let raft = RaftNode::start(
@@ -307,10 +308,14 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(watch_silence(node.clone()));
     node.run(prove_missed(node.clone(), links.clone()));
     node.run(shorten_proofs(node.clone(), links.clone()));
-    node.run(finalize_changes(node.clone(), links.clone()));
     node.run(watch_reach(node.clone(), raft.clone()));
     node.run(propose(node.clone(), raft.clone(), raft.leadership()));
     node.run(forward(node.clone(), links.clone(), raft.leadership()));
+}
+
+/// Starts the tasks that make executed blocks final. They must run before Raft starts: its replay can wait for a change to become final.
+fn spawn_finality_work(node: &Arc<Node>, links: &Arc<Links>) {
+    node.run(finalize_changes(node.clone(), links.clone()));
     let ticking = node.clone();
     node.run(async move {
         let mut ticks = tokio::time::interval(FINALITY_TICK);

@@ -77,6 +77,7 @@ struct Lies {
     mute: AtomicBool,
     /// Whether it lets those who ask for blocks wait without end.
     stalls: AtomicBool,
+    refuses_cross_checks: AtomicBool,
     /// Whether it refuses announcements and questions about proposals, and how many such questions have come since.
     away: Mutex<Option<usize>>,
     /// Blocks that it shows to whoever asks for any.
@@ -358,6 +359,11 @@ impl MaliciousPeer {
     /// From now on the others take it to be away, and it counts their questions about proposals.
     pub fn pretend_to_be_away(&self) {
         *self.lies.away.lock().unwrap() = Some(0);
+    }
+
+    /// From now on every cross-check gets an error.
+    pub fn refuse_cross_checks(&self) {
+        self.lies.refuses_cross_checks.store(true, Ordering::SeqCst);
     }
 
     pub fn questions_while_away(&self) -> usize {

@@ -2,6 +2,7 @@
 
 use super::leaving::deciding_blocks;
 use super::malicious_peer::{ACTOR, Story, now_nano};
+use super::retired_keys::forged_proof;
 use super::stage::{FULL_PILE, HONEST, Stage};
 use e2l_client::wire::{FetchBlocksRequest, GetBlockReply, StatusReply};
 use e2l_identity::{Authority, Identity, Validity};
@@ -391,22 +392,28 @@ async fn peers_that_each_lack_the_others_endorsement_put_a_proof_together() {
     .unwrap();
 }
 
+/// Orders the first blocks, which give an actor a second authority.
+async fn add_authority(stage: &Stage, actor: &str) -> (Authority, Story) {
+    let validity = Validity::days(OffsetDateTime::now_utc(), 1);
+    let authority = Authority::create(actor, validity).unwrap();
+    let mut authorities = stage.members.config().actor(actor).unwrap().authorities.clone();
+    authorities.push(authority.certificate_der().to_vec());
+    let change = Change::Authorities {
+        actor: actor.to_owned(),
+        authorities,
+    };
+    let mut story = stage.liar.beginning.clone();
+    for block in deciding_blocks(stage, &mut story, ACTOR, vec![change], &HONEST) {
+        stage.liar.raft.propose(block).await.unwrap();
+    }
+    (authority, story)
+}
+
 /// The second honest peer is restarted with a new authority before that change is final. Also returns the endorsement of the change.
 async fn restarted_too_early() -> (Stage, Story, Vote) {
     let (mut stage, early) = (Stage::set("all").await, HONEST[1]);
     stage.liar.sign_no_votes();
-    let validity = Validity::days(OffsetDateTime::now_utc(), 1);
-    let authority = Authority::create(early, validity).unwrap();
-    let mut authorities = stage.members.config().actor(early).unwrap().authorities.clone();
-    authorities.push(authority.certificate_der().to_vec());
-    let change = Change::Authorities {
-        actor: early.to_owned(),
-        authorities,
-    };
-    let mut story = stage.liar.beginning.clone();
-    for block in deciding_blocks(&stage, &mut story, ACTOR, vec![change], &HONEST) {
-        stage.liar.raft.propose(block).await.unwrap();
-    }
+    let (authority, story) = add_authority(&stage, early).await;
     let decided = story.height;
     let of_change = endorsement_of(&stage, early, decided);
     let has_heard = |status: &StatusReply| {
@@ -421,7 +428,7 @@ async fn restarted_too_early() -> (Stage, Story, Vote) {
 
     stage.liar.trust(early, &authority);
     stage.network.stop_peer(early);
-    stage.renew_peer_by(&authority, early, validity);
+    stage.renew_peer_by(&authority, early, Validity::days(OffsetDateTime::now_utc(), 1));
     stage.network.start_peer(early);
     (stage, story, of_change)
 }
@@ -456,4 +463,47 @@ async fn a_removal_that_was_endorsed_with_an_unfinal_authority_is_proven_by_a_la
     stage.network.start_peer(HONEST[1]);
     stage.the_honest_go_on(0).await;
     stage.network.run(HONEST[0], &["proposal", "list"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_starts_after_a_restore_whose_proofs_do_not_prove_its_new_authority() {
+    let (mut stage, [other, victim]) = (Stage::set("majority").await, HONEST);
+    let (authority, mut story) = add_authority(&stage, victim).await;
+    stage.order(&mut story, 2).await;
+    let are_final = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == story.height);
+    stage.until("all are final", PATIENCE, are_final).await;
+    stage.liar.trust(victim, &authority);
+    stage.network.stop_peer(victim);
+    stage.renew_peer_by(&authority, victim, Validity::days(OffsetDateTime::now_utc(), 1));
+    let new_key = stage
+        .members
+        .identity(victim, e2l_ledger::Role::Peer, "peer")
+        .unwrap();
+
+    // Every proof ends at the newest block, which the victim has endorsed with its new authority.
+    let (mut replies, mut headers) = (Vec::new(), Vec::new());
+    for height in 1..=story.height {
+        let reply = stage.liar.fetch_block(other, height).await;
+        headers.push(FinalHeaderProof::decode(&reply.finality).unwrap().header);
+        replies.push(reply);
+    }
+    for (place, reply) in replies.iter_mut().enumerate() {
+        let proof = FinalHeaderProof {
+            header: headers[place].clone(),
+            descendants: headers[place + 1..].to_vec(),
+            ..forged_proof(&stage, &new_key, headers.last().unwrap())
+        };
+        reply.finality = proof.encode().into();
+    }
+    stage.liar.raft.shutdown().await;
+    stage.liar.sign_no_votes();
+    stage.liar.refuse_cross_checks();
+    stage.liar.show_blocks(replies);
+    stage.network.set_ledger_aside(victim);
+    stage.network.start_peer(victim);
+    stage.liar.stop().await;
+    stage.collectors[1]
+        .submit(vec![e2l_tests::event("web", "die")])
+        .await
+        .unwrap();
 }

@@ -105,6 +105,9 @@ impl Peering for Service {
         &self,
         request: Request<CrossCheckRequest>,
     ) -> Result<Response<CrossCheckReply>, Status> {
+        if self.lies.refuses_cross_checks.load(Ordering::SeqCst) {
+            return Err(Status::unavailable("it is away"));
+        }
         if !request.get_ref().proposals.is_empty() {
             if let Some(count) = &mut *self.lies.unanswered.lock().unwrap() {
                 *count += 1;
