@@ -299,7 +299,7 @@ fn proven_block(node: &Node, reply: &GetBlockReply) -> Result<(Block, FinalHeade
 /// The store cannot be written.
 pub(crate) fn keep_endorsements(node: &Node, proof: &FinalHeaderProof) -> Result<(), StoreError> {
     let _keeping = node.keeping_votes.lock();
-    let time_nano = proof.descendants.last().unwrap_or(&proof.header).time_nano;
+    let endorsed = proof.descendants.last().unwrap_or(&proof.header);
     let mut votes = Vec::with_capacity(proof.endorsements.len());
     for (vote, der) in proof.endorsements.iter().zip(&proof.certificates) {
         // The proof was verified, so its certificates can be read.
@@ -307,11 +307,15 @@ pub(crate) fn keep_endorsements(node: &Node, proof: &FinalHeaderProof) -> Result
             let actor = &certificate.member().actor;
             // It is kept however many false votes its signer has sent before.
             let is_new = check_vote(node, (actor, vote), &certificate, &votes)?;
-            if is_new || !stored_copy_stays(node, (actor, vote), &certificate, time_nano)? {
+            if is_new || !stored_copy_stays(node, (actor, vote), &certificate, endorsed.time_nano)? {
                 node.endorsers.keep(&certificate)?;
                 votes.push((actor.clone(), vote.clone()));
             }
         }
     }
-    node.store.save_votes(&votes)
+    node.store.save_votes(&votes)?;
+    if !votes.is_empty() {
+        node.change_proofs.forget_across(endorsed.height);
+    }
+    Ok(())
 }

@@ -33,6 +33,7 @@ mod catch_up;
 mod chain;
 mod chain_query;
 mod chain_thread;
+mod change_proofs;
 mod clocks;
 mod collector_code;
 mod collectors;

@@ -13,6 +13,7 @@ mod start;
 mod stopping;
 
 use crate::alarms::Alarms;
+use crate::change_proofs::ChangeProofs;
 use crate::clocks::Clocks;
 use crate::cross_check::{Intentions, Relay};
 use crate::decision_pace::DecisionPace;
@@ -102,6 +103,8 @@ pub struct Node {
     pub endorsers: Endorsers,
     /// Heights that became final by votes that prove too little.
     pub missed_proofs: MissedProofs,
+    /// Where the proofs of changes end.
+    pub change_proofs: ChangeProofs,
     /// See [`Node::leave_out`].
     pub left_out: std::sync::OnceLock<std::collections::BTreeSet<String>>,
     /// Held while a vote is compared with what is kept of its signer, and until it is kept itself. Hold it only for a moment: a peer whose

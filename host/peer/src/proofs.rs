@@ -19,12 +19,16 @@ use e2l_store::{LedgerStore, StoreError, View};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// How long a proven read waits for its block to become final. Clients give up after 10 s, so this is shorter: they then get the reason.
 const FINALITY_WAIT: Duration = Duration::from_secs(8);
 /// Most changes of the configuration that are proven at once.
 const MAX_CHANGES: usize = 64;
+/// An answer takes no further change once its proofs have this many headers, about 250 KB.
+const CHANGES_HEADERS: usize = 1024;
+/// An answer takes no further change after this time.
+const CHANGES_TIME: Duration = Duration::from_secs(1);
 /// Most changes in one answer: those, and the later ones that they need.
 pub(crate) const MOST_CHANGES_SENT: usize = 2 * MAX_CHANGES;
 /// A page ends when its entries have this many bytes.
@@ -152,10 +156,34 @@ pub fn final_header(node: &Node, height: u64) -> Result<FinalHeaderProof, NoProo
 /// See [`NoProof`].
 pub(crate) fn final_change(node: &Node, height: u64) -> Result<FinalHeaderProof, NoProof> {
     let view = node.newest().view;
-    let found = final_change_with((&node.store, &view), &node.anchor, height, |height, digest| {
-        endorsements(node, height, digest)
-    });
-    found?.ok_or(NoProof::NotEndorsed(height))
+    // The change's own height is always tried, because late votes may have completed its endorsements.
+    let search_from = |first: u64| {
+        final_change_with((&node.store, &view), &node.anchor, height, |at, digest| {
+            match at == height || at >= first {
+                true => endorsements(node, at, digest),
+                false => Ok(Endorsements::new()),
+            }
+        })
+    };
+    let known = node.change_proofs.end_of(height).map(search_from).transpose()?;
+    let proof = match known.flatten() {
+        Some(proof) => proof,
+        None => search_from(height)?.ok_or(NoProof::NotEndorsed(height))?,
+    };
+    if is_under_earlier_authorities(node, &proof) {
+        node.change_proofs
+            .found(height, height + proof.descendants.len() as u64);
+    }
+    Ok(proof)
+}
+
+/// Whether all certificates in the proof of a change are from authorities that were in force before that change.
+pub(crate) fn is_under_earlier_authorities(node: &Node, proof: &FinalHeaderProof) -> bool {
+    let before = node.anchor.config_at(proof.header.height);
+    let is_known = |der: &Vec<u8>| {
+        Certificate::parse(der).is_ok_and(|certificate| certificate.check_issued(&before).is_ok())
+    };
+    proof.certificates.iter().all(is_known)
 }
 
 /// Like [`final_header_with`], for a block that changes the configuration. It prefers endorsements that count for somebody who knows only the
@@ -193,14 +221,9 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
         .into_iter()
         .partition(|epoch| epoch.from <= after);
     let is_final = |epoch: &Epoch| epoch.from <= final_height.saturating_add(1);
-    let (new, later) = new.split_at(new.partition_point(is_final).min(MAX_CHANGES));
+    let mut proofs = first_proofs(node, new.iter().take_while(|epoch| is_final(epoch)))?;
+    let (new, later) = new.split_at(proofs.len());
     let asker = node.anchor.afresh_with(known);
-    let prove = |epoch: &Epoch| {
-        let height = epoch.from - 1;
-        let proof = final_change(node, height).inspect_err(|_| node.missed_proofs.want(height, height))?;
-        Ok((epoch.clone(), proof))
-    };
-    let mut proofs: Vec<_> = new.iter().map(prove).collect::<Result<_, NoProof>>()?;
     let mut changes = asker.reach_all(proofs.clone());
     proofs.retain(|(epoch, _)| !asker.begins(epoch.from));
     let reach = |proof: &&FinalHeaderProof| proof.descendants.last().unwrap_or(&proof.header).height;
@@ -216,11 +239,30 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
     match new.iter().find(|epoch| !asker.begins(epoch.from)) {
         Some(missing) => {
             let height = missing.from - 1;
+            node.change_proofs.forget_across(height);
             node.missed_proofs.want(height, height);
             Err(NoProof::NotEndorsed(height))
         }
         None => Ok(changes),
     }
+}
+
+/// Proves as many of these changes as fit into one answer, and at least the first. Callers ask again for the rest.
+fn first_proofs<'a>(
+    node: &Node,
+    changes: impl Iterator<Item = &'a Epoch>,
+) -> Result<Vec<(Epoch, FinalHeaderProof)>, NoProof> {
+    let (began, mut proofs, mut headers) = (Instant::now(), Vec::new(), 0);
+    for epoch in changes.take(MAX_CHANGES) {
+        let height = epoch.from - 1;
+        let proof = final_change(node, height).inspect_err(|_| node.missed_proofs.want(height, height))?;
+        headers += proof.descendants.len();
+        proofs.push((epoch.clone(), proof));
+        if headers >= CHANGES_HEADERS || began.elapsed() >= CHANGES_TIME {
+            break;
+        }
+    }
+    Ok(proofs)
 }
 
 /// Those of the `later` changes that are among a proof's descendants, the highest first, each with the rest of that proof.
@@ -342,7 +384,11 @@ pub(crate) fn counts_at(
 ) -> Result<impl Fn(&Certificate) -> bool + use<>, StoreError> {
     let config = anchor.config_at(height);
     let time_nano = view.header(height)?.map_or(0, |header| header.time_nano);
-    Ok(move |certificate: &Certificate| certificate.check_since(&config, time_nano).is_ok())
+    // The expiry is checked first, because the issuer's signature costs much more.
+    let seconds = time_nano.div_euclid(1_000_000_000);
+    Ok(move |certificate: &Certificate| {
+        certificate.not_after() >= seconds && certificate.check_since(&config, time_nano).is_ok()
+    })
 }
 
 /// The endorsements of a header that are known here and prove something, by actor: with a certificate that was trusted at that height.
@@ -356,11 +402,14 @@ pub(crate) fn endorsements(node: &Node, height: u64, header: &Digest) -> Result<
         let Some(certificate) = node.endorsers.get(&vote.signature.certificate)? else {
             continue;
         };
-        // It was checked when it came; what is on the disk now need not be what came.
+        if !counts(&certificate) {
+            continue;
+        }
+        // The signature was checked when it came, but the disk may have changed since.
         let signed = node
             .signatures
             .verify(&vote.vote.digest(), &vote.signature, &certificate);
-        if signed.is_ok() && counts(&certificate) {
+        if signed.is_ok() {
             found.insert(actor, (vote, certificate));
         }
     }

@@ -9,14 +9,14 @@ use crate::finality::Finality;
 use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::off_workers::off_workers;
-use crate::proofs::{NoProof, final_change};
+use crate::proofs::{NoProof, final_change, is_under_earlier_authorities};
 use crate::scattered_votes::collect_endorsements;
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Canonical, Certificate};
 use e2l_store::StoreError;
 use futures::future::join_all;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// How long a change may wait for votes before the others are asked.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -63,15 +63,19 @@ fn changes_authorities(node: &Node, height: u64) -> bool {
 
 /// Whether the stored endorsements prove a change to somebody who knows the configuration before it.
 fn has_proof(node: &Node, height: u64) -> bool {
-    let before = node.anchor.config_at(height);
-    let is_known = |der: &Vec<u8>| {
-        Certificate::parse(der).is_ok_and(|certificate| certificate.check_issued(&before).is_ok())
-    };
-    match final_change(node, height) {
-        Ok(proof) => proof.certificates.iter().all(is_known),
+    if node.change_proofs.end_of(height).is_some() {
+        return true;
+    }
+    let began = Instant::now();
+    let is_proven = match final_change(node, height) {
+        Ok(proof) => is_under_earlier_authorities(node, &proof),
         // What cannot be read is damage, and is repaired elsewhere.
         Err(error) => !matches!(error, NoProof::NotEndorsed(_)),
+    };
+    if !is_proven {
+        node.change_proofs.searched(began, Instant::now());
     }
+    is_proven
 }
 
 /// Runs until the process ends.

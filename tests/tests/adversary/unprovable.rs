@@ -507,3 +507,30 @@ async fn a_peer_starts_after_a_restore_whose_proofs_do_not_prove_its_new_authori
         .await
         .unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn changes_with_long_proofs_are_sent_in_several_answers() {
+    const CHANGES: usize = 8;
+    let mut stage = Stage::set("all").await;
+    stage.liar.sign_no_votes();
+    let mut story = stage.liar.beginning.clone();
+    for number in 0..CHANGES {
+        let change = Change::Revoke([Digest([number as u8; 32])].into());
+        for block in deciding_blocks(&stage, &mut story, ACTOR, vec![change], &HONEST) {
+            stage.liar.raft.propose(block).await.unwrap();
+        }
+    }
+    stage.order(&mut story, 200).await;
+    let endorsement = endorsement_of(&stage, HONEST[0], story.height);
+    tell(&stage, HONEST[0], &stage.liar.identity, &endorsement).await;
+    stage
+        .until_one(0, "all are final", |status| status.final_height == story.height)
+        .await;
+    let first = stage.readers[0].config_changes(0).await.unwrap().changes.len();
+    assert!((1..CHANGES).contains(&first), "{first} changes");
+    let anchor = stage.members.anchor().afresh();
+    e2l_reader::learn_changes(&stage.readers[0], &anchor)
+        .await
+        .unwrap();
+    assert_eq!(anchor.count(), 1 + CHANGES);
+}

@@ -145,7 +145,9 @@ impl Node {
     /// Forgets lapsed acknowledgements, advances finality and saves the sealed height. Called on a timer.
     pub fn tick(&self) {
         // The search for a missing proof is too costly to repeat for each vote. `advance` repeats it now.
-        self.finality.lock().stop_below(None);
+        if self.change_proofs.is_search_due(Instant::now()) {
+            self.finality.lock().stop_below(None);
+        }
         let actors = self.finality.lock().forget_abandoned(Instant::now());
         for actor in actors {
             tracing::info!(

@@ -11,6 +11,7 @@ use super::me::Me;
 use super::stopping::Stopping;
 use super::{Node, missing};
 use crate::alarms::Alarms;
+use crate::change_proofs::ChangeProofs;
 use crate::clocks::Clocks;
 use crate::cross_check::{Intentions, Relay};
 use crate::decision_pace::DecisionPace;
@@ -97,6 +98,7 @@ impl Node {
             callers: Callers::default(),
             standing: ToldStanding::default(),
             missed_proofs: MissedProofs::default(),
+            change_proofs: ChangeProofs::default(),
             left_out: Default::default(),
             keeping_votes: Mutex::default(),
             headers: HeaderTree::default(),
