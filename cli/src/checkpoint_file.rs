@@ -42,12 +42,36 @@ pub fn read(path: &Path, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
 /// Writes a checkpoint, in the place of an older one, whole or not at all.
 ///
 /// # Errors
-/// The proof does not hold; the file cannot be written.
+/// The proof does not hold against the genesis, or the file cannot be written. An older checkpoint then stays.
 pub fn write(path: &Path, anchor: &Anchor, proof: &FinalHeaderProof) -> CliResult<()> {
     let block = proof
         .verify(anchor)
         .map_err(|error| CliError::refused(error, "audit again"))?;
-    ProofFile::of_checkpoint(*anchor.network(), proof, &block)
-        .resting_on(anchor)
-        .replace(path)
+    let file = ProofFile::of_checkpoint(*anchor.network(), proof, &block).resting_on(anchor);
+    file.check_complete(anchor)?;
+    file.replace(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_checkpoint_is_not_replaced_by_one_that_lacks_a_change() {
+        let genesis = include_str!("../tests/proof_files/changed/genesis.json");
+        let genesis = Anchor::new(&serde_json::from_str(genesis).unwrap()).unwrap();
+        let file: ProofFile =
+            serde_json::from_str(include_str!("../tests/proof_files/changed/checkpoint.json")).unwrap();
+        let (anchor, proof) = (file.verify(&genesis).unwrap(), file.only().unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("checkpoint.json");
+        write(&path, &anchor, &proof).unwrap();
+
+        anchor.forget_proofs();
+        assert_eq!(
+            write(&path, &anchor, &proof).unwrap_err().exit(),
+            crate::Exit::NotProven
+        );
+        assert!(read(&path, &genesis).unwrap().is_some());
+    }
 }

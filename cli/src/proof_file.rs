@@ -189,6 +189,22 @@ impl ProofFile {
         }
     }
 
+    /// Checks that `e2l verify` will accept this file. Call it before the file is written.
+    ///
+    /// # Errors
+    /// The file does not hold for somebody who knows only the genesis of `anchor`.
+    pub fn check_complete(&self, anchor: &Anchor) -> CliResult<()> {
+        self.verify(anchor).map(drop).map_err(|error| {
+            CliError::not_proven(
+                format!(
+                    "`e2l verify` would refuse this proof: {}",
+                    crate::output::quoted(error)
+                ),
+                "try again, or ask another actor's peer with --actor NAME",
+            )
+        })
+    }
+
     /// Heights whose configurations it takes to verify it.
     fn heights(&self, anchor: &Anchor) -> Result<BTreeSet<u64>, FileError> {
         Ok(match self.kind {

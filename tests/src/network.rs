@@ -195,7 +195,7 @@ impl Network {
         Err(std::fs::read_to_string(path).unwrap_or_default())
     }
 
-    /// Whether it serves; else it has ended.
+    /// Returns true when the peer serves, and false if it ends before. Panics if it hangs.
     fn run_peer(
         &mut self,
         actor: &str,
@@ -214,11 +214,17 @@ impl Network {
             .stderr(log)
             .spawn()
             .expect("e2l-peer starts");
-        let mut line = String::new();
-        BufReader::new(child.stdout.take().expect("piped"))
-            .read_line(&mut line)
-            .expect("a line");
-        if !line.starts_with("ready ") {
+        let mut output = BufReader::new(child.stdout.take().expect("piped")).lines();
+        let (sender, first_line) = std::sync::mpsc::channel();
+        std::thread::spawn(move || sender.send(output.next().and_then(Result::ok)));
+        let Ok(line) = first_line.recv_timeout(5 * crate::PATIENCE) else {
+            child.kill().and_then(|()| child.wait()).expect("it ends");
+            panic!(
+                "the peer of {actor} hangs at its start:\n{}",
+                self.peer_log(actor)
+            );
+        };
+        if !line.is_some_and(|line| line.starts_with("ready ")) {
             child.wait().expect("it ends");
             return false;
         }

@@ -120,6 +120,32 @@ fn peers_that_refuse_together_stop_it_and_are_named() {
     network.wait_for_agreement(10 + 7 + while_refused + 10);
 }
 
+/// One of the two may lie, and the other may lag.
+#[test]
+fn a_collector_that_two_peers_refuse_waits_for_the_third() {
+    let mut network = Network::start(1);
+    let members = Members::of(&network).unwrap();
+    assert!(run(&network, 10).success(), "{}", network.collector_log(1));
+    for actor in Network::actors() {
+        network.stop_peer(actor);
+    }
+    let refusing = ["provider", "developer"]
+        .map(|actor| RefusingPeer::start(&members, actor, Reason::Unauthentic).unwrap());
+    let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
+    wait_until("it asks both again", PATIENCE, || {
+        let log = network.collector_log(1);
+        assert_eq!(collector.try_wait().unwrap(), None, "{log}");
+        (log.matches("UNAUTHENTIC").count() > 8).then_some(())
+    });
+    drop(refusing);
+    for actor in Network::actors() {
+        network.start_peer(actor);
+    }
+    let ended = wait_until("it ends", 2 * PATIENCE, || collector.try_wait().unwrap());
+    assert!(ended.success(), "{}", network.collector_log(1));
+    network.wait_for_agreement(20);
+}
+
 #[test]
 fn a_peer_that_is_always_busy_keeps_no_collector_from_the_others() {
     let mut network = Network::start(1);

@@ -47,6 +47,10 @@ pub async fn run(session: &Session, args: &EvidenceArgs) -> CliResult<()> {
             let file =
                 ProofFile::of_evidence(session.network(), evidence, guilt).resting_on(session.anchor());
             file.write(&directory.join(format!("evidence-{number}.json")))?;
+            // One incomplete piece must not hide the others.
+            if let Err(error) = file.check_complete(session.anchor()) {
+                session.note(&format!("evidence-{number}.json: {error}"));
+            }
         }
     }
     let listing = Listing {

@@ -120,7 +120,9 @@ async fn read_histories(
 }
 
 fn write_proof(session: &Session, file: ProofFile, path: &Path) -> CliResult<()> {
-    file.resting_on(session.anchor()).write(path)?;
+    let file = file.resting_on(session.anchor());
+    file.check_complete(session.anchor())?;
+    file.write(path)?;
     session.note(&format!(
         "the proof is in {}: check it with `e2l verify`",
         path.display()

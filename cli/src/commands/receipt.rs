@@ -78,6 +78,7 @@ pub async fn run(session: &Session, args: &ReceiptArgs) -> CliResult<()> {
     let (receipt, proven) = received.map_err(|error| not_received(&id.to_string(), error))?;
     let file = ProofFile::of_receipt(session.network(), &receipt, &proven).resting_on(session.anchor());
     if let Some(path) = &args.out {
+        file.check_complete(session.anchor())?;
         file.write(path)?;
         session.note(&format!(
             "the receipt is in {}: check it anywhere with `e2l verify {} --genesis genesis.json`",

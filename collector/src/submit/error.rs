@@ -5,7 +5,7 @@
 pub enum SubmitError {
     /// The ledger holds other batches under this collector's numbers.
     #[error(
-        "every peer that can be reached knows other batches of this collector, {refusals}. Somebody else signs \
+        "every peer knows other batches of this collector, {refusals}. Somebody else signs \
          with this key, or the spool was rolled back: find out which, then start the collector again: it begins another \
          incarnation"
     )]
@@ -15,7 +15,7 @@ pub enum SubmitError {
     },
     /// The peers refuse for good.
     #[error(
-        "every peer that can be reached refuses this collector, {refusals}; the spool is kept, correct the cause \
+        "every peer refuses this collector, {refusals}; the spool is kept, correct the cause \
          and start the collector again"
     )]
     Refused {

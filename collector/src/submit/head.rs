@@ -74,7 +74,7 @@ fn newest(places: Vec<(u64, SenderPlace)>) -> SenderPlace {
 /// takes.
 ///
 /// # Errors
-/// Most peers refuse this collector, and no other can be reached.
+/// All peers refuse this collector.
 pub async fn newest_place(
     client: &LedgerClient,
     anchor: &Arc<Anchor>,
@@ -125,12 +125,12 @@ pub async fn newest_place(
             return Ok(newest(places));
         }
         let why = failures.join("; ");
-        if standings.all_refuse().is_some() {
+        if standings.all_refuse() {
             return Err(SubmitError::Refused { refusals: why });
         }
         let pause = pauses.fail();
         tracing::warn!(
-            %why, retry_ms = pause.as_millis(),
+            alarm = standings.most_refuse().map(|_| true), %why, retry_ms = pause.as_millis(),
             "waiting for most peers to say where this collector stands: nothing is signed before"
         );
         sleep(pause).await;

@@ -215,13 +215,16 @@ impl Submitter {
             if !self.is_idle() {
                 self.peers.has_wasted(peer, self.waiting_since.elapsed());
             }
-            if let Err(error) = self.check_standing() {
-                self.wait_for_identity(error).await?;
+            if let Err(refused) = self.check_standing()
+                && let Err(refused) = self.wait_for_identity(refused).await
+                && self.peers.all_refuse()
+            {
+                return Err(refused);
             }
         }
     }
 
-    /// With a certificate that holds no more there is only a new one to wait for. Events go on into the spool.
+    /// Waits a while for a new certificate, and events go on into the spool. Returns `refused` if the present certificate is valid.
     async fn wait_for_identity(&mut self, refused: SubmitError) -> Result<(), SubmitError> {
         let checked = self.shown.certificate().check(&self.anchor.newest(), now_nano());
         let Err(why) = checked else {
@@ -326,9 +329,9 @@ impl Submitter {
         None
     }
 
-    /// Stops when no peer is left that might take what is to be submitted.
+    /// Fails if a majority of the peers refuses, and every other one is away.
     fn check_standing(&self) -> Result<(), SubmitError> {
-        let Some(refusals) = self.peers.all_refuse() else {
+        let Some(refusals) = self.peers.most_refuse() else {
             return Ok(());
         };
         let conflict = refusals

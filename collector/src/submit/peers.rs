@@ -161,9 +161,14 @@ impl Peers {
         self.standings.accepted();
     }
 
-    /// Who refuses and why, once no other peer can be hoped for.
-    pub fn all_refuse(&self) -> Option<Vec<(&str, &Refusal)>> {
+    /// See [`Standings::all_refuse`].
+    pub fn all_refuse(&self) -> bool {
         self.standings.all_refuse()
+    }
+
+    /// Who refuses and why, if a majority refuses and every other peer is away.
+    pub fn most_refuse(&self) -> Option<Vec<(&str, &Refusal)>> {
+        self.standings.most_refuse()
     }
 
     /// When the preferred peer may be tried again, if another is in use.

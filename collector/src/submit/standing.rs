@@ -75,9 +75,14 @@ impl Standings {
             .for_each(|(_, standing)| *standing = Standing::Open);
     }
 
-    /// The refusals, if they are those of a majority and every other peer is away. While fewer refuse, those
-    /// that are away may still take it.
-    pub fn all_refuse(&self) -> Option<Vec<(&str, &Refusal)>> {
+    /// Whether every peer refuses. Only then may the collector exit, because a liar and an honest peer that lags can be a majority.
+    pub fn all_refuse(&self) -> bool {
+        let refuses = |(_, standing): &(String, Standing)| matches!(standing, Standing::Refuses(_));
+        !self.0.is_empty() && self.0.iter().all(refuses)
+    }
+
+    /// The refusals, if a majority refuses and every other peer is away.
+    pub fn most_refuse(&self) -> Option<Vec<(&str, &Refusal)>> {
         let open = self.0.iter().any(|(_, standing)| *standing == Standing::Open);
         let refusals: Vec<_> = self
             .0
@@ -107,31 +112,32 @@ mod tests {
     fn one_that_refuses_decides_nothing_even_when_the_others_are_away() {
         let mut standings = three();
         standings.refuses(0, no());
-        assert_eq!(standings.all_refuse(), None);
+        assert_eq!(standings.most_refuse(), None);
         standings.is_away(1);
         standings.is_away(2);
-        assert_eq!(standings.all_refuse(), None);
+        assert_eq!(standings.most_refuse(), None);
     }
 
     #[test]
-    fn a_majority_decides_once_the_rest_was_asked() {
+    fn a_majority_counts_once_the_rest_was_asked() {
         let mut standings = three();
         standings.refuses(0, no());
         standings.refuses(2, no());
-        assert_eq!(standings.all_refuse(), None, "the second was not asked");
+        assert_eq!(standings.most_refuse(), None, "the second was not asked");
         standings.does_not_refuse(1);
-        assert_eq!(standings.all_refuse(), None, "the second would take it");
+        assert_eq!(standings.most_refuse(), None, "the second would take it");
         standings.is_away(1);
-        let refusals = standings.all_refuse().unwrap();
+        let refusals = standings.most_refuse().unwrap();
         assert_eq!(refusals, [("provider", &no()), ("user", &no())]);
+        assert!(!standings.all_refuse());
     }
 
     #[test]
     fn whoever_accepts_refutes_the_others() {
         let mut standings = three();
         (0..3).for_each(|index| standings.refuses(index, no()));
-        assert_eq!(standings.all_refuse().unwrap().len(), 3);
+        assert_eq!(standings.most_refuse().unwrap().len(), 3);
         standings.accepted();
-        assert_eq!(standings.all_refuse(), None);
+        assert_eq!(standings.most_refuse(), None);
     }
 }

@@ -212,12 +212,17 @@ fn a_peer_restores_its_ledger_from_a_successor_at_the_same_address() {
 }
 
 #[test]
-fn a_peer_that_the_ledger_needs_is_not_moved_to_a_dead_address() {
+fn a_peer_that_the_ledger_needs_is_moved_only_to_where_it_answers() {
     let mut network = Network::start(1);
     network.stop_peer("developer");
     network.wait_for_leader();
-    let refused = network.e2l("user", &["peer", "move", "127.0.0.1:9"]);
-    let said = e2l_tests::said(&refused);
-    assert!(!refused.status.success() && said.contains("--force"), "{said}");
+    let members = Members::of(&network).unwrap();
+    let alias = |actor| members.address(actor).unwrap().replace("127.0.0.1", "localhost");
+    for wrong in ["127.0.0.1:9", &alias("provider")] {
+        let refused = network.e2l("user", &["peer", "move", wrong]);
+        let said = e2l_tests::said(&refused);
+        assert!(!refused.status.success() && said.contains("--force"), "{said}");
+    }
+    network.run("user", &["peer", "move", &alias("user")]);
     collect(&network, 1);
 }
