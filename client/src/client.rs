@@ -276,7 +276,8 @@ impl LedgerClient {
         let request = wire::GetReceiptRequest {
             transaction_id: start.to_vec().into(),
         };
-        self.read("receipt", request, |mut stub, request| async move {
+        let wait = Wait::ForProof(self.failover.options.read_timeout);
+        self.read_within(wait, "receipt", request, |mut stub, request| async move {
             stub.get_receipt(request).await
         })
         .await
@@ -383,7 +384,8 @@ impl LedgerClient {
     /// See [`ClientError`].
     pub async fn config_changes(&self, after: u64) -> Result<wire::ConfigChangesReply, ClientError> {
         let request = wire::ConfigChangesRequest { after };
-        self.read("configuration", request, |mut stub, request| async move {
+        let wait = Wait::ForProof(self.failover.options.read_timeout);
+        self.read_within(wait, "configuration", request, |mut stub, request| async move {
             stub.config_changes(request).await
         })
         .await

@@ -2,6 +2,7 @@
 
 use crate::channel::connect;
 use crate::error::ClientError;
+use crate::failover::Wait;
 use crate::link::LedgerStub;
 use crate::serve::MAX_MESSAGE_BYTES;
 use crate::source::VerifyError;
@@ -12,10 +13,9 @@ use e2l_ledger::proof::Anchor;
 use e2l_reader::learn_changes_from;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::timeout;
 use tokio_rustls::rustls::ClientConfig;
 
-/// Longest wait for an answer of a peer that is not trusted.
+/// One period of the wait for an answer of a peer that is not trusted.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Learns the changes of the configuration from a peer whose certificate is not trusted, over TLS of
@@ -32,11 +32,14 @@ pub async fn introduce(peer: &Target, tls: &Arc<ClientConfig>, anchor: &Anchor) 
     learn_changes_from(anchor, |after| {
         let mut stub = stub.clone();
         async move {
-            let asked = timeout(PATIENCE, stub.config_changes(ConfigChangesRequest { after })).await;
-            let asked = asked.map_err(|_| ClientError::Timeout {
+            let asked = tokio::select! {
+                answer = stub.config_changes(ConfigChangesRequest { after }) => Ok(answer),
+                waited = Wait::ForProof(PATIENCE).over(target) => Err(waited),
+            };
+            let asked = asked.map_err(|waited| ClientError::Timeout {
                 address: target.address().to_owned(),
                 call: "configuration",
-                after: PATIENCE,
+                after: waited,
             })?;
             let refused = |status| status_error(target.address(), &status, target.trouble().get());
             Ok(asked.map_err(refused)?.into_inner().changes)

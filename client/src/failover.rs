@@ -6,6 +6,7 @@ use crate::introduction::Introduction;
 use crate::link::{LedgerStub, Link};
 use crate::options::ClientOptions;
 use crate::roster::Roster;
+use crate::target::Target;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -15,6 +16,8 @@ use tonic::Status;
 const LEAST_PROGRESS: u64 = 64 << 10;
 /// Most periods of [`Wait::WhileBytesArrive`]. With the usual timeout that is enough for 128 MiB at 10 Mbit/s.
 const MOST_PERIODS: u32 = 12;
+/// Most periods of [`Wait::ForProof`]. They are few, because a liar that answers slowly keeps its caller from the other peers.
+const PROOF_PERIODS: u32 = 3;
 /// Longest time that a call spends on finding out whether a peer has moved.
 const SEARCH: Duration = Duration::from_secs(3);
 
@@ -26,21 +29,24 @@ pub(crate) enum Wait {
     /// This period, and again while the connection delivers bytes. A third actor chooses the size of blocks and of pages of logs, and
     /// several of them share the line.
     WhileBytesArrive(Duration),
+    /// The same, for at most [`PROOF_PERIODS`]. A leader can make a proof of finality take a few hundred KB.
+    ForProof(Duration),
 }
 
 impl Wait {
     /// Ends when the time is over, and returns how long that was.
-    async fn over(self, link: &Link) -> Duration {
+    pub(crate) async fn over(self, peer: &Target) -> Duration {
         let (period, most) = match self {
             Self::Fixed(limit) => (limit, 1),
             Self::WhileBytesArrive(period) => (period, MOST_PERIODS),
+            Self::ForProof(period) => (period, PROOF_PERIODS),
         };
         let mut periods = 0;
         loop {
-            let before = link.target().received();
+            let before = peer.received();
             sleep(period).await;
             periods += 1;
-            if periods == most || link.target().received() < before + LEAST_PROGRESS {
+            if periods == most || peer.received() < before + LEAST_PROGRESS {
                 return period.saturating_mul(periods);
             }
         }
@@ -167,7 +173,7 @@ impl Failover {
                 Failure::Status(status) => link.error(&status),
                 Failure::Error(error) => error,
             }),
-            after = wait.over(link) => Err(ClientError::Timeout {
+            after = wait.over(link.target()) => Err(ClientError::Timeout {
                 address: link.address().to_owned(),
                 call: name,
                 after,

@@ -1,6 +1,6 @@
 //! Why a collector cannot go on submitting.
 
-/// Nothing that waiting or another peer would mend. The spool is kept.
+/// The peers take nothing from this collector. The spool is kept.
 #[derive(Debug, thiserror::Error)]
 pub enum SubmitError {
     /// The ledger holds other batches under this collector's numbers.
@@ -13,7 +13,16 @@ pub enum SubmitError {
         /// Each peer and its reason.
         refusals: String,
     },
-    /// The peers refuse for good.
+    /// Most peers refuse, and the others are away. This ends only a collector that has no spool yet.
+    #[error(
+        "most peers refuse this collector and the others cannot be reached, {refusals}; correct the cause and start \
+         the collector again"
+    )]
+    RefusedByMost {
+        /// Each peer and its reason.
+        refusals: String,
+    },
+    /// All peers refuse.
     #[error(
         "every peer refuses this collector, {refusals}; the spool is kept, correct the cause \
          and start the collector again"

@@ -74,7 +74,7 @@ fn newest(places: Vec<(u64, SenderPlace)>) -> SenderPlace {
 /// takes.
 ///
 /// # Errors
-/// All peers refuse this collector.
+/// Most peers refuse this collector, and no other can be reached.
 pub async fn newest_place(
     client: &LedgerClient,
     anchor: &Arc<Anchor>,
@@ -128,9 +128,12 @@ pub async fn newest_place(
         if standings.all_refuse() {
             return Err(SubmitError::Refused { refusals: why });
         }
+        if standings.most_refuse().is_some() {
+            return Err(SubmitError::RefusedByMost { refusals: why });
+        }
         let pause = pauses.fail();
         tracing::warn!(
-            alarm = standings.most_refuse().map(|_| true), %why, retry_ms = pause.as_millis(),
+            %why, retry_ms = pause.as_millis(),
             "waiting for most peers to say where this collector stands: nothing is signed before"
         );
         sleep(pause).await;

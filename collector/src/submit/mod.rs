@@ -43,6 +43,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 const SILENCE: Duration = Duration::from_secs(30);
 /// How long a certificate that holds no more is kept to, before the peers are asked again.
 const NEW_IDENTITY: Duration = Duration::from_secs(10);
+/// Pause between two attempts while most peers refuse.
+const REFUSED_PAUSE: Duration = Duration::from_secs(2);
 /// Rest of a peer that does not prove what it has called final.
 const DISTRUST: Duration = Duration::from_secs(60);
 
@@ -215,20 +217,22 @@ impl Submitter {
             if !self.is_idle() {
                 self.peers.has_wasted(peer, self.waiting_since.elapsed());
             }
-            if let Err(refused) = self.check_standing()
-                && let Err(refused) = self.wait_for_identity(refused).await
-                && self.peers.all_refuse()
-            {
-                return Err(refused);
+            if let Err(error) = self.check_standing() {
+                self.wait_out(error).await?;
             }
         }
     }
 
-    /// Waits a while for a new certificate, and events go on into the spool. Returns `refused` if the present certificate is valid.
-    async fn wait_for_identity(&mut self, refused: SubmitError) -> Result<(), SubmitError> {
+    /// Waits a while if a new certificate or an absent peer may end this refusal, and otherwise returns it. Events go on into the spool.
+    async fn wait_out(&mut self, refused: SubmitError) -> Result<(), SubmitError> {
         let checked = self.shown.certificate().check(&self.anchor.newest(), now_nano());
         let Err(why) = checked else {
-            return Err(refused);
+            let SubmitError::RefusedByMost { refusals } = refused else {
+                return Err(refused);
+            };
+            tracing::error!(alarm = true, %refusals, "most peers refuse this collector: waiting for the others");
+            sleep(REFUSED_PAUSE).await;
+            return Ok(());
         };
         tracing::error!(
             alarm = true, %why,
@@ -342,7 +346,9 @@ impl Submitter {
             .map(|(actor, refusal)| format!("{actor}: {refusal}"))
             .collect();
         let refusals = refusals.join("; ");
-        Err(if conflict {
+        Err(if !self.peers.all_refuse() {
+            SubmitError::RefusedByMost { refusals }
+        } else if conflict {
             SubmitError::Conflict { refusals }
         } else {
             SubmitError::Refused { refusals }

@@ -43,7 +43,7 @@ impl Submitter {
             };
             match compared {
                 Ok(_) => self.asks = Asks::Nobody,
-                Err(error) => self.wait_for_identity(error).await?,
+                Err(error) => self.wait_out(error).await?,
             }
         }
         Ok(())

@@ -314,8 +314,6 @@ pub(crate) fn keep_endorsements(node: &Node, proof: &FinalHeaderProof) -> Result
         }
     }
     node.store.save_votes(&votes)?;
-    if !votes.is_empty() {
-        node.change_proofs.forget_across(endorsed.height);
-    }
+    node.change_proofs.forget_across(endorsed.height);
     Ok(())
 }

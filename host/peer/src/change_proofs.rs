@@ -4,10 +4,12 @@
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// After a search for a missing proof, the next one waits this many times as long as that search took.
 const PAUSE_FACTOR: u32 = 10;
+/// Longest such pause. A stalled disk can make one search take minutes.
+const LONGEST_PAUSE: Duration = Duration::from_secs(15);
 
 /// The results of earlier searches. They are lost at a restart.
 #[derive(Default)]
@@ -37,7 +39,8 @@ impl ChangeProofs {
 
     /// Notes when a search for a missing proof began and ended.
     pub fn searched(&self, began: Instant, ended: Instant) {
-        *self.next_search.lock() = Some(ended + PAUSE_FACTOR * ended.duration_since(began));
+        *self.next_search.lock() =
+            Some(ended + LONGEST_PAUSE.min(PAUSE_FACTOR * ended.duration_since(began)));
     }
 
     /// Whether the search for a missing proof may be repeated.
@@ -49,7 +52,6 @@ impl ChangeProofs {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Duration;
 
     #[test]
     fn only_proofs_that_can_become_shorter_are_forgotten() {
@@ -70,5 +72,7 @@ mod tests {
         let at = |seconds| began + Duration::from_secs(seconds);
         proofs.searched(began, at(1));
         assert!(!proofs.is_search_due(at(10)) && proofs.is_search_due(at(11)));
+        proofs.searched(began, at(60));
+        assert!(proofs.is_search_due(at(75)));
     }
 }

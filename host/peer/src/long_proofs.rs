@@ -19,16 +19,19 @@ const KEPT: usize = 16;
 pub struct LongProofs(Mutex<VecDeque<Vec<Header>>>);
 
 impl LongProofs {
-    /// Keeps the descendants of a verified proof, if they are many.
+    /// Keeps the headers of a verified proof, if they are many. They replace those of a shorter proof with the same end.
     pub fn keep(&self, proof: &FinalHeaderProof) {
         if !LONG.contains(&proof.descendants.len()) {
             return;
         }
         let mut kept = self.0.lock();
+        kept.retain(|headers| {
+            headers.last() != proof.descendants.last() || headers.len() > proof.descendants.len() + 1
+        });
         if kept.len() == KEPT {
             kept.pop_front();
         }
-        kept.push_back(proof.descendants.clone());
+        kept.push_back([std::slice::from_ref(&proof.header), &proof.descendants].concat());
     }
 
     /// Forgets all proofs, because shorter ones have come.
@@ -36,12 +39,25 @@ impl LongProofs {
         self.0.lock().clear();
     }
 
-    /// Returns the cached header of this height, and the headers that link it to the next endorsed block.
-    pub fn headers_from(&self, height: u64) -> Option<(Header, Vec<Header>)> {
+    /// The lowest height from this one on whose header is cached.
+    pub fn next_from(&self, height: u64) -> Option<u64> {
+        let kept = self.0.lock();
+        let above = kept
+            .iter()
+            .filter(|headers| headers.last().is_some_and(|last| last.height >= height));
+        above
+            .filter_map(|headers| Some(headers.first()?.height.max(height)))
+            .min()
+    }
+
+    /// The cached headers from this height up to the next endorsed block.
+    pub fn headers_from(&self, height: u64) -> Option<Vec<Header>> {
         self.0.lock().iter().find_map(|headers| {
             let place = usize::try_from(height.checked_sub(headers.first()?.height)?).ok()?;
-            let (header, descendants) = headers.get(place..)?.split_first()?;
-            Some((header.clone(), descendants.to_vec()))
+            headers
+                .get(place..)
+                .filter(|rest| !rest.is_empty())
+                .map(<[_]>::to_vec)
         })
     }
 }

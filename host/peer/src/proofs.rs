@@ -12,8 +12,8 @@ use e2l_ledger::proof::{
     PageEntry, ProofError, Receipt, SenderHeadProof, StateValueProof, prove_range_with,
 };
 use e2l_ledger::{
-    Block, Certificate, Digest, Domain, Envelope, Header, Member, Quorum, SenderHead, SignedVote, StateKey,
-    Vote,
+    Block, Canonical, Certificate, Digest, Domain, Envelope, Header, Member, Quorum, SenderHead, SignedVote,
+    StateKey, Vote,
 };
 use e2l_store::{LedgerStore, StoreError, View};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,8 +25,8 @@ use std::time::{Duration, Instant};
 const FINALITY_WAIT: Duration = Duration::from_secs(8);
 /// Most changes of the configuration that are proven at once.
 const MAX_CHANGES: usize = 64;
-/// An answer takes no further change once its proofs have this many headers, about 250 KB.
-const CHANGES_HEADERS: usize = 1024;
+/// An answer takes no further change once its proofs have this many bytes. A leader chooses their size, and callers may have a slow line.
+const CHANGES_BYTES: usize = 64 << 10;
 /// An answer takes no further change after this time.
 const CHANGES_TIME: Duration = Duration::from_secs(1);
 /// Most changes in one answer: those, and the later ones that they need.
@@ -143,10 +143,18 @@ fn not_proven(height: u64, error: &ProofError) -> NoProof {
 /// # Errors
 /// See [`NoProof`].
 pub fn final_header(node: &Node, height: u64) -> Result<FinalHeaderProof, NoProof> {
+    final_header_below(node, height, u64::MAX)
+}
+
+/// Like [`final_header`], but uses only endorsements of heights below `end`.
+pub(crate) fn final_header_below(node: &Node, height: u64, end: u64) -> Result<FinalHeaderProof, NoProof> {
     let view = node.newest().view;
-    let found = final_header_with((&node.store, &view), &node.anchor, height, |height, digest| {
-        endorsements(node, height, digest)
-    });
+    let found = final_header_with(
+        (&node.store, &view),
+        &node.anchor,
+        height..end,
+        |height, digest| endorsements(node, height, digest),
+    );
     found?.ok_or(NoProof::NotEndorsed(height))
 }
 
@@ -198,14 +206,14 @@ pub(crate) fn final_change_with(
     endorsements: impl Fn(u64, &Digest) -> Result<Endorsements, StoreError>,
 ) -> Result<Option<FinalHeaderProof>, StoreError> {
     let before = anchor.config_at(height);
-    let preferred = final_header_with(ledger, anchor, height, |height, digest| {
+    let preferred = final_header_with(ledger, anchor, height..u64::MAX, |height, digest| {
         let mut found = endorsements(height, digest)?;
         found.retain(|_, (_, certificate)| certificate.check_issued(&before).is_ok());
         Ok(found)
     })?;
     match preferred {
         Some(proof) => Ok(Some(proof)),
-        None => final_header_with(ledger, anchor, height, endorsements),
+        None => final_header_with(ledger, anchor, height..u64::MAX, endorsements),
     }
 }
 
@@ -229,9 +237,17 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
     let reach = |proof: &&FinalHeaderProof| proof.descendants.last().unwrap_or(&proof.header).height;
     if let Some(highest) = proofs.iter().map(|(_, proof)| proof).max_by_key(reach) {
         // A removal's own endorsements may be from an authority that can only be learned after the removal.
-        let missing = proofs.iter().map(|(epoch, _)| epoch);
-        let above = changes_above(&Vec::from_iter(missing.chain(later).cloned()), highest);
-        changes.extend(asker.reach_all([above, proofs].concat()));
+        let missing = Vec::from_iter(proofs.iter().map(|(epoch, _)| epoch.clone()));
+        let mut candidates = [changes_above(&missing, highest), proofs.clone()].concat();
+        // Mostly the highest later change is enough. The others come in later answers, with their own proofs.
+        let later = changes_above(later, highest);
+        let (top, rest) = later.split_at(later.len().min(1));
+        for more in [top, rest] {
+            if missing.iter().any(|epoch| !asker.begins(epoch.from)) {
+                candidates = [more, &candidates].concat();
+                changes.extend(asker.reach_all(candidates.clone()));
+            }
+        }
         let mut heights = BTreeSet::new();
         changes.retain(|change| heights.insert(change.finality.header.height));
     }
@@ -252,13 +268,13 @@ fn first_proofs<'a>(
     node: &Node,
     changes: impl Iterator<Item = &'a Epoch>,
 ) -> Result<Vec<(Epoch, FinalHeaderProof)>, NoProof> {
-    let (began, mut proofs, mut headers) = (Instant::now(), Vec::new(), 0);
+    let (began, mut proofs, mut bytes) = (Instant::now(), Vec::new(), 0);
     for epoch in changes.take(MAX_CHANGES) {
         let height = epoch.from - 1;
         let proof = final_change(node, height).inspect_err(|_| node.missed_proofs.want(height, height))?;
-        headers += proof.descendants.len();
+        bytes += proof.encode().len();
         proofs.push((epoch.clone(), proof));
-        if headers >= CHANGES_HEADERS || began.elapsed() >= CHANGES_TIME {
+        if bytes >= CHANGES_BYTES || began.elapsed() >= CHANGES_TIME {
             break;
         }
     }
@@ -316,7 +332,7 @@ pub async fn state_value(
 /// Endorsements of one header, with the certificates that they were signed with, by actor.
 pub(crate) type Endorsements = BTreeMap<String, (SignedVote, Certificate)>;
 
-/// Proof that a height is final, made of the endorsements that `endorsements` finds; `None` if they are too few. `anchor` must know every
+/// Proof that the first of `heights` is final, made of the endorsements that `endorsements` finds for one of them; `None` if they are too few. `anchor` must know every
 /// configuration of the ledger.
 ///
 /// # Errors
@@ -324,16 +340,17 @@ pub(crate) type Endorsements = BTreeMap<String, (SignedVote, Certificate)>;
 pub(crate) fn final_header_with(
     (store, view): (&LedgerStore, &View),
     anchor: &Anchor,
-    height: u64,
+    heights: Range<u64>,
     endorsements: impl Fn(u64, &Digest) -> Result<Endorsements, StoreError>,
 ) -> Result<Option<FinalHeaderProof>, StoreError> {
+    let height = heights.start;
     let config = anchor.config_at(height);
     let quorum = Quorum::of(&config);
     let header_at = |height| view.header(height)?.ok_or_else(|| missing(height));
     let header = header_at(height)?;
     let mut descendants: Vec<Header> = Vec::new();
-    // An endorsement makes all heights below it final, so the search has no limit. `unfinal.rs` keeps it short.
-    for endorsed in height..=view.height() {
+    // An endorsement makes all heights below it final, so the search can reach the newest block. `unfinal.rs` keeps it short.
+    for endorsed in heights.take_while(|endorsed| *endorsed <= view.height()) {
         let next = anchor.config_at(endorsed.saturating_add(1));
         let changed = (!Arc::ptr_eq(&next, &config)).then(|| Quorum::of(&next));
         let after = changed.as_ref().unwrap_or(&quorum);

@@ -116,17 +116,32 @@ fn verified_proof(node: &Node, height: u64) -> Result<FinalHeaderProof, Unsound>
     Ok(proof)
 }
 
-/// A verified proof that is made of remembered headers. Its endorsements are read anew: more may have come, or they may be lost.
+/// A verified proof whose search ends at the first cached header. So a reader that goes down from block to block searches each height once.
 fn remembered_proof(node: &Node, height: u64) -> Option<FinalHeaderProof> {
-    let (header, descendants) = node.long_proofs.headers_from(height)?;
-    let endorsed = proofs::final_header(node, descendants.last()?.height).ok()?;
-    let proof = FinalHeaderProof {
-        header,
-        descendants,
-        ..endorsed
+    let cached = node.long_proofs.next_from(height)?;
+    let proof = match proofs::final_header_below(node, height, cached) {
+        Err(NoProof::NotEndorsed(_)) => proof_through(node, height, cached)?,
+        found => found.ok()?,
     };
     // Other voters may count at this height.
-    proof.verify(&node.anchor).is_ok().then_some(proof)
+    proof.verify(&node.anchor).ok()?;
+    if height < cached {
+        node.long_proofs.keep(&proof);
+    }
+    Some(proof)
+}
+
+/// Extends the cached proof of the height `cached` down to `height`. Its endorsements are read anew: more may have come, or they may be lost.
+fn proof_through(node: &Node, height: u64, cached: u64) -> Option<FinalHeaderProof> {
+    let (view, above) = (node.newest().view, node.long_proofs.headers_from(cached)?);
+    let endorsed = proofs::final_header(node, above.last()?.height).ok()?;
+    let below = (height..cached).map(|height| view.header(height).ok()?);
+    let mut headers = below.chain(above.into_iter().map(Some));
+    Some(FinalHeaderProof {
+        header: headers.next()??,
+        descendants: headers.collect::<Option<_>>()?,
+        ..endorsed
+    })
 }
 
 /// Whether a height is final by endorsements that this peer heard, or got since.

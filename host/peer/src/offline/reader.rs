@@ -106,13 +106,14 @@ impl Reader {
         for change in self.changes(&view) {
             write_frame(pipe, &Frame::ConfigChange(change.encode()))?;
         }
+        let mut below = None;
         for height in 1..=view.height() {
             let missing = || Stop::Finding(format!("block {height} is missing"));
             let block = view.block(height)?.ok_or_else(missing)?;
             if let Some(fault) = view.index_fault(&block)? {
                 return Err(Stop::Finding(format!("index of block {height}: {fault}")));
             }
-            let Some(proof) = self.proof(&view, height)? else {
+            let Some(proof) = self.proof(&view, height, below.take())? else {
                 // The newest block often lacks its endorsements when a peer stops.
                 if height == view.height() {
                     continue;
@@ -131,6 +132,7 @@ impl Reader {
             };
             write_frame(pipe, &Frame::Block(block.encode()))?;
             write_frame(pipe, &Frame::Proof(proof.encode()))?;
+            below = Some(proof);
         }
         for log in view.logs_after(None, usize::MAX)? {
             view.check_log(&log)?;
@@ -168,10 +170,27 @@ impl Reader {
         )))
     }
 
-    fn proof(&self, view: &View, height: u64) -> Result<Option<FinalHeaderProof>, Stop> {
-        let found = final_header_with((&self.store, view), &self.anchor, height, |height, digest| {
-            self.endorsements(view, height, digest)
-        })?;
+    /// The proof of a height. `below` is the proof of the height below it.
+    fn proof(
+        &self,
+        view: &View,
+        height: u64,
+        below: Option<FinalHeaderProof>,
+    ) -> Result<Option<FinalHeaderProof>, Stop> {
+        // Under the same configuration, a new search would end at the same endorsements.
+        if let Some(mut proof) = below
+            && !proof.descendants.is_empty()
+            && proof.header.next_config_root == proof.header.config_root
+        {
+            proof.header = proof.descendants.remove(0);
+            return Ok(Some(proof));
+        }
+        let found = final_header_with(
+            (&self.store, view),
+            &self.anchor,
+            height..u64::MAX,
+            |height, digest| self.endorsements(view, height, digest),
+        )?;
         Ok(found)
     }
 
