@@ -332,9 +332,20 @@ impl LedgerClient {
     /// # Errors
     /// See [`ClientError`].
     pub async fn collectors(&self) -> Result<wire::CollectorsReply, ClientError> {
-        self.read(
+        self.collectors_of("").await
+    }
+
+    /// Like [`collectors`](Self::collectors), but only those of one actor. An older peer names all.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub async fn collectors_of(&self, actor: &str) -> Result<wire::CollectorsReply, ClientError> {
+        self.read_within(
+            Wait::WhileBytesArrive(self.failover.options.read_timeout),
             "collectors",
-            wire::CollectorsRequest {},
+            wire::CollectorsRequest {
+                actor: actor.to_owned(),
+            },
             |mut stub, request| async move { stub.collectors(request).await },
         )
         .await
@@ -345,7 +356,8 @@ impl LedgerClient {
     /// # Errors
     /// See [`ClientError`].
     pub async fn evidence(&self) -> Result<wire::EvidenceReply, ClientError> {
-        self.read(
+        self.read_within(
+            Wait::WhileBytesArrive(self.failover.options.read_timeout),
             "evidence",
             wire::EvidenceRequest {},
             |mut stub, request| async move { stub.evidence(request).await },
@@ -401,7 +413,8 @@ impl LedgerClient {
         known: Option<&e2l_ledger::Digest>,
     ) -> Result<wire::CollectorCodeReply, ClientError> {
         let known = known.map(|digest| digest.0.to_vec().into()).unwrap_or_default();
-        self.read(
+        self.read_within(
+            Wait::ForProof(self.failover.options.read_timeout),
             "collectors' component",
             wire::CollectorCodeRequest { known },
             |mut stub, request| async move { stub.collector_code(request).await },
@@ -436,7 +449,8 @@ impl LedgerClient {
         newest: bool,
     ) -> Result<wire::GetStateReply, ClientError> {
         let key = key.as_bytes().to_vec().into();
-        self.read(
+        self.read_within(
+            Wait::ForProof(self.failover.options.read_timeout),
             "state",
             wire::GetStateRequest { key, newest },
             |mut stub, request| async move { stub.get_state(request).await },

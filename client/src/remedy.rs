@@ -18,7 +18,7 @@ pub fn refusal_remedy(reason: Reason) -> &'static str {
              this key"
         }
         Reason::Busy => "send the same bytes again a little later",
-        Reason::Unavailable => "send the same bytes again, here or to another peer",
+        Reason::Unavailable => "repeat the same call, here or at another peer",
         Reason::Duplicate => "nothing to do: the first one counts",
         Reason::WrongNetwork => "use the configuration of this network",
         Reason::OtherCode => {

@@ -121,6 +121,10 @@ async fn a_large_answer_on_a_slow_line_is_awaited_while_it_arrives() {
     let client = LedgerClient::new(vec![address], &tls, options).unwrap();
     // The test's peer sends a block of as many bytes as its height says.
     assert_eq!(client.block(4_000_000).await.unwrap().block.len(), 4_000_000);
+    assert_eq!(
+        client.collectors().await.unwrap().collectors[0].heartbeat.len(),
+        4_000_000
+    );
 }
 
 #[tokio::test]

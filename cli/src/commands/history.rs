@@ -196,7 +196,18 @@ async fn unknown(
 /// collectors. That is this peer's word, and costs no search through the ledger.
 async fn note_gaps(session: &Session, of: Option<(&str, &[History])>) {
     let senders = of.map(|(_, histories)| senders(histories));
-    let Ok(reply) = session.client().collectors().await else {
+    // Another actor can make the list of all collectors many megabytes long.
+    let actors = BTreeSet::from_iter(
+        senders
+            .iter()
+            .flatten()
+            .filter_map(|sender| sender.split('/').next()),
+    );
+    let reply = match Vec::from_iter(actors).as_slice() {
+        [actor] => session.client().collectors_of(actor).await,
+        _ => session.client().collectors().await,
+    };
+    let Ok(reply) = reply else {
         return session.note("whether collectors have missed events is not known: see `e2l collectors`");
     };
     let matters = |member: &String| match (&senders, of) {

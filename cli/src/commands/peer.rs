@@ -69,7 +69,7 @@ pub enum PeerCommand {
         /// The address at which the other peers call it from now on, host:port
         #[arg(value_name = "ADDRESS", value_parser = peer_address)]
         address: String,
-        /// Move although the ledger needs this peer and it does not answer there yet
+        /// Do not check the address; a wrong one stops a ledger that needs this peer
         #[arg(long)]
         force: bool,
         #[command(flatten)]

@@ -14,7 +14,7 @@ use std::path::PathBuf;
 /// Which transaction.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ReceiptArgs {
-    /// Id of the transaction as `e2l events` and `e2l history` show it, or its start: at least 8 digits
+    /// Id of the transaction, or its first 8 digits: TRANSACTION in `e2l history`, `tx_id` in `e2l events -o jsonl`
     #[arg(value_name = "TX_ID", value_parser = TransactionStart::parse)]
     pub id: TransactionStart,
     /// Write the receipt to this file, for `e2l verify`

@@ -505,8 +505,12 @@ pub struct PeerStatus {
     #[prost(int64, tag = "6")]
     pub last_heard_nano: i64,
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct CollectorsRequest {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CollectorsRequest {
+    /// Only the collectors of this actor; all if it is empty. An older peer ignores it.
+    #[prost(string, tag = "1")]
+    pub actor: ::prost::alloc::string::String,
+}
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CollectorsReply {
     /// In the order of their names.

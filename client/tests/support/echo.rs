@@ -233,7 +233,14 @@ impl Ledger for EchoLedger {
         &self,
         _request: Request<wire::CollectorsRequest>,
     ) -> Result<Response<wire::CollectorsReply>, Status> {
-        Ok(Response::new(wire::CollectorsReply::default()))
+        let large = wire::CollectorStatus {
+            heartbeat: vec![0; 4_000_000].into(),
+            ..Default::default()
+        };
+        Ok(Response::new(wire::CollectorsReply {
+            collectors: vec![large],
+            ..Default::default()
+        }))
     }
 
     async fn incidents(

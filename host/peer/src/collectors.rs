@@ -32,13 +32,14 @@ pub struct Seen {
     pub heartbeat: Option<(Vec<u8>, i64)>,
 }
 
-/// All of them as of a height, in the order of their names.
+/// The collectors of an actor as of a height, in the order of their names. An empty `actor` means all actors.
 ///
 /// # Errors
 /// The store cannot be read, or what is read is damaged.
-pub fn collectors(node: &Node, at: &Executed) -> Result<Vec<Seen>, StoreError> {
+pub fn collectors(node: &Node, at: &Executed, actor: &str) -> Result<Vec<Seen>, StoreError> {
     let (view, chaincodes) = (&at.view, chaincodes(node));
-    let heads = heads(view)?;
+    let mut heads = heads(view)?;
+    heads.retain(|(member, _)| actor.is_empty() || member.actor == actor);
     let mut read: BTreeMap<String, usize> = BTreeMap::new();
     let seen = heads.into_iter().map(|(member, head)| {
         let read = read.entry(member.actor.clone()).or_default();

@@ -520,6 +520,11 @@ impl Finality {
         self.endorsed_to_policy().min(self.applied).max(self.final_height)
     }
 
+    /// Like [`endorsed_height`](Self::endorsed_height), but below a change that has no proof. Endorsements above it may not count for the other peers.
+    pub fn provable_height(&self) -> u64 {
+        self.endorsed_height().min(self.ceiling).max(self.final_height)
+    }
+
     /// Voting actors that have not endorsed the next height, if this peer has executed it and it lacks endorsements.
     pub fn awaited(&self) -> BTreeSet<String> {
         let next = self.final_height.saturating_add(1);

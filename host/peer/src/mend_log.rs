@@ -102,7 +102,7 @@ pub async fn mend_log(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, c
         raft.rewind_after(take_blocks).await;
         let alarm = format!(
             "this peer has given up its Raft entries above the newest block, because {why}: some peer has lied, or has a \
-             wrong clock; see `e2l evidence`, and docs/operations/recovery.md if nothing becomes final"
+             wrong clock or address; see `e2l evidence`, and docs/operations/recovery.md if nothing becomes final"
         );
         node.alarms.keep(REWOUND, alarm);
     }

@@ -30,7 +30,7 @@ pub struct FullPile(Mutex<Option<(u64, Instant)>>);
 impl FullPile {
     /// Notes that a proposal has to wait. Says whether that has lasted only a moment since the last endorsed block.
     pub fn is_recent(&self, node: &Node) -> bool {
-        let endorsed = node.with_finality(Finality::endorsed_height);
+        let endorsed = node.with_finality(Finality::provable_height);
         let mut full = self.0.lock();
         let known = full.filter(|(height, _)| *height == endorsed);
         let (_, since) = full.insert(known.unwrap_or((endorsed, Instant::now())));
@@ -47,7 +47,7 @@ pub fn check_pile(node: &Node, leader: u64, proposal: &PackedProposal) -> Result
     let (config, newest) = (node.config(), node.newest());
     check_lookahead(proposal, newest.header.height)?;
     let most = config.limits.max_unfinal_blocks.saturating_add(SURPLUS);
-    let endorsed = node.with_finality(Finality::endorsed_height);
+    let endorsed = node.with_finality(Finality::provable_height);
     if newest.header.height.saturating_sub(endorsed) >= most && pile_of(node, leader, endorsed) >= most {
         return Err(format!("{most} blocks of its leader wait to be final already"));
     }

@@ -133,7 +133,6 @@ pub struct MaliciousPeer {
     /// Actors by Raft id.
     voters: BTreeMap<u64, String>,
     network: Digest,
-    members: Members,
     /// Where the honest peers listen, by actor.
     pub addresses: BTreeMap<String, String>,
     lies: Arc<Lies>,
@@ -213,7 +212,6 @@ impl MaliciousPeer {
             },
             voters,
             network: members.digest(),
-            members: members.clone(),
             addresses: addresses.clone(),
             lies,
             trusted,
@@ -486,7 +484,7 @@ impl MaliciousPeer {
     /// Tells an actor's peer of a vote in the name of another peer, whose key it has.
     pub async fn announce(&self, actor: &str, signer: &Identity, vote: &SignedVote) {
         let address = &self.addresses[actor];
-        let tls = self.members.tls(signer).unwrap();
+        let tls = client_config(signer, self.trusted.clone(), ExpectedPeer::Any).unwrap();
         let target = Target::new(address, tls).unwrap();
         let request = AnnounceRequest {
             applied_height: 1,

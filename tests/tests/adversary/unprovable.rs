@@ -565,3 +565,15 @@ async fn changes_that_only_a_removal_proves_are_sent_in_several_answers() {
     let events = stage.network.json(HONEST[0], &["events", "-n", "200"]);
     assert_eq!(events.as_array().unwrap().len(), 200);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn endorsements_with_an_unfinal_authority_make_no_room_for_more_blocks() {
+    let (mut stage, mut story, _) = restarted_too_early().await;
+    stage.order(&mut story, 100).await;
+    let endorsement = endorsement_of(&stage, HONEST[0], story.height);
+    tell(&stage, HONEST[1], &stage.liar.identity, &endorsement).await;
+    stage.order(&mut story, FULL_PILE - 100).await;
+    // Its endorsement shows that it has executed them. Readers do not trust its new certificate yet.
+    endorsement_of(&stage, HONEST[1], story.height);
+    stage.one_more_is_refused(&mut story, &HONEST[1..]);
+}

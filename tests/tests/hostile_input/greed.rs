@@ -207,3 +207,14 @@ async fn a_batch_whose_certificate_expires_in_the_pool_is_not_ordered() {
     }
     waits.abort();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reader_can_leave_out_other_actors_collectors() {
+    let mut stage = Stage::set().await;
+    stage.honest.submit(vec![event("web", "start")]).await.unwrap();
+    stage.goes_on(1).await;
+    let reader = stage.members.reader("user").unwrap();
+    for (actor, count) in [("provider", 1), ("user", 0)] {
+        assert_eq!(reader.collectors_of(actor).await.unwrap().collectors.len(), count);
+    }
+}

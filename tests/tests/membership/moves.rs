@@ -226,3 +226,37 @@ fn a_peer_that_the_ledger_needs_is_moved_only_to_where_it_answers() {
     network.run("user", &["peer", "move", &alias("user")]);
     collect(&network, 1);
 }
+
+#[test]
+fn a_move_to_another_peers_address_or_after_the_restart_is_refused() {
+    let mut network = Network::start(1);
+    let (members, new) = (Members::of(&network).unwrap(), free_addresses());
+    let is_refused = |network: &Network, address: &str, why: &str| {
+        let output = network.e2l("user", &["peer", "move", address]);
+        let said = e2l_tests::said(&output);
+        assert!(!output.status.success() && said.contains(why), "{said}");
+    };
+    is_refused(&network, &members.address("provider").unwrap(), "provider's");
+    for actor in ["developer", "user"] {
+        network.stop_peer(actor);
+    }
+    network.listen_at("user", &new[0]);
+    network.start_peer("user");
+    is_refused(&network, &new[0], "announced");
+}
+
+#[test]
+fn a_network_directory_finds_a_moved_peer_by_the_actors_profile() {
+    let (mut network, new) = (Network::start(1), free_addresses());
+    move_peer(&mut network, "user", &new[0]);
+    for actor in ["provider", "developer"] {
+        network.stop_peer(actor);
+    }
+    let path = network.root().join("actors/user/client/profile.toml");
+    let joined = format!(
+        r#"joined = {{ actor = "user", name = "peer", address = "{}" }}"#,
+        new[0]
+    );
+    std::fs::write(&path, std::fs::read_to_string(&path).unwrap() + &joined).unwrap();
+    assert_eq!(status(&network, "user")["actor"], "user");
+}

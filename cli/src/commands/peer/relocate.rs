@@ -15,14 +15,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub async fn run(session: &Session, address: &str, force: bool, life: &Lifetime) -> CliResult<()> {
     let actor = own_actor(session);
-    if !force && is_needed(session, &actor).await? && !answers_at(session, &actor, address).await? {
-        return Err(CliError::usage(
-            format!(
-                "your peer does not answer at {address}, and the other running peers are no majority: a wrong address would stop the \
-                 ledger, and its correction too"
-            ),
-            "check the address, and add --force if it is right",
-        ));
+    if !force {
+        check(&session.current_client().await?, &actor, address).await?;
     }
     let change = Change::MovePeer {
         actor,
@@ -31,35 +25,50 @@ pub async fn run(session: &Session, address: &str, force: bool, life: &Lifetime)
     propose(session, change, Vec::new(), life).await?;
     session.note(&format!(
         "next: if your peer does not listen at {address} yet, set `listen` in its peer.toml and restart it. Check \
-         it with `e2l peer status --all`. Then add the address to `contacts` in each collector.toml, so that your collectors depend on no other actor"
+         it with `e2l peer status --all`. Then add the address to `contacts` in each collector.toml and to `joined` in each \
+         profile.toml: see \"Actors and peers\" in docs/operations/governance.md"
     ));
     Ok(())
 }
 
-/// Whether this actor votes, and the other voters that answer are too few to order blocks.
-async fn is_needed(session: &Session, actor: &str) -> CliResult<bool> {
-    let client = session.current_client().await?;
+/// Refuses a move that is probably a slip, or that could stop the ledger.
+async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<()> {
     let (own, others): (Vec<_>, Vec<_>) = client.peers().partition(|peer| peer.actor == actor);
-    let asked = others.iter().map(|peer| answers(&client, &peer.actor));
-    let answering = join_all(asked)
-        .await
-        .into_iter()
-        .filter(|answers| *answers)
-        .count();
-    Ok(!own.is_empty() && 2 * answering <= others.len() + 1)
-}
-
-/// Whether this actor's peer answers at the address. TLS checks its name, so another peer or service does not count.
-async fn answers_at(session: &Session, actor: &str, address: &str) -> CliResult<bool> {
-    let client = session.current_client().await?;
-    let moved = client
-        .peers()
-        .filter(|peer| peer.actor == actor)
-        .map(|peer| PeerAddress {
-            address: address.to_owned(),
-            ..peer
-        });
-    Ok(answers(&client.with_peers(moved.collect())?, actor).await)
+    if let Some(other) = others.iter().find(|peer| peer.address == address) {
+        return Err(CliError::usage(
+            format!("{address} is the address of {}'s peer", other.actor),
+            "check the address, and add --force if it is right",
+        ));
+    }
+    let answering = join_all(others.iter().map(|peer| answers(client, &peer.actor))).await;
+    let is_needed = 2 * answering.iter().filter(|answers| **answers).count() <= others.len() + 1;
+    let Some(old) = own.first().filter(|_| is_needed) else {
+        return Ok(());
+    };
+    if !answers(client, actor).await {
+        return Err(CliError::usage(
+            format!(
+                "your peer does not answer at its announced address {}, and the other running peers cannot order the move alone",
+                old.address
+            ),
+            "run the peer at that address until the move is final. Add --force if the other peers can reach it",
+        ));
+    }
+    // TLS checks the peer's name, so another peer or service at the address does not count.
+    let moved = PeerAddress {
+        address: address.to_owned(),
+        ..old.clone()
+    };
+    if answers(&client.with_peers(vec![moved])?, actor).await {
+        return Ok(());
+    }
+    Err(CliError::usage(
+        format!(
+            "{address} cannot be tried, because your peer does not answer there yet. The other running peers are no majority, so a \
+                 wrong address would stop the ledger"
+        ),
+        "leave the peer running, check the address, and repeat with --force. Change `listen` only when the move is final",
+    ))
 }
 
 async fn answers(client: &LedgerClient, actor: &str) -> bool {

@@ -5,12 +5,12 @@ use crate::node::{Executed, Node};
 use e2l_client::wire::{CollectorStatus, CollectorsReply};
 use e2l_store::StoreError;
 
-/// All of them as of a final height.
+/// The collectors of an actor as of a final height. An empty `actor` means all actors.
 ///
 /// # Errors
 /// The store cannot be read, or what is read is damaged.
-pub fn reply(node: &Node, at: &Executed) -> Result<CollectorsReply, StoreError> {
-    let seen = collectors(node, at)?;
+pub fn reply(node: &Node, at: &Executed, actor: &str) -> Result<CollectorsReply, StoreError> {
+    let seen = collectors(node, at, actor)?;
     let collectors = seen.into_iter().map(|one| status(node, one)).collect();
     Ok(CollectorsReply {
         collectors,

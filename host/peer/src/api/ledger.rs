@@ -184,14 +184,14 @@ fn waiting_batch(node: &Node, sender: &Member) -> bytes::Bytes {
 
 fn no_proof(error: NoProof) -> Status {
     match error {
+        NoProof::NotFinal(_) => refusal_status(&refusal(
+            Reason::Unavailable,
+            format!("{error}: `e2l peer status --all` shows whom it waits for"),
+        )),
         NoProof::NotEndorsed(_)
-        | NoProof::NotFinal(_)
         | NoProof::NotProven { .. }
         | NoProof::Forgotten(_)
-        | NoProof::IndexUnchecked => refusal_status(&refusal(
-            Reason::Unavailable,
-            format!("{error}: try again, or ask another peer"),
-        )),
+        | NoProof::IndexUnchecked => refusal_status(&refusal(Reason::Unavailable, error.to_string())),
         NoProof::BeyondEnd { .. } => Status::invalid_argument(error.to_string()),
         NoProof::DamagedLog { .. }
         | NoProof::DamagedState(_)
@@ -421,7 +421,7 @@ impl Ledger for LedgerApi {
     ) -> Result<Response<CollectorsReply>, Status> {
         authorize(&self.node, &request, Action::Read)?;
         let (node, at) = (self.node.clone(), self.finalized()?.at);
-        let reply = blocking(move || collectors::reply(&node, &at)).await;
+        let reply = blocking(move || collectors::reply(&node, &at, &request.get_ref().actor)).await;
         let reply = reply.map_err(|error| internal(&error))?;
         reply.map(Response::new).map_err(|error| internal(&error))
     }

@@ -144,9 +144,9 @@ impl Node {
 
     /// Forgets lapsed acknowledgements, advances finality and saves the sealed height. Called on a timer.
     pub fn tick(&self) {
-        // The search for a missing proof is too costly to repeat for each vote. `advance` repeats it now.
+        // The search for a missing proof is too costly to repeat for each vote.
         if self.change_proofs.is_search_due(Instant::now()) {
-            self.finality.lock().stop_below(None);
+            self.stop_below_unprovable(&mut self.finality.lock());
         }
         let actors = self.finality.lock().forget_abandoned(Instant::now());
         for actor in actors {
@@ -226,12 +226,18 @@ impl Node {
         self.settle();
     }
 
-    /// The height that is final by the votes, after what is in the way of more is told and kept.
+    /// Searches for a change that must not become final yet, because it has no proof.
+    fn stop_below_unprovable(&self, finality: &mut Finality) {
+        let can_advance = finality.endorsed_height() > finality.final_height();
+        let unprovable = can_advance.then(|| first_unprovable(self, finality.final_height()));
+        finality.stop_below(unprovable.flatten());
+    }
+
+    /// Returns the height that is final by the votes. Disputes are reported and saved first.
     fn advance_finality(&self) -> u64 {
         let mut finality = self.finality.lock();
-        if finality.stopped_below().is_none() && finality.endorsed_height() > finality.final_height() {
-            let unprovable = first_unprovable(self, finality.final_height());
-            finality.stop_below(unprovable);
+        if finality.stopped_below().is_none() {
+            self.stop_below_unprovable(&mut finality);
         }
         let height = finality.advance(Instant::now());
         let disputes: Vec<Divergence> = finality.disputes().cloned().collect();
