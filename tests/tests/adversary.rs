@@ -4,6 +4,7 @@
 mod aftermath;
 mod backdated_blocks;
 mod backdated_changes;
+mod change_pages;
 mod claims;
 mod copies;
 mod equivocation;

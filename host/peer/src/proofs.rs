@@ -25,7 +25,7 @@ use std::time::{Duration, Instant};
 const FINALITY_WAIT: Duration = Duration::from_secs(8);
 /// Most changes of the configuration that are proven at once.
 const MAX_CHANGES: usize = 64;
-/// An answer takes no further change once its proofs have this many bytes. A leader chooses their size, and callers may have a slow line.
+/// An answer takes no further change once it has this many bytes. Another actor chooses the size of a change, and callers may have a slow line.
 const CHANGES_BYTES: usize = 64 << 10;
 /// An answer takes no further change after this time.
 const CHANGES_TIME: Duration = Duration::from_secs(1);
@@ -272,8 +272,15 @@ fn first_proofs<'a>(
     for epoch in changes.take(MAX_CHANGES) {
         let height = epoch.from - 1;
         let proof = final_change(node, height).inspect_err(|_| node.missed_proofs.want(height, height))?;
-        bytes += proof.encode().len();
-        proofs.push((epoch.clone(), proof));
+        let change = ConfigChange {
+            config: epoch.config.config().clone(),
+            revoked: epoch
+                .config
+                .revoked_since(node.anchor.config_at(height).revocations.count),
+            finality: proof,
+        };
+        bytes += change.encode().len();
+        proofs.push((epoch.clone(), change.finality));
         if bytes >= CHANGES_BYTES || began.elapsed() >= CHANGES_TIME {
             break;
         }

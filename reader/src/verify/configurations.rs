@@ -35,19 +35,73 @@ where
     loop {
         // The source may have sent the newest change alone. So the question is for all after the first that is missing.
         let known = anchor.known_from();
-        for bytes in ask(known).await? {
-            let change = ConfigChange::decode(&bytes).map_err(Unproven::from)?;
-            // Every change below `known` is known. Somebody who once was a quorum alone could sign another one there.
-            // Known changes are skipped too. Verifying one takes a millisecond, and a liar could send it thousands of times.
-            let height = change.finality.header.height;
-            if height >= known && !anchor.begins(height.saturating_add(1)) {
-                anchor
-                    .learn(&change.without_known_keys(anchor))
-                    .map_err(Unproven::from)?;
-            }
-        }
-        if anchor.known_from() == known {
-            return Ok(anchor.count() != before);
+        match learn_answer(anchor, known, ask(known).await?) {
+            Ok(()) if anchor.known_from() == known => return Ok(anchor.count() != before),
+            Ok(()) => {}
+            Err(refused) => learn_above_gap(anchor, &ask, known, refused).await?,
         }
     }
+}
+
+/// A change that does not hold.
+struct Refused {
+    error: Unproven,
+    /// First height of the configuration that it was judged by, or 0 if it cannot be decoded.
+    judged_from: u64,
+}
+
+/// Learns the changes in the answer to a question for those after the height `after`.
+fn learn_answer(anchor: &Anchor, after: u64, answer: Vec<Bytes>) -> Result<(), Refused> {
+    for bytes in answer {
+        let change = ConfigChange::decode(&bytes).map_err(|error| Refused {
+            error: error.into(),
+            judged_from: 0,
+        })?;
+        // Somebody who once was a quorum alone could sign another change below `after`.
+        // Known changes are skipped too. Verifying one takes a millisecond, and a liar could send it thousands of times.
+        let height = change.finality.header.height;
+        if height >= after && !anchor.begins(height.saturating_add(1)) {
+            anchor
+                .learn(&change.without_known_keys(anchor))
+                .map_err(|error| {
+                    let mut starts = anchor.epochs().into_iter().map(|epoch| epoch.from);
+                    Refused {
+                        error: error.into(),
+                        judged_from: starts.rfind(|from| *from <= height).unwrap_or(0),
+                    }
+                })?;
+        }
+    }
+    Ok(())
+}
+
+/// Asks again for a refused change, if `anchor` has judged it by a configuration that begins above the height `after`.
+///
+/// An honest source does not know that the caller has that configuration. It makes the proof for an earlier one, and so may leave out
+/// an endorsement that the caller demands.
+///
+/// # Errors
+/// The new question brings no change either.
+async fn learn_above_gap<F, E>(
+    anchor: &Anchor,
+    ask: impl Fn(u64) -> F,
+    mut after: u64,
+    mut refused: Refused,
+) -> Result<(), E>
+where
+    F: Future<Output = Result<Vec<Bytes>, E>>,
+    E: From<Unproven>,
+{
+    let before = anchor.count();
+    while refused.judged_from > after {
+        after = refused.judged_from;
+        let Ok(answer) = ask(after).await else { break };
+        if let Err(again) = learn_answer(anchor, after, answer) {
+            refused = again;
+        }
+        if anchor.count() != before {
+            return Ok(());
+        }
+    }
+    Err(refused.error.into())
 }

@@ -508,64 +508,6 @@ async fn a_peer_starts_after_a_restore_whose_proofs_do_not_prove_its_new_authori
         .unwrap();
 }
 
-/// All must endorse. The leader orders eight changes and 200 more blocks, and endorses none.
-async fn changes_below_a_pile() -> (Stage, Story) {
-    let mut stage = Stage::set("all").await;
-    stage.liar.sign_no_votes();
-    let mut story = stage.liar.beginning.clone();
-    for key in 0..8 {
-        let change = Change::Revoke([Digest([key; 32])].into());
-        for block in deciding_blocks(&stage, &mut story, ACTOR, vec![change], &HONEST) {
-            stage.liar.raft.propose(block).await.unwrap();
-        }
-    }
-    stage.order(&mut story, 200).await;
-    (stage, story)
-}
-
-/// The first answer is small, and a reader learns this many changes in the end.
-async fn changes_come_in_small_answers(stage: &Stage, story: &Story, changes: usize) {
-    stage
-        .until_one(0, "all are final", |status| status.final_height == story.height)
-        .await;
-    let first = stage.readers[0].config_changes(0).await.unwrap().changes;
-    let bytes: usize = first.iter().map(|change| change.len()).sum();
-    assert!(bytes < 200_000, "{bytes} bytes");
-    let anchor = stage.members.anchor().afresh();
-    e2l_reader::learn_changes(&stage.readers[0], &anchor)
-        .await
-        .unwrap();
-    assert_eq!(anchor.count(), 1 + changes);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn changes_with_long_proofs_are_sent_in_several_answers() {
-    let (stage, story) = changes_below_a_pile().await;
-    let endorsement = endorsement_of(&stage, HONEST[0], story.height);
-    tell(&stage, HONEST[0], &stage.liar.identity, &endorsement).await;
-    changes_come_in_small_answers(&stage, &story, 8).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn changes_that_only_a_removal_proves_are_sent_in_several_answers() {
-    let (stage, mut story) = changes_below_a_pile().await;
-    let (entry, removal) = (story.entry, Change::RemoveActor(ACTOR.to_owned()));
-    let blocks = deciding_blocks(&stage, &mut story, HONEST[0], vec![removal], &HONEST[1..]);
-    stage
-        .until("both have the pile", PATIENCE, |all| {
-            all.iter().all(|one| one.applied_height == story.height - 2)
-        })
-        .await;
-    for actor in HONEST {
-        let blocks = blocks.iter().cloned().map(Some).collect();
-        stage.liar.append_after(entry, actor, blocks, true).await;
-    }
-    changes_come_in_small_answers(&stage, &story, 9).await;
-    // This reads the blocks from the newest down, and verifies each.
-    let events = stage.network.json(HONEST[0], &["events", "-n", "200"]);
-    assert_eq!(events.as_array().unwrap().len(), 200);
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn endorsements_with_an_unfinal_authority_make_no_room_for_more_blocks() {
     let (mut stage, mut story, _) = restarted_too_early().await;
