@@ -284,3 +284,26 @@ fn a_change_that_rests_on_one_that_only_a_removal_proves_comes_with_that_removal
     }
     assert_eq!(stranger.config_at(4).limits.block_max_transactions, 401);
 }
+
+/// A proof that skips changes has only the endorsements that the earlier configuration counts. The skipped one may demand more.
+#[test]
+fn a_change_that_holds_only_before_a_lower_one_is_shown_first() {
+    let mut ledger = Ledger::new();
+    let known = changed(
+        &mut ledger,
+        &[&|next: &mut InForce| next.finality = Policy::All, &limit(400)],
+    );
+    let peers = ["developer", "provider"].map(|actor| ledger.members.peer(actor));
+    let anchor = Anchor::new(&ledger.members.genesis).unwrap();
+    for height in [2, 1] {
+        let finality = ledger.finality_by(height, height, &peers.each_ref());
+        anchor
+            .learn(&ConfigChange::new(&known[0], &known[height as usize], finality))
+            .unwrap();
+    }
+    let stranger = anchor.afresh();
+    for change in anchor.changes_for(&[2, 3].into()) {
+        stranger.learn(&change).unwrap();
+    }
+    assert_eq!(stranger.known_from(), 3);
+}

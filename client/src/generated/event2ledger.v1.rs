@@ -886,7 +886,7 @@ pub struct ConfigChangesRequest {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ConfigChangesReply {
-    /// Canonical bytes, in order; ask again after the last one's height for more.
+    /// Canonical bytes, to be verified in this order. A later change may come first: ask again from the first one that is missing.
     #[prost(bytes = "bytes", repeated, tag = "1")]
     pub changes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }

@@ -339,7 +339,8 @@ pub async fn state_value(
 /// Endorsements of one header, with the certificates that they were signed with, by actor.
 pub(crate) type Endorsements = BTreeMap<String, (SignedVote, Certificate)>;
 
-/// Proof that the first of `heights` is final, made of the endorsements that `endorsements` finds for one of them; `None` if they are too few. `anchor` must know every
+/// Proof that the first of `heights` is final, made of the endorsements that `endorsements` finds for one of these heights.
+/// `None` if no height has enough. `anchor` must know every
 /// configuration of the ledger.
 ///
 /// # Errors

@@ -19,6 +19,8 @@ pub struct Epoch {
     pub(super) root: Digest,
     /// Commitment to the configuration directly before it. `None` if the caller vouches that no change lies in between.
     previous_root: Option<Digest>,
+    /// How many epochs the anchor knew when it learned this one.
+    arrival: usize,
     /// Proof that it came into force. `None` for the genesis's, if this machine has executed the change itself, and after
     /// [`Anchor::forget_proofs`].
     pub proof: Option<Arc<ConfigChange>>,
@@ -31,6 +33,7 @@ impl Epoch {
             root: in_force.root(),
             config: Arc::new(in_force),
             previous_root: proof.as_ref().map(|change| change.finality.header.config_root),
+            arrival: 0,
             proof,
         }
     }
@@ -231,7 +234,10 @@ impl Anchor {
     /// Learns all that another anchor of the same genesis knows.
     pub fn learn_all(&self, other: &Self) {
         if self.network == other.network {
-            other.epochs().into_iter().for_each(|epoch| self.insert(epoch));
+            other
+                .by_arrival()
+                .into_iter()
+                .for_each(|epoch| self.insert(epoch));
         }
     }
 
@@ -327,7 +333,8 @@ impl Anchor {
     fn insert(&self, epoch: Epoch) {
         let mut epochs = self.epochs.write().unwrap_or_else(PoisonError::into_inner);
         if let Err(at) = epochs.binary_search_by_key(&epoch.from, |known| known.from) {
-            epochs.insert(at, epoch);
+            let arrival = epochs.len();
+            epochs.insert(at, Epoch { arrival, ..epoch });
         }
     }
 
@@ -355,7 +362,38 @@ impl Anchor {
                 changes.push(change);
             }
         }
-        changes
+        if learner.agrees_with(self, heights) {
+            return changes;
+        }
+        self.changes_as_learned(heights).unwrap_or(changes)
+    }
+
+    /// The changes in the order in which they were learned here, until these heights are known. `None` if a needed proof is missing.
+    ///
+    /// A proof that has skipped a change may not hold once that change is known, so another order can fail.
+    fn changes_as_learned(&self, heights: &BTreeSet<u64>) -> Option<Vec<ConfigChange>> {
+        let (learner, mut changes) = (self.afresh(), Vec::new());
+        for epoch in self.by_arrival() {
+            let proof = epoch.proof.as_ref();
+            changes.extend(proof.and_then(|proof| learner.reach(&epoch, &proof.finality)));
+            if learner.agrees_with(self, heights) {
+                return Some(changes);
+            }
+        }
+        None
+    }
+
+    fn by_arrival(&self) -> Vec<Epoch> {
+        let mut epochs = self.epochs();
+        epochs.sort_by_key(|epoch| epoch.arrival);
+        epochs
+    }
+
+    /// Whether both anchors know the same configurations at these heights.
+    fn agrees_with(&self, other: &Self, heights: &BTreeSet<u64>) -> bool {
+        heights
+            .iter()
+            .all(|height| self.epoch_at(*height).root == other.epoch_at(*height).root)
     }
 
     /// Whether an epoch is known that begins at this height.

@@ -22,7 +22,7 @@ pub async fn learn_changes<S: Source>(source: &S, anchor: &Anchor) -> Result<boo
     learn_changes_from(anchor, |after| source.config_changes(after)).await
 }
 
-/// The same from whoever answers nothing else: `ask` brings the proofs of all changes after a height.
+/// Like [`learn_changes`], but without a [`Source`]. `ask` brings the proofs of the next changes after a height.
 ///
 /// # Errors
 /// `ask` fails, or what it brings does not hold.
@@ -81,7 +81,7 @@ fn learn_answer(anchor: &Anchor, after: u64, answer: Vec<Bytes>) -> Result<(), R
 /// an endorsement that the caller demands.
 ///
 /// # Errors
-/// The new question brings no change either.
+/// `ask` fails, or the new question brings no change either.
 async fn learn_above_gap<F, E>(
     anchor: &Anchor,
     ask: impl Fn(u64) -> F,
@@ -95,8 +95,7 @@ where
     let before = anchor.count();
     while refused.judged_from > after {
         after = refused.judged_from;
-        let Ok(answer) = ask(after).await else { break };
-        if let Err(again) = learn_answer(anchor, after, answer) {
+        if let Err(again) = learn_answer(anchor, after, ask(after).await?) {
             refused = again;
         }
         if anchor.count() != before {
