@@ -335,7 +335,7 @@ impl LedgerClient {
         self.collectors_of("").await
     }
 
-    /// Like [`collectors`](Self::collectors), but only those of one actor. An older peer names all.
+    /// Like [`collectors`](Self::collectors), but only those of one actor. A peer of an older release ignores this filter.
     ///
     /// # Errors
     /// See [`ClientError`].

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::ClientConfig;
 
-/// One period of the wait for an answer of a peer that is not trusted.
+/// How long an untrusted peer has for its answer. [`Wait::ForProof`] extends this time while bytes arrive.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Learns the changes of the configuration from a peer whose certificate is not trusted, over TLS of

@@ -16,7 +16,7 @@ use tonic::Status;
 const LEAST_PROGRESS: u64 = 64 << 10;
 /// Most periods of [`Wait::WhileBytesArrive`]. With the usual timeout that is enough for 128 MiB at 10 Mbit/s.
 const MOST_PERIODS: u32 = 12;
-/// Most periods of [`Wait::ForProof`]. They are few, because a liar that answers slowly keeps its caller from the other peers.
+/// Most periods of [`Wait::ForProof`]. The limit is low, because the client asks no other peer while it waits.
 const PROOF_PERIODS: u32 = 3;
 /// Longest time that a call spends on finding out whether a peer has moved.
 const SEARCH: Duration = Duration::from_secs(3);
@@ -29,7 +29,8 @@ pub(crate) enum Wait {
     /// This period, and again while the connection delivers bytes. A third actor chooses the size of blocks and of pages of logs, and
     /// several of them share the line.
     WhileBytesArrive(Duration),
-    /// The same, for at most [`PROOF_PERIODS`]. A leader can make a proof of finality take a few hundred KB.
+    /// Waits for this period, and extends the wait while bytes arrive, up to [`PROOF_PERIODS`] periods.
+    /// This is for answers with a proof of finality, which a leader can inflate to a few hundred KB.
     ForProof(Duration),
 }
 

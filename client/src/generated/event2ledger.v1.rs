@@ -886,7 +886,8 @@ pub struct ConfigChangesRequest {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ConfigChangesReply {
-    /// Canonical bytes, to be verified in this order. A later change may come first: ask again from the first one that is missing.
+    /// The canonical bytes of each change. Verify them in the order of this list, which may differ from the order of their heights.
+    /// The list can skip changes. To get more, set `after` to the first height of the newest configuration that you know without a gap.
     #[prost(bytes = "bytes", repeated, tag = "1")]
     pub changes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }

@@ -14,7 +14,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(15);
 /// The results of earlier searches. They are lost at a restart.
 #[derive(Default)]
 pub struct ChangeProofs {
-    /// For the height of a change, the height whose endorsements prove it under the configuration before it.
+    /// Maps the height of a change to the height whose endorsements prove it. Proofs that need a new authority are left out.
     ends: Mutex<BTreeMap<u64, u64>>,
     next_search: Mutex<Option<Instant>>,
 }

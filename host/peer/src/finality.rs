@@ -520,7 +520,8 @@ impl Finality {
         self.endorsed_to_policy().min(self.applied).max(self.final_height)
     }
 
-    /// Like [`endorsed_height`](Self::endorsed_height), but below a change that has no proof. Endorsements above it may not count for the other peers.
+    /// The [`endorsed_height`](Self::endorsed_height), capped below the first change that has no proof.
+    /// Endorsements above that change may not count for the other peers.
     pub fn provable_height(&self) -> u64 {
         self.endorsed_height().min(self.ceiling).max(self.final_height)
     }

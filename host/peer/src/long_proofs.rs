@@ -39,7 +39,7 @@ impl LongProofs {
         self.0.lock().clear();
     }
 
-    /// The lowest height from this one on whose header is cached.
+    /// The lowest cached height at or above `height`.
     pub fn next_from(&self, height: u64) -> Option<u64> {
         let kept = self.0.lock();
         let above = kept

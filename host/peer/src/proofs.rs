@@ -239,7 +239,7 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
         // A removal's own endorsements may be from an authority that can only be learned after the removal.
         let missing = Vec::from_iter(proofs.iter().map(|(epoch, _)| epoch.clone()));
         let mut candidates = [changes_above(&missing, highest), proofs.clone()].concat();
-        // Mostly the highest later change is enough. The others come in later answers, with their own proofs.
+        // Usually the missing changes need only the highest of the later ones. The caller gets the rest in its next answers.
         let later = changes_above(later, highest);
         let (top, rest) = later.split_at(later.len().min(1));
         for more in [top, rest] {
@@ -340,8 +340,7 @@ pub async fn state_value(
 pub(crate) type Endorsements = BTreeMap<String, (SignedVote, Certificate)>;
 
 /// Proof that the first of `heights` is final, made of the endorsements that `endorsements` finds for one of these heights.
-/// `None` if no height has enough. `anchor` must know every
-/// configuration of the ledger.
+/// `None` if no height has enough. `anchor` must know every configuration of the ledger.
 ///
 /// # Errors
 /// The store cannot be read.

@@ -116,7 +116,8 @@ fn verified_proof(node: &Node, height: u64) -> Result<FinalHeaderProof, Unsound>
     Ok(proof)
 }
 
-/// A verified proof whose search ends at the first cached header. So a reader that goes down from block to block searches each height once.
+/// Builds and verifies a proof with the help of cached headers. The search for endorsements stops at the first cached height.
+/// So each height is searched only once when blocks are read from the newest down.
 fn remembered_proof(node: &Node, height: u64) -> Option<FinalHeaderProof> {
     let cached = node.long_proofs.next_from(height)?;
     let proof = match proofs::final_header_below(node, height, cached) {
