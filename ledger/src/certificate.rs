@@ -6,7 +6,7 @@ use crate::in_force::InForce;
 use crate::member::{InvalidName, Member};
 use crate::signature::Algorithm;
 use crate::x509::X509;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
@@ -287,6 +287,8 @@ thread_local! {
     static PARSED: RefCell<HashMap<Digest, Certificate>> = RefCell::default();
     /// Which certificates were found to be issued by which authorities: a few certificates sign everything.
     static ISSUED: RefCell<HashSet<Digest>> = RefCell::default();
+    /// The last certificate and authorities that did not match. A search through the configurations meets the same pair many times in a row.
+    static NOT_ISSUED: Cell<Option<Digest>> = Cell::default();
 }
 
 /// Whether one of the authorities issued a certificate, unless that was found before.
@@ -300,12 +302,16 @@ fn is_issued(certificate: &Certificate, authorities: &[Vec<u8>]) -> bool {
     if ISSUED.with_borrow(|issued| issued.contains(&name)) {
         return true;
     }
+    if NOT_ISSUED.get() == Some(name) {
+        return false;
+    }
     let Ok(x509) = X509::parse(certificate.der()) else {
         return false;
     };
     // A configuration whose authorities cannot be read is never in force.
     let mut authorities = authorities.iter().filter_map(|der| X509::parse(der).ok());
     if !authorities.any(|authority| x509.is_issued_by(&authority)) {
+        NOT_ISSUED.set(Some(name));
         return false;
     }
     ISSUED.with_borrow_mut(|issued| {

@@ -1,7 +1,7 @@
 //! Changes of the configuration: who has the genesis learns as few as prove themselves, and no revoked key comes back.
 
-use crate::support::{Identity, Ledger};
-use e2l_ledger::proof::{Anchor, ConfigChange, ProofError};
+use crate::support::{Identity, Ledger, authority, issued_by};
+use e2l_ledger::proof::{Anchor, ConfigChange, Evidence, ProofError, Signed};
 use e2l_ledger::*;
 use std::collections::BTreeSet;
 
@@ -306,4 +306,49 @@ fn a_change_that_holds_only_before_a_lower_one_is_shown_first() {
         stranger.learn(&change).unwrap();
     }
     assert_eq!(stranger.known_from(), 3);
+}
+
+/// A check of the certificate against each configuration would need many minutes here.
+#[test]
+fn moves_do_not_slow_down_the_check_of_evidence() {
+    const MOVES: u64 = 10_000;
+    let ledger = Ledger::new();
+    let (anchor, mut config) = (
+        Anchor::new(&ledger.members.genesis).unwrap(),
+        ledger.in_force().clone(),
+    );
+    for height in 1..=MOVES {
+        config.actors[2].peer.as_mut().unwrap().address = format!("moved:{height}");
+        anchor.know(height, config.clone());
+    }
+    config.actors[2].authorities = vec![authority("new")];
+    anchor.know(MOVES + 1, config.clone());
+    config.revoke(&[Digest::ZERO].into());
+    anchor.know(MOVES + 2, config);
+    assert!(
+        anchor
+            .trust_epochs()
+            .iter()
+            .map(|epoch| epoch.from)
+            .eq([0, MOVES + 1, MOVES + 2])
+    );
+
+    let liar = issued_by("new", Member::peer("user", "peer"), 2100);
+    let vote = |byte| {
+        let statement = Vote::Endorsement(Endorsement {
+            network: *anchor.network(),
+            height: 1,
+            header: Digest([byte; 32]),
+        });
+        Signed {
+            signature: liar.sign(&statement.digest()),
+            statement,
+            certificate: liar.certificate().der().to_vec(),
+        }
+    };
+    let evidence = Evidence::Votes(vote(1), vote(2));
+    for _ in 0..1000 {
+        evidence.verify(&anchor).unwrap();
+    }
+    assert_eq!(evidence.heights(&anchor), [MOVES + 1].into());
 }

@@ -4,5 +4,8 @@
 mod configurations;
 mod costs;
 mod gather;
+mod learning;
 mod lives;
 mod long_texts;
+#[path = "../../ledger/tests/support/mod.rs"]
+mod support;

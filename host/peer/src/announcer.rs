@@ -1,6 +1,5 @@
 //! Tells another peer this peer's votes and evidence, hears its votes, and compares the two chains: one task per link.
 
-use crate::evidence::MAX_PASSED_ON;
 use crate::link::{Announcements, Link};
 use crate::node::Node;
 use crate::outlook::outlook;
@@ -47,7 +46,7 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
             line = None;
         }
         let news = node.votes.since(told.votes);
-        let evidence = node.evidence.after(told.evidence, MAX_PASSED_ON);
+        let evidence = Vec::from_iter(node.evidence.after(told.evidence));
         let passed_on = evidence.len();
         let mut request = AnnounceRequest {
             votes: news.votes,

@@ -299,7 +299,7 @@ fn proven_block(node: &Node, reply: &GetBlockReply) -> Result<(Block, FinalHeade
 /// The store cannot be written.
 pub(crate) fn keep_endorsements(node: &Node, proof: &FinalHeaderProof) -> Result<(), StoreError> {
     let _keeping = node.keeping_votes.lock();
-    let endorsed = proof.descendants.last().unwrap_or(&proof.header);
+    let endorsed = proof.endorsed_header();
     let mut votes = Vec::with_capacity(proof.endorsements.len());
     for (vote, der) in proof.endorsements.iter().zip(&proof.certificates) {
         // The proof was verified, so its certificates can be read.

@@ -45,11 +45,15 @@ pub fn hear_vote(node: &Node, asked: u64, standing: &Bytes, certificate: &Bytes)
 
 /// Whether a certificate is that of such a peer in some configuration that is known here.
 pub fn is_of_peer(node: &Node, certificate: &Certificate, is_meant: impl Fn(&PeerConfig) -> bool) -> bool {
-    let mut epochs = node.anchor.epochs().into_iter();
-    epochs.any(|epoch| {
+    let mut epochs = node.anchor.epochs();
+    epochs.retain(|epoch| {
         let peer = epoch.config.peer_of(certificate.member());
-        peer.is_some_and(|(_, peer)| is_meant(peer)) && certificate.check_issued(&epoch.config).is_ok()
-    })
+        peer.is_some_and(|(_, peer)| is_meant(peer))
+    });
+    epochs.dedup_by(|epoch, before| epoch.trusts_like(before));
+    epochs
+        .iter()
+        .any(|epoch| certificate.check_issued(&epoch.config).is_ok())
 }
 
 /// Whether a voter's peer has signed that it has voted for this leader in this term.

@@ -16,7 +16,7 @@ use std::mem::discriminant;
 
 /// Different statements of one actor of one kind about one height that are kept: two are the evidence.
 const MAX_STATEMENTS: usize = 2;
-/// Pieces in one message.
+/// Most pieces that are taken from one message. Earlier releases sent this many.
 pub const MAX_PASSED_ON: usize = 16;
 
 /// Compares a vote with its signer's earlier ones, stored or in `heard`, and keeps a contradiction as evidence. Returns whether the
@@ -267,7 +267,9 @@ pub fn compare(node: &Node, height: u64, other: Told) -> Result<(), StoreError> 
 /// The store cannot be written.
 pub fn receive(node: &Node, pieces: &[Bytes]) -> Result<(), StoreError> {
     let pieces = pieces.iter().take(MAX_PASSED_ON);
-    let mut decoded = pieces.filter_map(|piece| Evidence::decode(piece).ok());
+    // Peers repeat all their evidence after each start.
+    let new = pieces.filter(|piece| !node.evidence.has(piece));
+    let mut decoded = new.filter_map(|piece| Evidence::decode(piece).ok());
     decoded.try_for_each(|evidence| convict(node, &evidence))
 }
 

@@ -7,8 +7,6 @@ use e2l_ledger::{Canonical, Domain, Member, Role};
 use e2l_store::{LedgerStore, StoreError};
 use parking_lot::Mutex;
 
-/// Bytes of evidence that fill a message. Votes travel with it, and a liar can pad each piece against itself to 17 KB.
-const MESSAGE_BYTES: usize = 8 << 10;
 /// Pieces kept about one member: one is enough to act on, and a liar must not fill the disk.
 const MAX_PER_MEMBER: usize = 16;
 /// Pieces kept about all members of one actor in one role. An actor can issue as many members as it likes. Roles count separately,
@@ -115,6 +113,11 @@ impl EvidenceBook {
         Ok(true)
     }
 
+    /// Whether a piece with exactly these bytes is kept. It was verified when it came.
+    pub fn has(&self, bytes: &[u8]) -> bool {
+        self.pieces.lock().iter().any(|piece| piece.bytes == bytes)
+    }
+
     /// Whether more evidence against this member would be kept.
     pub fn has_room(&self, guilty: &Member) -> bool {
         has_room(&self.pieces.lock(), guilty)
@@ -139,15 +142,10 @@ impl EvidenceBook {
         }
     }
 
-    /// The pieces for the next message: at most `limit` after the first `told`. They end with the one that fills [`MESSAGE_BYTES`].
-    pub fn after(&self, told: usize, limit: usize) -> Vec<Bytes> {
-        let (pieces, mut bytes) = (self.pieces.lock(), 0);
-        let more = pieces.iter().skip(told).take(limit).take_while(|piece| {
-            let has_room = bytes < MESSAGE_BYTES;
-            bytes += piece.bytes.len();
-            has_room
-        });
-        more.map(|piece| piece.bytes.clone()).collect()
+    /// The piece to pass on after the first `told`. A message has only one, because votes travel with it, and a liar can make each piece
+    /// against itself large and slow to verify.
+    pub fn after(&self, told: usize) -> Option<Bytes> {
+        self.pieces.lock().get(told).map(|piece| piece.bytes.clone())
     }
 
     /// Heights that pieces found since the start are about: there peers may have been told different things.
@@ -196,10 +194,10 @@ mod tests {
                 kept(&book, piece("liar", &format!("{member}"), number));
             }
         }
-        assert_eq!(book.after(0, usize::MAX).len(), MAX_PER_ACTOR);
+        assert_eq!(book.pieces.lock().len(), MAX_PER_ACTOR);
         assert!(kept(&book, piece("other", "one", 1)));
         assert!(!kept(&book, piece("other", "one", 1)), "it is kept already");
-        assert_eq!(book.after(MAX_PER_ACTOR, 10).len(), 1);
+        assert!(book.has(&book.after(MAX_PER_ACTOR).unwrap()) && !book.has(b"another"));
         assert!(book.heights().len() <= MAX_HEIGHTS);
         assert_eq!(book.against("other"), "it lies");
         let all = book.against("liar");
@@ -229,8 +227,8 @@ mod tests {
     #[test]
     fn padded_pieces_are_passed_on_one_at_a_time() {
         let book = EvidenceBook::default();
-        for number in 0..3 {
-            let bytes = vec![0; 17 << 10].into();
+        let pieces = [0, 1].map(|byte| Bytes::from(vec![byte; 17 << 10]));
+        for (bytes, number) in pieces.iter().cloned().zip(0..) {
             assert!(kept(
                 &book,
                 Piece {
@@ -239,7 +237,7 @@ mod tests {
                 }
             ));
         }
-        assert_eq!([0, 2, 3].map(|told| book.after(told, 16).len()), [1, 1, 0]);
+        assert!((0..).map_while(|told| book.after(told)).eq(pieces));
     }
 
     #[test]
@@ -247,6 +245,6 @@ mod tests {
         let book = EvidenceBook::default();
         let failed = book.admit(piece("liar", "one", 1), |_| Err(StoreError::missing_block(1)));
         assert!(failed.is_err());
-        assert!(book.after(0, 1).is_empty());
+        assert!(book.after(0).is_none());
     }
 }

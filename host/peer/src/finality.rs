@@ -51,6 +51,9 @@ pub struct Finality {
     /// Highest height that each peer has endorsed, by its actor and its name, this peer's own among them. Another peer in its place does not
     /// speak about the heights before.
     endorsed: BTreeMap<(String, String), u64>,
+    /// First heights of those later eras that all their voters have endorsed. One actor can add eras that are never sealed, and
+    /// [`sealed_height`](Self::sealed_height) must not walk through them for each vote.
+    sealed_eras: BTreeSet<u64>,
     final_height: u64,
     divergences: Vec<Divergence>,
     /// What nobody has been told of yet, and how much there was of a kind and actor.
@@ -74,6 +77,7 @@ impl Finality {
             own: BTreeMap::new(),
             applied: final_height,
             endorsed: BTreeMap::new(),
+            sealed_eras: BTreeSet::new(),
             final_height,
             divergences: Vec::new(),
             news: Vec::new(),
@@ -450,12 +454,19 @@ impl Finality {
 
     /// The peer that an actor has at a height has endorsed it.
     fn has_endorsed(&mut self, actor: &str, height: u64) {
-        if let Some(peer) = self.eras.at(height).peer_of(actor) {
-            let endorsed = self
-                .endorsed
-                .entry((actor.to_owned(), peer.to_owned()))
-                .or_default();
-            *endorsed = height.max(*endorsed);
+        let Some(peer) = self.eras.at(height).peer_of(actor) else {
+            return;
+        };
+        let endorsed = self
+            .endorsed
+            .entry((actor.to_owned(), peer.to_owned()))
+            .or_default();
+        let before = std::mem::replace(endorsed, height.max(*endorsed));
+        let reached = self.eras.above(before).take_while(|era| era.from <= height);
+        for era in reached.filter(|era| era.peer_of(actor) == Some(peer)) {
+            if self.endorsed_by_all(era.from) >= era.from {
+                self.sealed_eras.insert(era.from);
+            }
         }
     }
 
@@ -474,7 +485,7 @@ impl Finality {
             .current()
             .voters()
             .map(|(actor, _)| self.endorsed_of(actor, next));
-        let mut heights: Vec<u64> = endorsed.chain(self.eras.ends()).collect();
+        let mut heights: Vec<u64> = endorsed.chain(self.eras.ends_from(next)).collect();
         heights.retain(|height| *height >= next);
         heights.sort_unstable_by(|a, b| b.cmp(a));
         let is_final = |endorsed: &u64| {
@@ -540,19 +551,25 @@ impl Finality {
     /// The highest height that every actor has endorsed that votes about it. Some below may never be sealed: those that
     /// an actor missed which has left the network since.
     pub fn sealed_height(&self) -> u64 {
-        let sealed = self.eras.newest_first().find_map(|era| {
-            let voters = era.voters();
-            let reached = voters.map(|(actor, _)| self.endorsed_of(actor, era.from)).min()?;
-            let reached = reached.min(self.final_height).min(self.eras.end(era.from));
-            (reached >= era.from).then_some(reached)
-        });
-        sealed.unwrap_or(0)
+        let newest = self.sealed_eras.range(..=self.final_height).next_back();
+        let from = newest.copied().unwrap_or(0);
+        self.endorsed_by_all(from)
+            .min(self.final_height)
+            .min(self.eras.end(from))
+    }
+
+    /// The highest height that all peers have endorsed that vote about this one.
+    fn endorsed_by_all(&self, height: u64) -> u64 {
+        let voters = self.eras.at(height).voters();
+        voters
+            .map(|(actor, _)| self.endorsed_of(actor, height))
+            .min()
+            .unwrap_or(0)
     }
 
     /// Whether every actor that votes about a height has endorsed it.
     pub fn is_sealed(&self, height: u64) -> bool {
-        let mut voters = self.eras.at(height).voters();
-        height <= self.final_height && voters.all(|(actor, _)| self.endorsed_of(actor, height) >= height)
+        height <= self.final_height.min(self.endorsed_by_all(height))
     }
 
     /// Actors whose endorsement covers a height, sorted.

@@ -17,6 +17,10 @@ use tokio::sync::watch;
 
 /// Most bytes in one message; one envelope always goes.
 const MAX_BYTES: usize = 4 << 20;
+/// On a slow line, messages shrink to this many bytes.
+const SLOW_LINE_BYTES: usize = 128 << 10;
+/// A message that takes longer makes the next one smaller.
+const SLOW_MESSAGE: Duration = Duration::from_secs(2);
 /// Pause after a leader could not take something.
 const PAUSE: Duration = Duration::from_millis(20);
 /// How long a leader may lack what comes before a batch: it may still be executing it.
@@ -91,16 +95,18 @@ async fn replaced(node: &Node, leadership: &mut watch::Receiver<Leadership>, kno
 pub async fn forward(node: Arc<Node>, links: Arc<Links>, mut leadership: watch::Receiver<Leadership>) {
     let mut changes = node.pool.changes();
     let (mut gaps, mut leads) = (HashMap::new(), Leads::default());
+    let mut room = MAX_BYTES;
     loop {
         changes.mark_unchanged();
         let now = leadership.borrow_and_update().clone();
         let to = leader(&node, &now).and_then(|(term, leader)| {
             let link = links.get(leader)?;
             let lead = leads.number(term, leader, Instant::now());
-            let waiting = node.pool.to_forward(lead, MAX_BYTES);
+            let waiting = node.pool.to_forward(lead, room);
             (!waiting.is_empty()).then_some((link, lead, waiting))
         });
         if let Some((link, lead, waiting)) = to {
+            let began = Instant::now();
             // Large messages have much time. A leader that is lost takes none of it: the next one gets them at once.
             tokio::select! {
                 taken = forward_some(&node, &link, lead, waiting, &mut gaps) => if !taken {
@@ -108,6 +114,7 @@ pub async fn forward(node: Arc<Node>, links: Arc<Links>, mut leadership: watch::
                 },
                 () = replaced(&node, &mut leadership, leads.last) => {}
             }
+            room = next_room(room, began.elapsed());
             continue;
         }
         tokio::select! {
@@ -116,6 +123,14 @@ pub async fn forward(node: Arc<Node>, links: Arc<Links>, mut leadership: watch::
             () = tokio::time::sleep(LOOK) => {}
         }
     }
+}
+
+/// Most bytes of the next message, after one with this `room` took so long.
+///
+/// A new batch waits for the message that is under way. One actor can fill every message, so none should take long.
+fn next_room(room: usize, took: Duration) -> usize {
+    let fits = room as u128 * SLOW_MESSAGE.as_millis() / took.as_millis().max(1);
+    (fits.min(2 * room as u128) as usize).clamp(SLOW_LINE_BYTES, MAX_BYTES)
 }
 
 /// Returns whether the leader took all of it.
@@ -211,6 +226,14 @@ pub fn refuse(node: &Node, pooled: &Pooled, refused: &Refusal) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn messages_shrink_on_a_slow_line_and_grow_again() {
+        assert_eq!(next_room(MAX_BYTES, 4 * SLOW_MESSAGE), MAX_BYTES / 4);
+        assert_eq!(next_room(MAX_BYTES, 100 * SLOW_MESSAGE), SLOW_LINE_BYTES);
+        assert_eq!(next_room(SLOW_LINE_BYTES, Duration::ZERO), 2 * SLOW_LINE_BYTES);
+        assert_eq!(next_room(MAX_BYTES, Duration::ZERO), MAX_BYTES);
+    }
 
     #[test]
     fn a_leaders_text_is_cut_before_it_is_copied() {

@@ -38,6 +38,7 @@ mod clocks;
 mod collector_code;
 mod collectors;
 mod components;
+mod config_changes;
 mod cross_check;
 mod daemon;
 mod decision_pace;

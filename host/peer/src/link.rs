@@ -239,7 +239,11 @@ impl Link {
     /// # Errors
     /// No link, or the other side refuses.
     pub async fn forward(&self, request: ForwardRequest) -> Result<ForwardReply, Status> {
-        let bytes = request.envelopes.iter().map(|one| one.packed.len()).sum();
+        let bytes = request
+            .envelopes
+            .iter()
+            .map(|one| one.packed.len() + one.certificate.len())
+            .sum();
         within(patience(bytes), self.bulk().forward(request)).await
     }
 
@@ -420,6 +424,7 @@ impl Announcements {
                 .evidence
                 .iter()
                 .chain(&request.votes)
+                .chain([&request.certificate])
                 .map(Bytes::len)
                 .sum(),
         );

@@ -5,10 +5,11 @@
 //! were there have the votes of that time.
 
 use crate::catch_up::{keep_endorsements, learn_and_prove};
+use crate::config_changes::final_change;
 use crate::first_good::first_good;
 use crate::links::{Link, Links};
 use crate::node::Node;
-use crate::proofs::{NoProof, final_change, final_header};
+use crate::proofs::{NoProof, final_header};
 use crate::scattered_votes::collect_endorsements;
 use e2l_ledger::proof::{Epoch, FinalHeaderProof};
 use e2l_store::StoreError;
@@ -163,7 +164,7 @@ async fn prove_from(node: &Arc<Node>, links: &Links, height: u64) -> Result<u64,
 /// trusted certificate before it.
 fn proven_below(node: &Node, proof: &FinalHeaderProof) -> u64 {
     let height = proof.header.height;
-    let endorsed = height + proof.descendants.len() as u64;
+    let endorsed = proof.endorsed_header().height;
     let epochs = node.anchor.epochs();
     let mut changes = epochs
         .iter()

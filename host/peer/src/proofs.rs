@@ -8,29 +8,18 @@ use crate::soundness::{Unsound, sound_block};
 use e2l_client::blocking;
 use e2l_execution::ExecutionError;
 use e2l_ledger::proof::{
-    AncestryProof, Anchor, ConfigChange, Epoch, FinalHeaderProof, HeaderRange, LogPageProof, MapProof,
-    PageEntry, ProofError, Receipt, SenderHeadProof, StateValueProof, prove_range_with,
+    AncestryProof, Anchor, Endorsements, FinalHeaderProof, HeaderRange, LogPageProof, MapProof, PageEntry,
+    ProofError, Receipt, SenderHeadProof, StateValueProof, StoredChain, prove_final, prove_range_with,
 };
-use e2l_ledger::{
-    Block, Canonical, Certificate, Digest, Domain, Envelope, Header, Member, Quorum, SenderHead, SignedVote,
-    StateKey, Vote,
-};
+use e2l_ledger::{Block, Certificate, Digest, Domain, Envelope, Header, Member, SenderHead, StateKey, Vote};
 use e2l_store::{LedgerStore, StoreError, View};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// How long a proven read waits for its block to become final. Clients give up after 10 s, so this is shorter: they then get the reason.
 const FINALITY_WAIT: Duration = Duration::from_secs(8);
-/// Most changes of the configuration that are proven at once.
-const MAX_CHANGES: usize = 64;
-/// An answer takes no further change once it has this many bytes. Another actor chooses the size of a change, and callers may have a slow line.
-const CHANGES_BYTES: usize = 64 << 10;
-/// An answer takes no further change after this time.
-const CHANGES_TIME: Duration = Duration::from_secs(1);
-/// Most changes in one answer: those, and the later ones that they need.
-pub(crate) const MOST_CHANGES_SENT: usize = 2 * MAX_CHANGES;
 /// A page ends when its entries have this many bytes.
 const PAGE_BYTES: usize = 2 << 20;
 /// Most entries of a page.
@@ -149,165 +138,13 @@ pub fn final_header(node: &Node, height: u64) -> Result<FinalHeaderProof, NoProo
 /// Like [`final_header`], but uses only endorsements of heights below `end`.
 pub(crate) fn final_header_below(node: &Node, height: u64, end: u64) -> Result<FinalHeaderProof, NoProof> {
     let view = node.newest().view;
-    let found = final_header_with(
-        (&node.store, &view),
+    let found = prove_final(
+        &Stored(&node.store, &view),
         &node.anchor,
         height..end,
         |height, digest| endorsements(node, height, digest),
     );
     found?.ok_or(NoProof::NotEndorsed(height))
-}
-
-/// Proof that a block which changes the configuration is final: see [`final_change_with`].
-///
-/// # Errors
-/// See [`NoProof`].
-pub(crate) fn final_change(node: &Node, height: u64) -> Result<FinalHeaderProof, NoProof> {
-    let view = node.newest().view;
-    // The change's own height is always tried, because late votes may have completed its endorsements.
-    let search_from = |first: u64| {
-        final_change_with((&node.store, &view), &node.anchor, height, |at, digest| {
-            match at == height || at >= first {
-                true => endorsements(node, at, digest),
-                false => Ok(Endorsements::new()),
-            }
-        })
-    };
-    let known = node.change_proofs.end_of(height).map(search_from).transpose()?;
-    let proof = match known.flatten() {
-        Some(proof) => proof,
-        None => search_from(height)?.ok_or(NoProof::NotEndorsed(height))?,
-    };
-    if is_under_earlier_authorities(node, &proof) {
-        node.change_proofs
-            .found(height, height + proof.descendants.len() as u64);
-    }
-    Ok(proof)
-}
-
-/// Whether all certificates in the proof of a change are from authorities that were in force before that change.
-pub(crate) fn is_under_earlier_authorities(node: &Node, proof: &FinalHeaderProof) -> bool {
-    let before = node.anchor.config_at(proof.header.height);
-    let is_known = |der: &Vec<u8>| {
-        Certificate::parse(der).is_ok_and(|certificate| certificate.check_issued(&before).is_ok())
-    };
-    proof.certificates.iter().all(is_known)
-}
-
-/// Like [`final_header_with`], for a block that changes the configuration. It prefers endorsements that count for somebody who knows only the
-/// configuration before.
-///
-/// # Errors
-/// The store cannot be read.
-pub(crate) fn final_change_with(
-    ledger: (&LedgerStore, &View),
-    anchor: &Anchor,
-    height: u64,
-    endorsements: impl Fn(u64, &Digest) -> Result<Endorsements, StoreError>,
-) -> Result<Option<FinalHeaderProof>, StoreError> {
-    let before = anchor.config_at(height);
-    let preferred = final_header_with(ledger, anchor, height..u64::MAX, |height, digest| {
-        let mut found = endorsements(height, digest)?;
-        found.retain(|_, (_, certificate)| certificate.check_issued(&before).is_ok());
-        Ok(found)
-    })?;
-    match preferred {
-        Some(proof) => Ok(Some(proof)),
-        None => final_header_with(ledger, anchor, height..u64::MAX, endorsements),
-    }
-}
-
-/// Proofs of the first changes of the configuration that are in force from heights above `after`, as far as they are final.
-///
-/// # Errors
-/// See [`NoProof`].
-pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoProof> {
-    let final_height = node.with_finality(|finality| finality.final_height());
-    let (known, new): (Vec<Epoch>, Vec<Epoch>) = node
-        .anchor
-        .epochs()
-        .into_iter()
-        .partition(|epoch| epoch.from <= after);
-    let is_final = |epoch: &Epoch| epoch.from <= final_height.saturating_add(1);
-    let mut proofs = first_proofs(node, new.iter().take_while(|epoch| is_final(epoch)))?;
-    let (new, later) = new.split_at(proofs.len());
-    let asker = node.anchor.afresh_with(known);
-    let mut changes = asker.reach_all(proofs.clone());
-    proofs.retain(|(epoch, _)| !asker.begins(epoch.from));
-    let reach = |proof: &&FinalHeaderProof| proof.descendants.last().unwrap_or(&proof.header).height;
-    if let Some(highest) = proofs.iter().map(|(_, proof)| proof).max_by_key(reach) {
-        // A removal's own endorsements may be from an authority that can only be learned after the removal.
-        let missing = Vec::from_iter(proofs.iter().map(|(epoch, _)| epoch.clone()));
-        let mut candidates = [changes_above(&missing, highest), proofs.clone()].concat();
-        // Usually the missing changes need only the highest of the later ones. The caller gets the rest in its next answers.
-        let later = changes_above(later, highest);
-        let (top, rest) = later.split_at(later.len().min(1));
-        for more in [top, rest] {
-            if missing.iter().any(|epoch| !asker.begins(epoch.from)) {
-                candidates = [more, &candidates].concat();
-                changes.extend(asker.reach_all(candidates.clone()));
-            }
-        }
-        let mut heights = BTreeSet::new();
-        changes.retain(|change| heights.insert(change.finality.header.height));
-    }
-    // Endorsements of a header above do not prove a change to everybody. Others may have those of its own.
-    match new.iter().find(|epoch| !asker.begins(epoch.from)) {
-        Some(missing) => {
-            let height = missing.from - 1;
-            node.change_proofs.forget_across(height);
-            node.missed_proofs.want(height, height);
-            Err(NoProof::NotEndorsed(height))
-        }
-        None => Ok(changes),
-    }
-}
-
-/// Proves as many of these changes as fit into one answer, and at least the first. Callers ask again for the rest.
-fn first_proofs<'a>(
-    node: &Node,
-    changes: impl Iterator<Item = &'a Epoch>,
-) -> Result<Vec<(Epoch, FinalHeaderProof)>, NoProof> {
-    let (began, mut proofs, mut bytes) = (Instant::now(), Vec::new(), 0);
-    for epoch in changes.take(MAX_CHANGES) {
-        let height = epoch.from - 1;
-        let proof = final_change(node, height).inspect_err(|_| node.missed_proofs.want(height, height))?;
-        let change = ConfigChange {
-            config: epoch.config.config().clone(),
-            revoked: epoch
-                .config
-                .revoked_since(node.anchor.config_at(height).revocations.count),
-            finality: proof,
-        };
-        bytes += change.encode().len();
-        proofs.push((epoch.clone(), change.finality));
-        if bytes >= CHANGES_BYTES || began.elapsed() >= CHANGES_TIME {
-            break;
-        }
-    }
-    Ok(proofs)
-}
-
-/// Those of the `later` changes that are among a proof's descendants, the highest first, each with the rest of that proof.
-///
-/// Where all must endorse, the block that admits a voter may be final only by a later one that removes another. That block in turn waits for
-/// the new voter, which needs both changes to fetch its first blocks.
-fn changes_above(later: &[Epoch], proof: &FinalHeaderProof) -> Vec<(Epoch, FinalHeaderProof)> {
-    let rest = |epoch: &Epoch| {
-        let place = proof
-            .descendants
-            .iter()
-            .position(|header| header.height + 1 == epoch.from)?;
-        let (header, descendants) = proof.descendants.get(place..)?.split_first()?;
-        let rest = FinalHeaderProof {
-            header: header.clone(),
-            descendants: descendants.to_vec(),
-            endorsements: proof.endorsements.clone(),
-            certificates: proof.certificates.clone(),
-        };
-        Some((epoch.clone(), rest))
-    };
-    later.iter().rev().filter_map(rest).take(MAX_CHANGES).collect()
 }
 
 /// What the state holds under a key, proven as of the newest height, once that is final.
@@ -336,60 +173,25 @@ pub async fn state_value(
     made.await.map_err(|_| ChainError::Stopped)?
 }
 
-/// Endorsements of one header, with the certificates that they were signed with, by actor.
-pub(crate) type Endorsements = BTreeMap<String, (SignedVote, Certificate)>;
+/// The blocks of a view, with the votes that the store has now.
+pub(crate) struct Stored<'a>(pub &'a LedgerStore, pub &'a View);
 
-/// Proof that the first of `heights` is final, made of the endorsements that `endorsements` finds for one of these heights.
-/// `None` if no height has enough. `anchor` must know every configuration of the ledger.
-///
-/// # Errors
-/// The store cannot be read.
-pub(crate) fn final_header_with(
-    (store, view): (&LedgerStore, &View),
-    anchor: &Anchor,
-    heights: Range<u64>,
-    endorsements: impl Fn(u64, &Digest) -> Result<Endorsements, StoreError>,
-) -> Result<Option<FinalHeaderProof>, StoreError> {
-    let height = heights.start;
-    let config = anchor.config_at(height);
-    let quorum = Quorum::of(&config);
-    let header_at = |height| view.header(height)?.ok_or_else(|| missing(height));
-    let header = header_at(height)?;
-    let mut descendants: Vec<Header> = Vec::new();
-    // An endorsement makes all heights below it final, so the search can reach the newest block. `unfinal.rs` keeps it short.
-    for endorsed in heights.take_while(|endorsed| *endorsed <= view.height()) {
-        let next = anchor.config_at(endorsed.saturating_add(1));
-        let changed = (!Arc::ptr_eq(&next, &config)).then(|| Quorum::of(&next));
-        let after = changed.as_ref().unwrap_or(&quorum);
-        if endorsed > height {
-            descendants.push(header_at(endorsed)?);
-            // Signatures are costly, and most of these heights lack an actor's endorsement altogether.
-            let mut votes = store.votes(endorsed)?;
-            votes.retain(|(_, vote)| matches!(vote.vote, Vote::Endorsement(_)));
-            if !quorum.is_met(after, |actor| votes.iter().any(|(voter, _)| voter == actor)) {
-                continue;
-            }
-        }
-        let digest = descendants.last().unwrap_or(&header).digest();
-        let mut found = endorsements(endorsed, &digest)?;
-        let above = anchor.config_at(endorsed);
-        found.retain(|_, (_, certificate)| {
-            let member = certificate.member();
-            config.is_voting_peer(member) && above.is_voting_peer(member)
-        });
-        if quorum.is_met(after, |actor| found.contains_key(actor)) {
-            let found = found.into_values();
-            let found = found.map(|(vote, certificate)| (vote, certificate.der().to_vec()));
-            let (endorsements, certificates) = found.unzip();
-            return Ok(Some(FinalHeaderProof {
-                header,
-                descendants,
-                endorsements,
-                certificates,
-            }));
-        }
+impl StoredChain for Stored<'_> {
+    type Error = StoreError;
+
+    fn height(&self) -> u64 {
+        self.1.height()
     }
-    Ok(None)
+
+    fn header(&self, height: u64) -> Result<Header, StoreError> {
+        self.1.header(height)?.ok_or_else(|| missing(height))
+    }
+
+    fn endorsers(&self, height: u64) -> Result<BTreeSet<String>, StoreError> {
+        let votes = self.0.votes(height)?.into_iter();
+        let endorsements = votes.filter(|(_, vote)| matches!(vote.vote, Vote::Endorsement(_)));
+        Ok(endorsements.map(|(actor, _)| actor).collect())
+    }
 }
 
 pub(crate) fn damaged_log(key: &StateKey, why: &dyn std::fmt::Display) -> NoProof {

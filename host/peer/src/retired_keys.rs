@@ -29,7 +29,7 @@ pub fn is_retired(node: &Node, certificate: &Certificate) -> bool {
     let time_nano = header.map_or(i64::MIN, |header| header.time_nano);
     let later = node
         .anchor
-        .epochs()
+        .trust_epochs()
         .into_iter()
         .filter(|epoch| epoch.from > sealed);
     let mut configs = later.map(|epoch| epoch.config).chain([config]);

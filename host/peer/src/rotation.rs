@@ -42,7 +42,7 @@ fn is_revoked(node: &Node) -> bool {
     !trusts(&node.config())
         && node
             .anchor
-            .epochs()
+            .trust_epochs()
             .iter()
             .any(|epoch| epoch.from <= height && trusts(&epoch.config))
 }

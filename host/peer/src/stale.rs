@@ -10,7 +10,7 @@ use crate::votes_in::now_nano;
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
 use e2l_consensus::Leadership;
-use e2l_ledger::{Digest, Envelope, QuotaUse, StateKey, check_code, over_quota};
+use e2l_ledger::{Certificate, Digest, Envelope, InForce, QuotaUse, StateKey, check_code, over_quota};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,8 +19,8 @@ use tokio::sync::watch;
 /// How often the pool is searched.
 const TICK: Duration = Duration::from_secs(1);
 
-/// Runs until the process ends. Every peer forgets callers that have gone. Followers also drop expired envelopes, because no block
-/// tells them what the leader has dropped.
+/// Runs until the process ends. Every peer forgets callers that have gone. Followers also drop envelopes whose certificate has ended,
+/// because no block tells them what the leader has dropped.
 ///
 /// A leader checks envelopes when it cuts them. It must not drop what it has proposed: the sender could then bring other batches
 /// with the same numbers, and the leader would pay for their refusal.
@@ -34,9 +34,16 @@ pub async fn drop_expired(node: Arc<Node>, leadership: watch::Receiver<Leadershi
         let (node, leadership) = (node.clone(), leadership.clone());
         let swept = tokio::task::spawn_blocking(move || {
             let time_nano = now_nano().max(node.newest().header.time_nano);
-            let expired = node.pool.waiting(|pooled| has_expired(pooled, time_nano));
-            for pooled in expired.iter().take_while(|_| !leadership.borrow().is_leader()) {
-                send_back(&node, pooled, "its certificate has expired");
+            let config = node.config();
+            let ended = node
+                .pool
+                .waiting(|pooled| has_ended(&pooled.certificate, &config, time_nano));
+            for pooled in ended.iter().take_while(|_| !leadership.borrow().is_leader()) {
+                send_back(
+                    &node,
+                    pooled,
+                    "its certificate has expired, or is no longer trusted",
+                );
             }
         });
         // It is cut off only when the process ends.
@@ -115,8 +122,11 @@ impl Quotas {
     }
 }
 
-fn has_expired(pooled: &Pooled, time_nano: i64) -> bool {
-    time_nano.div_euclid(1_000_000_000) > pooled.certificate.not_after()
+/// Whether a certificate has expired, is revoked, or belongs to a removed actor. This runs under the pool's lock, so it checks no signature.
+fn has_ended(certificate: &Certificate, config: &InForce, time_nano: i64) -> bool {
+    time_nano.div_euclid(1_000_000_000) > certificate.not_after()
+        || config.revokes(certificate)
+        || config.actor(&certificate.member().actor).is_none()
 }
 
 /// The sender learns what to do when it sends the envelope again.

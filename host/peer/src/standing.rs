@@ -178,7 +178,7 @@ fn has_signed(node: &Node, digest: &Digest, signature: &Signature, certificate: 
 /// from another authority. What a revoked key has signed may be by others' hands, and says nothing.
 fn was_trusted(node: &Node, certificate: &Certificate) -> bool {
     let revoked = node.anchor.newest().revokes(certificate);
-    let mut epochs = node.anchor.epochs().into_iter();
+    let mut epochs = node.anchor.trust_epochs().into_iter();
     !revoked && epochs.any(|epoch| certificate.check_issued(&epoch.config).is_ok())
 }
 

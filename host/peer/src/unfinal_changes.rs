@@ -5,11 +5,12 @@
 //! proof of the change.
 
 use crate::catch_up::keep_endorsements;
+use crate::config_changes::{MOST_CHANGES_SENT, final_change, is_under_earlier_authorities};
 use crate::finality::Finality;
 use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::off_workers::off_workers;
-use crate::proofs::{NoProof, final_change, is_under_earlier_authorities};
+use crate::proofs::NoProof;
 use crate::scattered_votes::collect_endorsements;
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Canonical, Certificate};
@@ -139,7 +140,7 @@ async fn learn_from(node: &Node, link: &Link, final_height: u64) {
         .changes
         .iter()
         .map_while(|change| ConfigChange::decode(change).ok());
-    for change in changes.take(crate::proofs::MOST_CHANGES_SENT) {
+    for change in changes.take(MOST_CHANGES_SENT) {
         if let Err(error) = count(node, &change) {
             tracing::error!(%error, "endorsements cannot be kept");
         }

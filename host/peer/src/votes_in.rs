@@ -130,7 +130,7 @@ fn horizon(node: &Node, certificate: &Certificate) -> u64 {
         return ahead;
     }
     // It may still endorse the block that has ended its trust.
-    let newest_first = node.anchor.epochs().into_iter().rev();
+    let newest_first = node.anchor.trust_epochs().into_iter().rev();
     let distrusting = newest_first.take_while(|epoch| certificate.check_trusted(&epoch.config).is_err());
     distrusting
         .last()

@@ -43,8 +43,8 @@ pub enum CannotApply {
     /// The configuration would make no sense.
     #[error("the configuration would not be usable: {0}")]
     Config(#[from] ConfigError),
-    /// All is so already.
-    #[error("nothing would change: the configuration is so already")]
+    /// The configuration already has all that is proposed.
+    #[error("nothing would change: the configuration already has what is proposed")]
     NothingChanges,
 }
 

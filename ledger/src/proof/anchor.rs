@@ -2,7 +2,8 @@ use super::{ConfigChange, FinalHeader, FinalHeaderProof, ProofError};
 use crate::block::Header;
 use crate::config::NetworkConfig;
 use crate::genesis::{Genesis, GenesisError, GenesisFile};
-use crate::hash::Digest;
+use crate::governance::authorities_digest;
+use crate::hash::{Digest, Domain};
 use crate::in_force::InForce;
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::BTreeSet;
@@ -19,6 +20,8 @@ pub struct Epoch {
     pub(super) root: Digest,
     /// Commitment to the configuration directly before it. `None` if the caller vouches that no change lies in between.
     previous_root: Option<Digest>,
+    /// Digest of the actors' authorities and the revoked keys.
+    trust: Digest,
     /// How many epochs the anchor knew when it learned this one.
     arrival: usize,
     /// Proof that it came into force. `None` for the genesis's, if this machine has executed the change itself, and after
@@ -31,11 +34,17 @@ impl Epoch {
         Self {
             from,
             root: in_force.root(),
+            trust: trust_digest(&in_force),
             config: Arc::new(in_force),
             previous_root: proof.as_ref().map(|change| change.finality.header.config_root),
             arrival: 0,
             proof,
         }
+    }
+
+    /// Whether both have the same authorities and revoked keys, and so trust the same certificates.
+    pub fn trusts_like(&self, other: &Self) -> bool {
+        self.trust == other.trust
     }
 
     /// Whether the change is proven by endorsements of a header above it.
@@ -48,6 +57,17 @@ impl Epoch {
     fn follows(&self, below: &Self) -> bool {
         self.previous_root.is_none_or(|root| root == below.root)
     }
+}
+
+fn trust_digest(config: &NetworkConfig) -> Digest {
+    config
+        .actors
+        .iter()
+        .fold(config.revocations.digest, |digest, actor| {
+            let named =
+                Domain::ConfigPart.hash_pair(&digest, &Domain::ConfigPart.hash(actor.name.as_bytes()));
+            Domain::ConfigPart.hash_pair(&named, &authorities_digest(&actor.authorities))
+        })
 }
 
 /// A verified change without its proof. A program saves these for its own next start, and must take them from nobody else.
@@ -142,6 +162,19 @@ impl Anchor {
         self.read(<[Epoch]>::to_vec)
     }
 
+    /// The first epoch, and each one that has changed the authorities or the revoked keys, in order.
+    ///
+    /// Use these to check a certificate against the network's history. One actor alone can add thousands of other epochs.
+    pub fn trust_epochs(&self) -> Vec<Epoch> {
+        self.read(|epochs| {
+            epochs
+                .chunk_by(Epoch::trusts_like)
+                .filter_map(<[_]>::first)
+                .cloned()
+                .collect()
+        })
+    }
+
     /// How many configurations are known, that of the genesis among them. It grows with each that is learned, also between two
     /// that are known already, and never shrinks.
     pub fn count(&self) -> usize {
@@ -175,8 +208,12 @@ impl Anchor {
     }
 
     /// The newest epoch that begins at a height or below.
-    pub(super) fn epoch_at(&self, height: u64) -> Epoch {
-        let found = self.read(|epochs| epochs.iter().rev().find(|epoch| epoch.from <= height).cloned());
+    pub fn epoch_at(&self, height: u64) -> Epoch {
+        let found = self.read(|epochs| {
+            epochs[..epochs.partition_point(|epoch| epoch.from <= height)]
+                .last()
+                .cloned()
+        });
         found.unwrap_or_else(|| unreachable!("the genesis's begins at height 0"))
     }
 
@@ -402,16 +439,16 @@ impl Anchor {
     }
 
     /// Learns epochs that another anchor knows, by proofs that their blocks are final, as far as these hold here. Returns the proofs of
-    /// the changes, in an order in which each holds after those before it.
+    /// the new changes, in an order in which each holds after those before it.
     pub fn reach_all(&self, mut epochs: Vec<(Epoch, FinalHeaderProof)>) -> Vec<ConfigChange> {
         let mut changes = Vec::new();
         loop {
             let before = changes.len();
             epochs.retain(|(epoch, finality)| {
-                let proof = self.reach(epoch, finality);
-                let is_missing = proof.is_none();
-                changes.extend(proof);
-                is_missing
+                if !self.begins(epoch.from) {
+                    changes.extend(self.reach(epoch, finality));
+                }
+                !self.begins(epoch.from)
             });
             if changes.len() == before {
                 return changes;

@@ -166,7 +166,7 @@ fn check_issued_ever(certificate: &Certificate, anchor: &Anchor) -> Result<(), P
 
 /// First height of the first configuration that is known and whose authorities have issued the certificate.
 fn issued_from(certificate: &Certificate, anchor: &Anchor) -> Option<u64> {
-    let epochs = anchor.epochs();
+    let epochs = anchor.trust_epochs();
     let mut issued = epochs
         .iter()
         .filter(|epoch| certificate.check_issued(&epoch.config).is_ok());

@@ -81,7 +81,8 @@ impl FinalHeaderProof {
         first..=first.saturating_add((self.descendants.len() + changes) as u64)
     }
 
-    fn endorsed_header(&self) -> &Header {
+    /// The header that the endorsements are for.
+    pub fn endorsed_header(&self) -> &Header {
         self.descendants.last().unwrap_or(&self.header)
     }
 

@@ -145,6 +145,17 @@ impl Authority {
     }
 }
 
+/// The certificate of the authority with this name. An actor's first authority has the actor's name.
+pub fn authority(name: &str) -> Vec<u8> {
+    Authority::new(name, &Certificates::default()).der
+}
+
+/// A member whose certificate is from the authority with this name. Each `year` of expiry gives another key.
+pub fn issued_by(authority: &str, member: Member, year: i32) -> Identity {
+    let none = Certificates::default();
+    Authority::new(authority, &none).issue(member, year, &none)
+}
+
 /// Three actors with an authority each.
 pub struct Members {
     authorities: BTreeMap<String, Authority>,

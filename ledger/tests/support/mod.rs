@@ -11,4 +11,4 @@ mod ledger;
 mod members;
 
 pub use ledger::{Ledger, event_log};
-pub use members::{Certificates, Identity, Members, NETWORK, START};
+pub use members::{Certificates, Identity, Members, NETWORK, START, authority, issued_by};

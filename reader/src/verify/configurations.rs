@@ -63,12 +63,9 @@ fn learn_answer(anchor: &Anchor, after: u64, answer: Vec<Bytes>) -> Result<(), R
         if height >= after && !anchor.begins(height.saturating_add(1)) {
             anchor
                 .learn(&change.without_known_keys(anchor))
-                .map_err(|error| {
-                    let mut starts = anchor.epochs().into_iter().map(|epoch| epoch.from);
-                    Refused {
-                        error: error.into(),
-                        judged_from: starts.rfind(|from| *from <= height).unwrap_or(0),
-                    }
+                .map_err(|error| Refused {
+                    error: error.into(),
+                    judged_from: anchor.epoch_at(height).from,
                 })?;
         }
     }

@@ -1,7 +1,8 @@
 //! Lines between the peers that are slow and long, or lead nowhere.
 
-use e2l_client::{ClientOptions, LedgerClient, PeerAddress};
-use e2l_ledger::Role;
+use e2l_client::{ClientOptions, LedgerClient, Outcome, PeerAddress};
+use e2l_identity::{Authority, Identity, Validity};
+use e2l_ledger::{Member, Role};
 use e2l_tests::{
     Line, Members, Network, PATIENCE, Relay, TestCollector, component, event, free_addresses, free_ports,
     http_get, metric, wait_until,
@@ -29,6 +30,22 @@ fn large_contract(network: &Network) -> String {
     path.to_str().unwrap().to_owned()
 }
 
+/// A running network with such a line in front of each peer.
+async fn network_over(line: Line) -> (Network, Vec<Relay>) {
+    let behind = free_addresses();
+    let mut lines = Vec::new();
+    for address in &behind {
+        lines.push(Relay::to(address.clone(), line).await);
+    }
+    let named = [0, 1, 2].map(|number: usize| lines[number].address.clone());
+    let mut network = Network::laid_out(&named, 1, &[]);
+    for (actor, address) in Network::actors().into_iter().zip(&behind) {
+        network.listen_at(actor, address);
+    }
+    network.start_peers();
+    (network, lines)
+}
+
 fn term(network: &Network) -> u64 {
     let status = network.json("provider", &["peer", "status"]);
     let status = status.get(0).unwrap_or(&status);
@@ -38,17 +55,7 @@ fn term(network: &Network) -> u64 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "minutes: `make test-long` runs it"]
 async fn a_large_contract_is_deployed_over_slow_lines_and_ends_no_lead() {
-    let behind = free_addresses();
-    let mut lines = Vec::new();
-    for address in &behind {
-        lines.push(Relay::to(address.clone(), Line::LONG).await);
-    }
-    let named = [0, 1, 2].map(|number: usize| lines[number].address.clone());
-    let mut network = Network::laid_out(&named, 1, &[]);
-    for (actor, address) in Network::actors().into_iter().zip(&behind) {
-        network.listen_at(actor, address);
-    }
-    network.start_peers();
+    let (network, _lines) = network_over(Line::LONG).await;
     let before = term(&network);
     let contract = large_contract(&network);
     network.decide(&["chaincode", "propose", &contract, "--name", "second"]);
@@ -60,6 +67,56 @@ async fn a_large_contract_is_deployed_over_slow_lines_and_ends_no_lead() {
         });
     }
     assert_eq!(term(&network), before, "its leader was taken for lost");
+}
+
+/// A collector of this actor whose certificate has nearly 8 KB. It speaks to that actor's peer.
+fn padded_collector(members: &Members, actor: &str) -> TestCollector {
+    let authority = Authority::load(actor, &members.home(actor, "ca")).unwrap();
+    let member = Member {
+        actor: actor.to_owned(),
+        role: Role::Collector,
+        name: "padded".to_owned(),
+    };
+    let (validity, padding) = (
+        Validity::days(time::OffsetDateTime::now_utc(), 1),
+        vec!["a".repeat(60); 115],
+    );
+    let issued = authority
+        .issue(&members.config().network, &member, validity, &padding)
+        .unwrap();
+    let home = tempfile::tempdir().unwrap();
+    issued.write(home.path(), "it").unwrap();
+    let identity = Identity::load(&home.path().join("it.pem"), &home.path().join("it.key")).unwrap();
+    let client = members.only(&identity, actor).unwrap();
+    TestCollector::new(identity.into(), client, members.digest())
+}
+
+/// A follower sends the certificate with each batch, so these small batches fill its line to the leader for ten seconds.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn small_batches_with_a_large_certificate_are_forwarded_over_a_slow_line() {
+    const BATCHES: usize = 200;
+    let (network, _lines) = network_over(Line {
+        rate: 150_000,
+        ..Line::LONG
+    })
+    .await;
+    let leader = network.wait_for_leader();
+    let follower = Network::actors()
+        .into_iter()
+        .find(|actor| *actor != leader)
+        .unwrap();
+    let mut collector = padded_collector(&Members::of(&network).unwrap(), follower);
+    let mut stream = collector.client.submit_stream(BATCHES).await.unwrap();
+    for tag in 0..BATCHES {
+        let batch = TestCollector::encode(collector.batch(vec![event("web", "start")]));
+        stream.send(tag as u64, batch).await.unwrap();
+    }
+    for _ in 0..BATCHES {
+        let answer = tokio::time::timeout(PATIENCE, stream.recv())
+            .await
+            .expect("an answer");
+        assert!(matches!(answer, Ok(Some((_, Outcome::Final(_))))), "{answer:?}");
+    }
 }
 
 /// One of the provider's collectors that knows a single peer, wherever that is.

@@ -7,7 +7,7 @@ use e2l_tests::{Members, Network, PATIENCE, event, eventually, free_addresses, r
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
-/// Moves an actor's peer to another address, as the guide says. `--force` is needed while another peer is down.
+/// Moves an actor's peer to another address, in the order that also works while another peer is down.
 fn move_peer(network: &mut Network, actor: &str, address: &str) {
     proposed(network, actor, &["peer", "move", "--force", address]);
     network.stop_peer(actor);
@@ -259,4 +259,23 @@ fn a_network_directory_finds_a_moved_peer_by_the_actors_profile() {
     );
     std::fs::write(&path, std::fs::read_to_string(&path).unwrap() + &joined).unwrap();
     assert_eq!(status(&network, "user")["actor"], "user");
+}
+
+/// Another peer may answer during the check, and leave after the move.
+#[test]
+fn a_move_is_tried_although_all_peers_answer() {
+    for finality in ["majority", "all"] {
+        let mut network = Network::laid_out(&free_addresses(), 1, &["--finality", finality]);
+        network.start_peers();
+        let [new, ..] = free_addresses();
+        let refused = network.e2l("user", &["peer", "move", &new]);
+        let said = e2l_tests::said(&refused);
+        assert!(!refused.status.success() && said.contains("`listen`"), "{said}");
+
+        network.stop_peer("user");
+        network.listen_at("user", &new);
+        network.start_peer("user");
+        network.run("user", &["peer", "move", &new]);
+        collect(&network, 1);
+    }
 }

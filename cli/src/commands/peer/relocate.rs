@@ -40,20 +40,23 @@ async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<(
             "check the address, and add --force if it is right",
         ));
     }
-    let answering = join_all(others.iter().map(|peer| answers(client, &peer.actor))).await;
-    let is_needed = 2 * answering.iter().filter(|answers| **answers).count() <= others.len() + 1;
-    let Some(old) = own.first().filter(|_| is_needed) else {
+    // The ledger does not depend on a peer without a vote.
+    let Some(old) = own.first() else {
         return Ok(());
     };
-    if !answers(client, actor).await {
+    let answering = join_all(others.iter().map(|peer| answers(client, &peer.actor))).await;
+    let is_needed = 2 * answering.iter().filter(|answers| **answers).count() <= others.len() + 1;
+    if is_needed && !answers(client, actor).await {
         return Err(CliError::usage(
             format!(
                 "your peer does not answer at its announced address {}, and the other running peers cannot order the move alone",
                 old.address
             ),
-            "run the peer at that address until the move is final. Add --force if the other peers can reach it",
+            "run the peer at that address until the move is final. If you cannot, have the other operators set `moved` in their \
+             peer.toml (docs/operations/governance.md), and repeat with --force",
         ));
     }
+    // The new address is always tried, because another peer may answer now and leave after the move.
     // TLS checks the peer's name, so another peer or service at the address does not count.
     let moved = PeerAddress {
         address: address.to_owned(),
@@ -62,12 +65,19 @@ async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<(
     if answers(&client.with_peers(vec![moved])?, actor).await {
         return Ok(());
     }
+    let next = match is_needed {
+        true => {
+            "the other running peers are no majority, so leave yours running. Check the address, and repeat with --force. Change \
+                 `listen` only when the move is final"
+        }
+        false => {
+            "set `listen` in its peer.toml, restart it, and repeat this command. Add --force if only the other peers can reach \
+                  that address"
+        }
+    };
     Err(CliError::usage(
-        format!(
-            "{address} cannot be tried, because your peer does not answer there yet. The other running peers are no majority, so a \
-                 wrong address would stop the ledger"
-        ),
-        "leave the peer running, check the address, and repeat with --force. Change `listen` only when the move is final",
+        format!("your peer does not answer at {address}, and a wrong address can stop the ledger"),
+        next,
     ))
 }
 

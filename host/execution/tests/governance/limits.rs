@@ -100,7 +100,7 @@ fn a_limit_that_would_keep_events_off_the_ledger_does_not_come_into_force() {
             let id = proposal.id();
             match stage.propose(&proposal, Vec::new()).0 {
                 ValidationCode::Valid => {}
-                // What holds batches, and what is so already.
+                // These limits hold batches, or have that value already.
                 ValidationCode::BadConfiguration => continue,
                 other => panic!("{name}: {other}"),
             }

@@ -56,8 +56,8 @@ pub fn evidence(node: &Node) -> Result<EvidenceReply, StoreError> {
     let Kept { readable, damaged } = node.store.kept_evidence()?;
     report(node, damaged, "its checksum does not hold");
     let holds = |(name, bytes): &(String, Vec<u8>)| {
-        let evidence = Evidence::decode(bytes).ok();
-        let holds = evidence.is_some_and(|evidence| evidence.verify(&node.anchor).is_ok());
+        let holds = node.evidence.has(bytes)
+            || Evidence::decode(bytes).is_ok_and(|evidence| evidence.verify(&node.anchor).is_ok());
         if !holds {
             report(
                 node,

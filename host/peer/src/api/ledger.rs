@@ -7,6 +7,7 @@ use super::{collectors, events, kept, status};
 use crate::chain_query::QueryThreads;
 use crate::chain_thread::ChainThread;
 use crate::collector_code::collector_code;
+use crate::config_changes::config_changes;
 use crate::evidence::signed_batch;
 use crate::node::{Executed, Finalized, Node};
 use crate::proofs::{self, NoProof};
@@ -435,7 +436,7 @@ impl Ledger for LedgerApi {
             authorize(&self.node, &request, Action::Ask)?;
         }
         let (node, after) = (self.node.clone(), request.into_inner().after);
-        let found = blocking(move || proofs::config_changes(&node, after)).await;
+        let found = blocking(move || config_changes(&node, after)).await;
         let found = found.map_err(|error| internal(&error))?;
         let found = found.map_err(|error| unsound(&self.node, error.into()))?;
         let changes = found.iter().map(|change| change.encode().into());

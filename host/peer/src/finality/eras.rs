@@ -81,20 +81,21 @@ impl Eras {
         self.at(height).quorum.is_met(&after.quorum, has_endorsed)
     }
 
-    /// Last heights of all eras but the newest.
-    pub(super) fn ends(&self) -> impl Iterator<Item = u64> {
-        self.0.iter().skip(1).map(|era| era.from.saturating_sub(1))
+    /// The eras that begin above a height, in order.
+    pub(super) fn above(&self, height: u64) -> impl Iterator<Item = &Era> {
+        self.0
+            .iter()
+            .skip(self.0.partition_point(|era| era.from <= height))
+    }
+
+    /// Last heights of the eras that have ended at this height or above.
+    pub(super) fn ends_from(&self, height: u64) -> impl Iterator<Item = u64> {
+        self.above(height).map(|era| era.from.saturating_sub(1))
     }
 
     /// Last height of the era that a height is in.
     pub(super) fn end(&self, height: u64) -> u64 {
-        let next = self.0.iter().find(|era| era.from > height);
-        next.map_or(u64::MAX, |next| next.from.saturating_sub(1))
-    }
-
-    /// The newest first.
-    pub(super) fn newest_first(&self) -> impl Iterator<Item = &Era> {
-        self.0.iter().rev()
+        self.ends_from(height).next().unwrap_or(u64::MAX)
     }
 
     fn newest(&self) -> &Era {

@@ -437,3 +437,29 @@ fn false_endorsements_of_all_future_heights_push_out_no_true_one() {
     finality.voted("two", &endorsed(1, header(1)), None);
     assert_eq!(finality.witnesses["two"].endorsed, 1);
 }
+
+/// A search through all eras for each vote would need hours here.
+#[test]
+fn eras_that_are_never_sealed_do_not_slow_down_votes() {
+    const ERAS: u64 = 5000;
+    let (mut finality, now) = (three(Policy::Majority), Instant::now());
+    finality.linked("two", false);
+    for height in 1..=20 * ERAS {
+        if height <= ERAS {
+            let replaced = format!("two/peer-{height}");
+            finality.begin(era(height + 1, Policy::Majority, &["me", "one", &replaced]));
+        }
+        finality.executed(height, proposal(1), header(1));
+        finality.endorsed(height);
+        finality.voted("one", &endorsed(height, header(1)), None);
+        assert_eq!((finality.advance(now), finality.sealed_height()), (height, 0));
+    }
+    let own = Some(Own {
+        proposal: proposal(1),
+        header: header(1),
+    });
+    for height in [7, 2 * ERAS] {
+        finality.voted("two", &endorsed(height, header(1)), own);
+        assert_eq!(finality.sealed_height(), height);
+    }
+}

@@ -2,9 +2,11 @@
 
 use super::read_genesis;
 use crate::node::know_configs;
-use crate::proofs::{Endorsements, counts_at, final_change_with, final_header_with};
+use crate::proofs::{Stored, counts_at};
 use e2l_client::pipe::{Frame, write_frame};
-use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof};
+use e2l_ledger::proof::{
+    Anchor, ConfigChange, Endorsements, FinalHeaderProof, all_changes, prove_change, prove_final,
+};
 use e2l_ledger::{Canonical, Certificate, Digest, Domain, StateMap, Vote};
 use e2l_store::{LedgerStore, StoreError, StoreOptions, View, copy_for_reading};
 use std::io::{self, Write};
@@ -145,15 +147,15 @@ impl Reader {
         let epochs = self.anchor.epochs().into_iter().filter(|epoch| epoch.from > 0);
         // What cannot be read is told with its block.
         let proven = epochs.filter_map(|epoch| {
-            let finality = final_change_with(
-                (&self.store, view),
+            let finality = prove_change(
+                &Stored(&self.store, view),
                 &self.anchor,
                 epoch.from - 1,
                 |height, digest| self.endorsements(view, height, digest),
             );
             Some((epoch, finality.ok()??))
         });
-        self.anchor.afresh().reach_all(proven.collect())
+        all_changes(&self.anchor, proven.collect())
     }
 
     fn check_state(&self, view: &View) -> Result<(), Stop> {
@@ -185,8 +187,8 @@ impl Reader {
             proof.header = proof.descendants.remove(0);
             return Ok(Some(proof));
         }
-        let found = final_header_with(
-            (&self.store, view),
+        let found = prove_final(
+            &Stored(&self.store, view),
             &self.anchor,
             height..u64::MAX,
             |height, digest| self.endorsements(view, height, digest),
