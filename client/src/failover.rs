@@ -7,7 +7,7 @@ use crate::link::{LedgerStub, Link};
 use crate::options::ClientOptions;
 use crate::roster::Roster;
 use crate::target::Target;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
@@ -27,7 +27,7 @@ pub(crate) enum Wait {
     /// This time.
     Fixed(Duration),
     /// This period, and again while the connection delivers bytes. A third actor chooses the size of blocks and of pages of logs, and
-    /// several of them share the line.
+    /// several of them share the line. So a period that N such calls share counts as 1/N of a period for each.
     WhileBytesArrive(Duration),
     /// Waits for this period, and extends the wait while bytes arrive, up to [`PROOF_PERIODS`] periods.
     /// This is for answers with a proof of finality, which a leader can inflate to a few hundred KB.
@@ -42,12 +42,14 @@ impl Wait {
             Self::WhileBytesArrive(period) => (period, MOST_PERIODS),
             Self::ForProof(period) => (period, PROOF_PERIODS),
         };
-        let mut periods = 0;
+        let share = matches!(self, Self::WhileBytesArrive(_)).then(|| peer.share_line());
+        let (mut periods, mut counted) = (0, 0.0);
         loop {
             let before = peer.received();
             sleep(period).await;
             periods += 1;
-            if periods == most || peer.received() < before + LEAST_PROGRESS {
+            counted += 1.0 / share.as_ref().map_or(1, Weak::weak_count) as f64;
+            if counted >= f64::from(most) || peer.received() < before + LEAST_PROGRESS {
                 return period.saturating_mul(periods);
             }
         }

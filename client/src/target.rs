@@ -13,8 +13,8 @@ use futures::FutureExt;
 use http::Uri;
 use http::uri::Authority;
 use std::io;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
@@ -42,6 +42,8 @@ pub struct Target {
     trust: Option<Arc<dyn Trust>>,
     trouble: Trouble,
     received: Arc<AtomicU64>,
+    /// See [`Target::share_line`].
+    sharers: Arc<()>,
     /// After how much silence a connection is given up.
     silence: Duration,
     /// Where its connections run; `None` for the runtime of the caller.
@@ -76,6 +78,7 @@ impl Target {
             trust: None,
             trouble: Trouble::default(),
             received: Arc::default(),
+            sharers: Arc::default(),
             silence: PING_PAUSE + FROZEN,
             runtime: None,
         })
@@ -119,6 +122,11 @@ impl Target {
     /// on its way.
     pub fn received(&self) -> u64 {
         self.received.load(Ordering::Relaxed)
+    }
+
+    /// Counts a call among those that wait for a large answer, until the result is dropped. Its `weak_count` is their number.
+    pub(crate) fn share_line(&self) -> Weak<()> {
+        Arc::downgrade(&self.sharers)
     }
 
     /// `host:port`.

@@ -352,3 +352,28 @@ fn moves_do_not_slow_down_the_check_of_evidence() {
     }
     assert_eq!(evidence.heights(&anchor), [MOVES + 1].into());
 }
+
+/// Trying every later change before each step would need minutes here.
+#[test]
+fn many_changes_that_cannot_be_skipped_are_passed_on() {
+    const CHANGES: u64 = 1000;
+    let mut ledger = Ledger::new();
+    let (anchor, developer) = (
+        Anchor::new(&ledger.members.genesis).unwrap(),
+        ledger.members.peer("developer"),
+    );
+    for height in 1..=CHANGES {
+        let (known, mut next) = (ledger.in_force().clone(), ledger.in_force().clone());
+        let old = std::mem::replace(
+            &mut next.actors[2].peer.as_mut().unwrap().name,
+            format!("peer-{height}"),
+        );
+        ledger.add_change(&next);
+        let finality = ledger.finality(
+            height,
+            &[&developer, &ledger.members.one("user", Role::Peer, &old)],
+        );
+        anchor.learn(&ConfigChange::new(&known, &next, finality)).unwrap();
+    }
+    assert_eq!(anchor.changes_for(&[CHANGES + 1].into()).len() as u64, CHANGES);
+}

@@ -8,7 +8,7 @@ use crate::output::{Cell, Column, Listing, Style, Table};
 use crate::progress::Progress;
 use crate::session::Session;
 use e2l_client::{ClientError, LedgerClient, VerifyError};
-use e2l_ledger::proof::{Anchor, Auditor, FinalHeaderProof};
+use e2l_ledger::proof::{Anchor, Auditor, FinalHeaderProof, ProofError};
 use e2l_ledger::{Block, Canonical, Digest};
 use e2l_reader::{Checkpoint, learn_changes};
 use futures::StreamExt;
@@ -269,10 +269,30 @@ async fn walk(
     let mut progress = Progress::new(&audited.actor, "block", tip);
     while let Some(reply) = blocks.next().await {
         let reply = reply.map_err(unreachable)?;
-        passing.take(auditor, audited, &reply.block, &reply.finality)?;
+        let taken = passing.take(auditor, audited, &reply.block, &reply.finality);
+        taken.map_err(|finding| waits_for_change(anchor, &reply.finality).unwrap_or(finding))?;
         progress.show(auditor.height());
     }
     Ok(())
+}
+
+/// An honest proof can run past a change that is not final yet. It is then neither true nor false.
+fn waits_for_change(anchor: &Anchor, proof: &[u8]) -> Option<Finding> {
+    let proof = FinalHeaderProof::decode(proof).ok()?;
+    anchor.config_of(&proof.header).ok()?;
+    let is_unknown = matches!(
+        proof.verify(anchor),
+        Err(ProofError::Configuration {
+            changed_later: true,
+            ..
+        })
+    );
+    (is_unknown && !proof.descendants.is_empty()).then(|| {
+        Finding::Unreachable(format!(
+            "the proof of block {} needs a later change of the configuration, which is not proven yet",
+            proof.header.height
+        ))
+    })
 }
 
 /// Audits the ledger of a directory.
@@ -379,6 +399,9 @@ fn verdict(session: &Session, all: &[Audited], replayed: bool) -> CliResult<()> 
             Ok(())
         }
         Some((exit, why)) if exit == Exit::Refused as u8 => Err(CliError::refused(why, next)),
-        Some((_, why)) => Err(CliError::usage(why, "start that peer, and audit again")),
+        Some((_, why)) => Err(CliError::usage(
+            why,
+            "check that peer with `e2l peer status --all`, and audit again. On a slow line, raise --timeout",
+        )),
     }
 }

@@ -24,7 +24,7 @@ use e2l_client::Verifier;
 use e2l_ledger::StateKey;
 use e2l_ledger::event::Day;
 use e2l_ledger::proof::FinalHeaderProof;
-use e2l_reader::{Checkpoint, DAY, EVENTS_CONTRACT, Gatherer, learn_changes};
+use e2l_reader::{Checkpoint, DAY, EVENTS_CONTRACT, Gatherer};
 use manifest::{DayFile, MANIFEST};
 use proofs::{ExportSource, HEAD, ROWS, check_age, events_on};
 use std::collections::{BTreeMap, BTreeSet};
@@ -253,6 +253,14 @@ impl Export<'_> {
             // An export that is interrupted goes on from here.
             self.save(manifest, &files, unchecked.is_empty())?;
         }
+        if manifest.proofs {
+            proofs::write_changes(
+                self.directory,
+                self.session.client().clone(),
+                self.session.anchor(),
+            )
+            .await?;
+        }
         for file in files.values_mut() {
             file.settled = self.args.what == What::Events;
         }
@@ -301,7 +309,12 @@ impl Export<'_> {
         are_current: bool,
     ) -> CliResult<()> {
         manifest.files = files.values().cloned().collect();
-        if let Some(proof) = self.verifier.oldest_answer().filter(|_| are_current) {
+        let saved = manifest.as_of.as_ref().and_then(|file| file.only().ok());
+        let newer = self
+            .verifier
+            .oldest_answer()
+            .filter(|proof| saved.as_ref() != Some(proof));
+        if let Some(proof) = newer.filter(|_| are_current) {
             manifest.as_of = Some(ProofFile::of_final_header(&proof, self.session.anchor())?);
         }
         manifest.write(self.directory)
@@ -329,10 +342,10 @@ impl Export<'_> {
             Some(known) if known.settled && known.events == events => known.clone(),
             _ => self.write(manifest, day, events).await?,
         };
-        if manifest.proofs {
-            learn_changes(head.source(), &self.session.anchor().afresh()).await?;
-        }
-        Ok(file)
+        Ok(DayFile {
+            configuration_from: self.session.anchor().newest_from(),
+            ..file
+        })
     }
 
     /// The height at which this export began.
@@ -369,6 +382,7 @@ impl Export<'_> {
             events,
             settled: true,
             next_hour: true,
+            configuration_from: 0,
         })
     }
 

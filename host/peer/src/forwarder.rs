@@ -106,7 +106,7 @@ pub async fn forward(node: Arc<Node>, links: Arc<Links>, mut leadership: watch::
             (!waiting.is_empty()).then_some((link, lead, waiting))
         });
         if let Some((link, lead, waiting)) = to {
-            let began = Instant::now();
+            let (began, sent) = (Instant::now(), waiting.iter().map(Pooled::size).sum());
             // Large messages have much time. A leader that is lost takes none of it: the next one gets them at once.
             tokio::select! {
                 taken = forward_some(&node, &link, lead, waiting, &mut gaps) => if !taken {
@@ -114,7 +114,7 @@ pub async fn forward(node: Arc<Node>, links: Arc<Links>, mut leadership: watch::
                 },
                 () = replaced(&node, &mut leadership, leads.last) => {}
             }
-            room = next_room(room, began.elapsed());
+            room = next_room(room, sent, began.elapsed());
             continue;
         }
         tokio::select! {
@@ -125,12 +125,21 @@ pub async fn forward(node: Arc<Node>, links: Arc<Links>, mut leadership: watch::
     }
 }
 
-/// Most bytes of the next message, after one with this `room` took so long.
+/// Most bytes of the next message. The last one had this `room`, has carried `sent` bytes, and took so long.
 ///
 /// A new batch waits for the message that is under way. One actor can fill every message, so none should take long.
-fn next_room(room: usize, took: Duration) -> usize {
-    let fits = room as u128 * SLOW_MESSAGE.as_millis() / took.as_millis().max(1);
-    (fits.min(2 * room as u128) as usize).clamp(SLOW_LINE_BYTES, MAX_BYTES)
+fn next_room(room: usize, sent: usize, took: Duration) -> usize {
+    let fits =
+        (sent as u128 * SLOW_MESSAGE.as_millis() / took.as_millis().max(1)).min(MAX_BYTES as u128) as usize;
+    let next = if sent > room {
+        // That was one large envelope. The other actors get as much in their turn.
+        sent
+    } else if took > SLOW_MESSAGE {
+        fits
+    } else {
+        fits.max(room)
+    };
+    next.clamp(SLOW_LINE_BYTES, MAX_BYTES)
 }
 
 /// Returns whether the leader took all of it.
@@ -229,10 +238,16 @@ mod tests {
 
     #[test]
     fn messages_shrink_on_a_slow_line_and_grow_again() {
-        assert_eq!(next_room(MAX_BYTES, 4 * SLOW_MESSAGE), MAX_BYTES / 4);
-        assert_eq!(next_room(MAX_BYTES, 100 * SLOW_MESSAGE), SLOW_LINE_BYTES);
-        assert_eq!(next_room(SLOW_LINE_BYTES, Duration::ZERO), 2 * SLOW_LINE_BYTES);
-        assert_eq!(next_room(MAX_BYTES, Duration::ZERO), MAX_BYTES);
+        let (large, small) = (MAX_BYTES, SLOW_LINE_BYTES);
+        assert_eq!(next_room(large, large, 4 * SLOW_MESSAGE), large / 4);
+        assert_eq!(next_room(large, large, 100 * SLOW_MESSAGE), small);
+        assert_eq!(next_room(small, small, SLOW_MESSAGE / 4), 4 * small);
+        assert_eq!(next_room(large, 1000, SLOW_MESSAGE / 4), large);
+    }
+
+    #[test]
+    fn one_actors_large_envelope_does_not_shrink_the_others_turn() {
+        assert_eq!(next_room(SLOW_LINE_BYTES, MAX_BYTES, 4 * SLOW_MESSAGE), MAX_BYTES);
     }
 
     #[test]

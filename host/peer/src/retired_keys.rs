@@ -14,7 +14,7 @@ use futures::future::join_all;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// Longest wait for another peer's proofs.
+/// Longest wait for another peer's proofs, unless a further change of the configuration is learned in that time.
 const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Whether a present actor's key was retired at the newest sealed block. All actors have endorsed that block, so the key cannot have split the chain.
@@ -45,10 +45,13 @@ pub async fn drop_retired(node: &Node, links: &Links, answers: &mut [Standing]) 
     if answers.iter().flat_map(Standing::certificates).all(is_in_use) {
         return;
     }
-    let proofs = answers
-        .iter()
-        .map(|answer| tokio::time::timeout(PROOF_TIMEOUT, proven_header(node, links, answer)));
-    let headers = join_all(proofs).await.into_iter().flatten().flatten();
+    let proofs = answers.iter().map(|answer| async move {
+        tokio::select! {
+            header = proven_header(node, links, answer) => header,
+            () = until_nothing_is_learned(node) => None,
+        }
+    });
+    let headers = join_all(proofs).await.into_iter().flatten();
     // An expired key can help to prove a backdated block, so the highest block need not have the latest time.
     let own = node.newest().header;
     let (height, time_nano) = headers.fold((own.height, own.time_nano), |(height, time_nano), header| {
@@ -68,6 +71,15 @@ pub async fn drop_retired(node: &Node, links: &Links, answers: &mut [Standing]) 
         answer.own_standing.take_if(|(_, certificate)| {
             !(is_in_use(certificate) || is_trusted(certificate) || last_used.contains(&certificate.digest()))
         });
+    }
+}
+
+/// Ends when no change was learned for [`PROOF_TIMEOUT`]. Another actor chooses how many changes there are.
+async fn until_nothing_is_learned(node: &Node) {
+    let mut known = 0;
+    while node.anchor.count() > known {
+        known = node.anchor.count();
+        tokio::time::sleep(PROOF_TIMEOUT).await;
     }
 }
 

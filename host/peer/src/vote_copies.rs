@@ -8,7 +8,7 @@ use crate::node::Node;
 use e2l_ledger::{Certificate, InForce, SignedVote};
 use e2l_store::StoreError;
 
-/// How many configurations are compared, from that of the endorsed block downwards. Each costs two signature checks.
+/// How many configurations are compared, from that of the endorsed block downwards. Each can cost two checks of an issuer.
 const CONFIGURATIONS: usize = 64;
 
 /// Whether another copy of an endorsement is stored, and stays. It gives way only if it does not prove its own block, or if the copy with
@@ -48,10 +48,10 @@ pub fn stored_copy_stays(
         .into_iter()
         .rev()
         .filter(|epoch| epoch.from <= height);
-    let trusted: Vec<(bool, bool)> = below
-        .take(CONFIGURATIONS)
-        .map(|epoch| (holds(&signer, &epoch.config), holds(certificate, &epoch.config)))
-        .collect();
+    let below = Vec::from_iter(below.take(CONFIGURATIONS));
+    // One certificate after the other, because only the last failed check of an issuer is cached.
+    let verdicts = |one| Vec::from_iter(below.iter().map(|epoch| holds(one, &epoch.config)));
+    let trusted = Vec::from_iter(std::iter::zip(verdicts(&signer), verdicts(certificate)));
     let (loses, gains) = (trusted.contains(&(true, false)), trusted.contains(&(false, true)));
     Ok(loses || !gains)
 }

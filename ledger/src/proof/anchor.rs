@@ -59,6 +59,18 @@ impl Epoch {
     }
 }
 
+/// The last epoch, then the one at half that distance, and so on. The others follow in order.
+///
+/// An actor can make thousands of changes of which none can be skipped. Trying them all before each step would take quadratic time.
+fn by_halving(epochs: &[Epoch]) -> impl Iterator<Item = &Epoch> {
+    let halved = std::iter::successors(epochs.len().checked_sub(1), |place| {
+        (*place > 0).then_some(place / 2)
+    });
+    let tried = Vec::from_iter(halved.clone());
+    let others = (0..epochs.len()).filter(move |place| !tried.contains(place));
+    halved.chain(others).filter_map(|place| epochs.get(place))
+}
+
 fn trust_digest(config: &NetworkConfig) -> Digest {
     config
         .actors
@@ -149,6 +161,15 @@ impl Anchor {
                 ..epoch
             });
         }
+        anchor
+    }
+
+    /// A copy that knows only the configurations that begin at this height or below.
+    pub fn up_to(&self, height: u64) -> Self {
+        let (anchor, epochs) = (self.afresh(), self.by_arrival().into_iter());
+        epochs
+            .filter(|epoch| epoch.from <= height)
+            .for_each(|epoch| anchor.insert(epoch));
         anchor
     }
 
@@ -375,9 +396,9 @@ impl Anchor {
         }
     }
 
-    /// The changes that somebody who has the genesis alone must learn to judge headers of these heights, in order: as few as
-    /// lead there when each is the farthest that proves itself after the one before. What is known here without proof, and
-    /// what rests on it, is left out.
+    /// The changes that somebody who has the genesis alone must learn to judge headers of these heights, in order.
+    ///
+    /// Changes in between are skipped where a later one holds without them. Changes without a proof are left out, and so is what needs them.
     pub fn changes_for(&self, heights: &BTreeSet<u64>) -> Vec<ConfigChange> {
         let (epochs, learner) = (self.epochs(), self.afresh());
         let mut changes = Vec::new();
@@ -387,13 +408,13 @@ impl Anchor {
                 let known = learner.epoch_at(*height).from;
                 let (below, above) =
                     epochs.split_at(epochs.partition_point(|epoch| epoch.from <= wanted.from));
-                let ahead = below.iter().rev().take_while(|epoch| epoch.from > known);
+                let ahead = &below[below.partition_point(|epoch| epoch.from <= known)..];
                 // Perhaps an actor has not endorsed one of these changes, and has left later. Then that later change is needed first.
-                let may_need_later = ahead.clone().any(Epoch::is_proven_above);
+                let may_need_later = ahead.iter().any(Epoch::is_proven_above);
                 let later = above.iter();
                 let later = later.filter(|epoch| may_need_later && !learner.begins(epoch.from));
                 let reach = |epoch: &Epoch| learner.reach(epoch, &epoch.proof.as_ref()?.finality);
-                let Some(change) = ahead.chain(later).find_map(reach) else {
+                let Some(change) = by_halving(ahead).chain(later).find_map(reach) else {
                     break;
                 };
                 changes.push(change);

@@ -7,6 +7,7 @@ use e2l_tests::{
     Line, Members, Network, PATIENCE, Relay, TestCollector, component, event, free_addresses, free_ports,
     http_get, metric, wait_until,
 };
+use std::time::Duration;
 
 /// Bytes that make the contract large: they take a line longer than a follower waits for its leader.
 const BALLAST: usize = 2 << 20;
@@ -117,6 +118,48 @@ async fn small_batches_with_a_large_certificate_are_forwarded_over_a_slow_line()
             .expect("an answer");
         assert!(matches!(answer, Ok(Some((_, Outcome::Final(_))))), "{answer:?}");
     }
+}
+
+/// An audit fetches eight blocks at a time. Together these take longer than one call may take alone.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn large_blocks_that_share_a_slow_line_all_arrive() {
+    let network = Network::start(1);
+    let members = Members::of(&network).unwrap();
+    let mut collector = members.collector(1, "provider").unwrap();
+    let mut large = event("web", "start");
+    large.attributes.insert("padding".to_owned(), "a".repeat(2000));
+    let height = collector.submit(vec![large; 300]).await.unwrap().height;
+    let bytes = members
+        .reader("provider")
+        .unwrap()
+        .block(height)
+        .await
+        .unwrap()
+        .block
+        .len() as u64;
+
+    let mut peer = PeerAddress::voters(members.config(), Some("provider")).remove(0);
+    let line = Relay::to(
+        peer.address,
+        Line {
+            rate: 8 * bytes / 32,
+            ..Line::SHORT
+        },
+    )
+    .await;
+    peer.address = line.address.clone();
+    let options = ClientOptions {
+        read_timeout: Duration::from_secs(2),
+        patience: Duration::ZERO,
+        ..ClientOptions::default()
+    };
+    let tls = members
+        .tls(&members.identity("provider", Role::Client, "client").unwrap())
+        .unwrap();
+    let reader = LedgerClient::new(vec![peer], &tls, options).unwrap();
+    futures::future::try_join_all((0..8).map(|_| reader.block(height)))
+        .await
+        .unwrap();
 }
 
 /// One of the provider's collectors that knows a single peer, wherever that is.

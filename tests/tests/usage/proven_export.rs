@@ -68,7 +68,8 @@ fn rows_are_computed_again_without_a_peer() {
         // The exporter hides the late container behind old proofs, and then behind an old file.
         forge(old, |forged| forged["as_of"] = manifest(new)["as_of"].clone());
         verify(network, old, 1, "would be missing");
-        let file = manifest(old)["files"][0].clone();
+        let mut file = manifest(old)["files"][0].clone();
+        file["configuration_from"] = manifest(new)["files"][0]["configuration_from"].clone();
         let path = file["path"].as_str().unwrap();
         std::fs::copy(old.join(path), new.join(path)).unwrap();
         forge(new, |forged| forged["files"][0] = file);
@@ -90,4 +91,42 @@ fn rows_are_computed_again_without_a_peer() {
         "--require-proofs",
     ];
     assert_eq!(network.e2l("user", &strict).status.code(), Some(3));
+}
+
+#[test]
+fn changes_are_stored_once_and_the_former_layout_is_still_read() {
+    let mut scene = Scene::set();
+    scene.network.decide(&["proposal", "create", "labels", "team"]);
+    scene.record(&scene.life("web", 300_000, 100, &[]));
+    let export = export(&scene, "out", "usage", "csv");
+    let files = |directory: &Path| {
+        Vec::from_iter(
+            std::fs::read_dir(directory)
+                .unwrap()
+                .map(|file| file.unwrap().path()),
+        )
+    };
+    let days = manifest(&export)["files"].as_array().unwrap().clone();
+    let heads = Vec::from_iter(
+        days.iter()
+            .map(|file| export.join(format!("_proofs/{}/head", file["day"].as_str().unwrap()))),
+    );
+    assert!(heads.len() > 2 && heads.iter().all(|head| files(head).len() == 1));
+    let change = files(&export.join("_proofs/changes")).remove(0);
+    let bytes = std::fs::read(&change).unwrap();
+    std::fs::write(&change, &bytes[1..]).unwrap();
+    verify(&scene.network, &export, 1, "NOT proven");
+    std::fs::remove_file(&change).unwrap();
+    verify(&scene.network, &export, 1, "NOT proven");
+
+    for head in heads {
+        std::fs::write(head.join(change.file_name().unwrap()), &bytes).unwrap();
+    }
+    forge(&export, |former| {
+        former["version"] = 5.into();
+        for file in former["files"].as_array_mut().unwrap() {
+            file.as_object_mut().unwrap().remove("configuration_from");
+        }
+    });
+    verify(&scene.network, &export, 0, "the ledger gives exactly these rows");
 }

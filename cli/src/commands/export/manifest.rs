@@ -1,7 +1,7 @@
 //! The manifest of an export: its files with their digests, and the newest block that they rest on.
 
 use super::columns::{FileFormat, What};
-use super::proofs::{ENDING, PROOFS, verify_day};
+use super::proofs::{ENDING, PROOFS, read_changes, verify_day};
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::output::quoted;
@@ -20,7 +20,8 @@ use std::path::{Component, Path, PathBuf};
 /// Name of the file.
 pub const MANIFEST: &str = "manifest.json";
 /// Version 2 added `proofs`, version 3 `recorded_by`, version 4 `without`, and version 5 each file's `next_hour`.
-const VERSION: u32 = 5;
+/// Version 6 stores the changes of the configuration once, and adds each file's `configuration_from`.
+const VERSION: u32 = 6;
 
 /// The one word that tells a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,6 +85,9 @@ pub struct DayFile {
     /// page of that day's log, and have proofs of no more.
     #[serde(default)]
     pub next_hour: bool,
+    /// First height of the newest configuration that was known when the day's proofs were fetched.
+    #[serde(default)]
+    pub configuration_from: u64,
 }
 
 impl Manifest {
@@ -249,6 +253,7 @@ impl Manifest {
                 other.display()
             )));
         }
+        let changes = futures::executor::block_on(read_changes(directory, genesis))?;
         let mut progress = Progress::new("verifying", "day", self.files.len() as u64);
         for file in &self.files {
             // Nothing outside of the export is read, whatever the manifest says.
@@ -270,7 +275,7 @@ impl Manifest {
                 )));
             }
             if self.proofs {
-                futures::executor::block_on(verify_day(directory, self, file, genesis))?;
+                futures::executor::block_on(verify_day(directory, self, file, &changes))?;
             }
             progress.advance();
         }

@@ -23,8 +23,10 @@ pub const PROOFS: &str = "_proofs";
 pub const ENDING: &str = "proof";
 /// A day's directory for the answers that give its rows.
 pub const ROWS: &str = "rows";
-/// A day's directory for the number of its events and the changes of the configuration. Every update of the export renews it.
+/// A day's directory for the number of its events. Every update of the export renews it.
 pub const HEAD: &str = "head";
+/// The directory for the changes of the configuration. All days share it, because one actor alone can add many changes.
+const CHANGES: &str = "changes";
 
 /// Where one part of a day's proofs is.
 pub fn place(export: &Path, day: Day, part: &str) -> PathBuf {
@@ -53,6 +55,13 @@ impl ExportSource {
             directory,
             peers: Some(peers),
         })
+    }
+
+    fn of_directory(directory: PathBuf) -> Self {
+        Self {
+            directory: Some(directory),
+            peers: None,
+        }
     }
 
     fn path(&self, question: &str) -> Option<PathBuf> {
@@ -133,6 +142,36 @@ impl Source for ExportSource {
     }
 }
 
+/// Replaces the export's changes of the configuration by all that the peers prove now.
+///
+/// # Errors
+/// There is no proven answer, or it cannot be written.
+pub async fn write_changes(export: &Path, peers: LedgerClient, genesis: &Anchor) -> CliResult<()> {
+    let source = ExportSource::of_peers(peers, Some(export.join(PROOFS).join(CHANGES)))?;
+    learn_changes(&source, &genesis.afresh()).await.map(drop)
+}
+
+/// Verifies the export's changes of the configuration, and returns an anchor that knows them.
+///
+/// # Errors
+/// A change cannot be read, or is not proven.
+pub async fn read_changes(export: &Path, genesis: &Anchor) -> CliResult<Anchor> {
+    let anchor = genesis.afresh();
+    match learn_changes(
+        &ExportSource::of_directory(export.join(PROOFS).join(CHANGES)),
+        &anchor,
+    )
+    .await
+    {
+        Ok(_) => Ok(anchor),
+        Err(error) if error.exit() == crate::Exit::Usage => Err(error),
+        Err(error) => Err(CliError::refused(
+            format!("a change of the configuration is NOT proven: {}", quoted(error)),
+            "do not rely on the export: ask whoever sent it to export again",
+        )),
+    }
+}
+
 /// How many events a day has.
 ///
 /// # Errors
@@ -160,7 +199,7 @@ pub fn check_age(verifier: &Verifier<ExportSource>, height: u64) -> Result<(), U
     }
 }
 
-/// Computes a file again from the export's proofs, and compares it with the manifest.
+/// Computes a file again from the export's proofs, and compares it with the manifest. `changes` comes from [`read_changes`].
 ///
 /// # Errors
 /// A proof is missing, false or older than the manifest's block; the rows differ.
@@ -168,7 +207,7 @@ pub async fn verify_day(
     export: &Path,
     manifest: &Manifest,
     file: &DayFile,
-    genesis: &Anchor,
+    changes: &Anchor,
 ) -> CliResult<()> {
     let refused = |why: String| {
         CliError::refused(
@@ -178,16 +217,15 @@ pub async fn verify_day(
     };
     let day = Day::parse(&file.day).filter(|day| manifest.path(*day) == file.path);
     let day = day.ok_or_else(|| refused("its path is not that of its day".to_owned()))?;
-    let anchor = Arc::new(genesis.afresh());
+    // With a later configuration, a reading may need pages that were never fetched for this day.
+    let anchor = Arc::new(changes.up_to(file.configuration_from));
     let [head, rows] = [HEAD, ROWS].map(|part| {
-        let source = ExportSource {
-            directory: Some(place(export, day, part)),
-            peers: None,
-        };
+        let source = ExportSource::of_directory(place(export, day, part));
         Verifier::new(source, Arc::clone(&anchor))
     });
     let again = tempfile::NamedTempFile::new()?;
     let is_same = async {
+        // Up to version 5, each day had its own copy of the changes.
         learn_changes(head.source(), &anchor).await?;
         let events = events_on(&head, &manifest.chaincode, day).await?;
         let gatherer = Gatherer::new(&rows, &manifest.chaincode, None, &|_, _, _| {});

@@ -112,7 +112,11 @@ pub(super) async fn arrived_component(session: &Session, digest: &Digest) -> Opt
                 .to_vec(),
         )
     };
-    from_any_peer(session.client(), ask).await
+    // A component can be large, so one peer is asked before all answers share the line.
+    match ask(session.client()).await {
+        Some(component) => Some(component),
+        None => from_any_peer(session.client(), ask).await,
+    }
 }
 
 /// Asks all peers again and again until one has an answer, for at most [`ARRIVAL`].

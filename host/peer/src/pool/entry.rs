@@ -19,9 +19,14 @@ pub struct Pooled {
 }
 
 impl Pooled {
+    /// Bytes of the unpacked envelope and its certificate.
+    pub fn size(&self) -> usize {
+        self.envelope.size() + self.certificate.der().len()
+    }
+
     /// About the memory that it takes, bytes. Each envelope can have a certificate of its own, and even an empty call takes memory.
     pub fn held(&self) -> usize {
-        self.envelope.size() + self.certificate.der().len() + CALL_BYTES * self.envelope.transactions()
+        self.size() + CALL_BYTES * self.envelope.transactions()
     }
 
     /// As it travels.
@@ -65,7 +70,7 @@ impl Entry {
     pub fn new(pooled: Pooled) -> Self {
         let load = Load {
             transactions: pooled.envelope.transactions() as u64,
-            bytes: (pooled.envelope.size() + pooled.certificate.der().len()) as u64,
+            bytes: pooled.size() as u64,
         };
         Self {
             digest: pooled.envelope.signed_digest(),
