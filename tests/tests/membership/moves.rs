@@ -218,10 +218,10 @@ fn a_peer_that_the_ledger_needs_is_moved_only_to_where_it_answers() {
     network.wait_for_leader();
     let members = Members::of(&network).unwrap();
     let alias = |actor| members.address(actor).unwrap().replace("127.0.0.1", "localhost");
-    for wrong in ["127.0.0.1:9", &alias("provider")] {
+    for (wrong, advice) in [("127.0.0.1:9", "--force"), (&alias("provider"), "--actor")] {
         let refused = network.e2l("user", &["peer", "move", wrong]);
         let said = e2l_tests::said(&refused);
-        assert!(!refused.status.success() && said.contains("--force"), "{said}");
+        assert!(!refused.status.success() && said.contains(advice), "{said}");
     }
     network.run("user", &["peer", "move", &alias("user")]);
     collect(&network, 1);

@@ -129,4 +129,23 @@ fn changes_are_stored_once_and_the_former_layout_is_still_read() {
         }
     });
     verify(&scene.network, &export, 0, "the ledger gives exactly these rows");
+
+    // An update of the last day leaves the other days in the former layout.
+    scene.network.decide(&["proposal", "create", "labels", "project"]);
+    let (out, last) = (
+        export.parent().unwrap().to_str().unwrap(),
+        days.last().unwrap()["day"].as_str().unwrap(),
+    );
+    scene.network.run(
+        "user",
+        &[
+            "export", "usage", "--proofs", "--format", "csv", "--out", out, "--since", last,
+        ],
+    );
+    verify(&scene.network, &export, 0, "the ledger gives exactly these rows");
+
+    forge(&export, |later| {
+        (later["version"], later["new_field"]) = (99.into(), true.into())
+    });
+    verify(&scene.network, &export, 2, "has version 99");
 }

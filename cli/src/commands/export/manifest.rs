@@ -62,6 +62,12 @@ pub struct Manifest {
     pub as_of: Option<ProofFile>,
 }
 
+/// The field that every version of a manifest has.
+#[derive(Deserialize)]
+struct Versioned {
+    version: u32,
+}
+
 /// The rows of one day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -183,6 +189,18 @@ impl Manifest {
     /// # Errors
     /// It is something else, or of another release.
     pub fn parse(text: &str, path: &Path) -> CliResult<Self> {
+        // The version is read first, because a later one has fields that this release does not know.
+        if let Ok(Versioned { version }) = serde_json::from_str(text)
+            && !(1..=VERSION).contains(&version)
+        {
+            return Err(CliError::usage(
+                format!(
+                    "{} has version {version}, which this release does not know",
+                    path.display()
+                ),
+                "use the release of e2l that has written it, or a later one",
+            ));
+        }
         let manifest: Self = strict_json::read(text).map_err(|error| {
             CliError::usage(
                 format!(
@@ -190,23 +208,13 @@ impl Manifest {
                     path.display(),
                     quoted(error)
                 ),
-                "name another directory with --out, or remove what is there",
+                "check the path, or export again into an empty directory",
             )
         })?;
-        if (1..=VERSION).contains(&manifest.version) {
-            return Ok(Self {
-                version: VERSION,
-                ..manifest
-            });
-        }
-        Err(CliError::usage(
-            format!(
-                "{} has version {}, which this release does not know",
-                path.display(),
-                manifest.version
-            ),
-            "use the release of e2l that has written it, or a later one",
-        ))
+        Ok(Self {
+            version: VERSION,
+            ..manifest
+        })
     }
 
     /// Writes it in the place of an older one: there is always a whole one.

@@ -18,15 +18,21 @@ pub async fn run(session: &Session, address: &str, force: bool, life: &Lifetime)
     if !force {
         check(&session.current_client().await?, &actor, address).await?;
     }
+    let restart = match force {
+        true => format!(
+            "if {actor}'s peer does not listen at {address} yet, set `listen` in its peer.toml and restart it. Then "
+        ),
+        false => String::new(),
+    };
     let change = Change::MovePeer {
         actor,
         address: address.to_owned(),
     };
+    session.note(&change.to_string());
     propose(session, change, Vec::new(), life).await?;
     session.note(&format!(
-        "next: if your peer does not listen at {address} yet, set `listen` in its peer.toml and restart it. Check \
-         it with `e2l peer status --all`. Then add the address to `contacts` in each collector.toml and to `joined` in each \
-         profile.toml: see \"Actors and peers\" in docs/operations/governance.md"
+        "next: {restart}add the address to `contacts` in each collector.toml and to `joined` in each profile.toml: see \
+         \"Moving a peer\" in docs/operations/governance.md"
     ));
     Ok(())
 }
@@ -49,7 +55,7 @@ async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<(
     if is_needed && !answers(client, actor).await {
         return Err(CliError::usage(
             format!(
-                "your peer does not answer at its announced address {}, and the other running peers cannot order the move alone",
+                "{actor}'s peer does not answer at its announced address {}, and the other running peers cannot order the move alone",
                 old.address
             ),
             "run the peer at that address until the move is final. If you cannot, have the other operators set `moved` in their \
@@ -57,13 +63,18 @@ async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<(
         ));
     }
     // The new address is always tried, because another peer may answer now and leave after the move.
-    // TLS checks the peer's name, so another peer or service at the address does not count.
-    let moved = PeerAddress {
-        address: address.to_owned(),
-        ..old.clone()
-    };
-    if answers(&client.with_peers(vec![moved])?, actor).await {
+    if answers_at(client, old, address).await {
         return Ok(());
+    }
+    let found = join_all(others.iter().map(|peer| answers_at(client, peer, address))).await;
+    if let Some((other, _)) = others.iter().zip(found).find(|(_, is_there)| *is_there) {
+        return Err(CliError::usage(
+            format!(
+                "{}'s peer answers at {address}, but this command would move {actor}'s peer there",
+                other.actor
+            ),
+            "check the address, and whether --actor or --profile names the right actor",
+        ));
     }
     let next = match is_needed {
         true => {
@@ -71,14 +82,26 @@ async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<(
                  `listen` only when the move is final"
         }
         false => {
-            "set `listen` in its peer.toml, restart it, and repeat this command. Add --force if only the other peers can reach \
-                  that address"
+            "check the address. The peer must run there already: set `listen` in its peer.toml, restart it, and wait until it is \
+             ready. Add --force only if this machine cannot reach that address"
         }
     };
     Err(CliError::usage(
-        format!("your peer does not answer at {address}, and a wrong address can stop the ledger"),
+        format!("{actor}'s peer does not answer at {address}, and a wrong address can stop the ledger"),
         next,
     ))
+}
+
+/// TLS checks the peer's name, so another peer or service at the address does not count.
+async fn answers_at(client: &LedgerClient, peer: &PeerAddress, address: &str) -> bool {
+    let moved = PeerAddress {
+        address: address.to_owned(),
+        ..peer.clone()
+    };
+    match client.with_peers(vec![moved]) {
+        Ok(client) => answers(&client, &peer.actor).await,
+        Err(_) => false,
+    }
 }
 
 async fn answers(client: &LedgerClient, actor: &str) -> bool {
