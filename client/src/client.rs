@@ -397,10 +397,11 @@ impl LedgerClient {
     pub async fn config_changes(&self, after: u64) -> Result<wire::ConfigChangesReply, ClientError> {
         let request = wire::ConfigChangesRequest { after };
         let wait = Wait::ForProof(self.failover.options.read_timeout);
-        self.read_within(wait, "configuration", request, |mut stub, request| async move {
-            stub.config_changes(request).await
-        })
-        .await
+        let attempt =
+            |mut stub: LedgerStub, _| async move { Ok(stub.config_changes(request).await?.into_inner()) };
+        let (reply, link) = self.failover.call("configuration", wait, attempt).await?;
+        link.set_more_changes(!reply.changes.is_empty());
+        Ok(reply)
     }
 
     /// What collectors record by, not yet verified: see [`Verifier`](crate::Verifier). A component that is `known` is left

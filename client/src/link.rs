@@ -10,6 +10,7 @@ use crate::transport::Trouble;
 use crate::wire::ledger_client::LedgerClient;
 use e2l_identity::Trust;
 use e2l_ledger::{ActorConfig, Member, NetworkConfig, PeerConfig};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -66,6 +67,8 @@ pub(crate) struct Link {
     trouble: Trouble,
     channel: Mutex<Option<Channel>>,
     rest: Mutex<Rest>,
+    /// Whether its last answer about the configuration had changes, so that more may follow.
+    has_more_changes: AtomicBool,
 }
 
 impl Link {
@@ -83,6 +86,7 @@ impl Link {
             peer,
             target,
             channel: Mutex::default(),
+            has_more_changes: AtomicBool::new(false),
             rest: Mutex::new(Rest {
                 backoff: Backoff::new(Duration::from_millis(250), Duration::from_secs(5)),
                 until: None,
@@ -122,7 +126,16 @@ impl Link {
         rest.until.is_some_and(|until| Instant::now() < until)
     }
 
+    pub(crate) fn has_more_changes(&self) -> bool {
+        self.has_more_changes.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_more_changes(&self, has_more: bool) {
+        self.has_more_changes.store(has_more, Ordering::Relaxed);
+    }
+
     pub(crate) fn failed(&self) {
+        self.set_more_changes(false);
         let mut rest = self.rest.lock().unwrap_or_else(PoisonError::into_inner);
         let pause = rest.backoff.fail();
         rest.until = Some(Instant::now() + pause);

@@ -82,11 +82,17 @@ impl Roster {
     }
 
     /// The peers, followed by the given ones that are no longer among them. A peer listens at its old address until its operator has moved it.
+    ///
+    /// The first given peer stays first while it sends changes. The configuration is out of date then, and may name an actor that was removed later.
     pub fn links_and_former(&self) -> Vec<Arc<Link>> {
         let links = self.links();
         let is_former = |given: &&Arc<Link>| links.iter().all(|link| link.peer != given.peer);
         let former = self.given.iter().filter(is_former);
-        links.iter().chain(former).cloned().collect()
+        let mut all = Vec::from_iter(links.iter().chain(former).cloned());
+        if let Some(first) = self.given.first().filter(|first| first.has_more_changes()) {
+            all.sort_by_key(|link| !Arc::ptr_eq(link, first));
+        }
+        all
     }
 }
 

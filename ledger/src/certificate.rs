@@ -8,7 +8,7 @@ use crate::signature::Algorithm;
 use crate::x509::X509;
 use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// Why a certificate is not acceptable.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -66,10 +66,18 @@ pub enum CertificateError {
 
 /// A member's certificate, parsed. Cheap to clone. Being one says nothing about trust: see
 /// [`Certificate::check`].
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct Certificate(Arc<Parsed>);
 
-#[derive(Debug, PartialEq, Eq)]
+impl PartialEq for Certificate {
+    fn eq(&self, other: &Self) -> bool {
+        self.der() == other.der()
+    }
+}
+
+impl Eq for Certificate {}
+
+#[derive(Debug)]
 struct Parsed {
     der: Vec<u8>,
     digest: Digest,
@@ -80,6 +88,8 @@ struct Parsed {
     key: Vec<u8>,
     not_before: i64,
     not_after: i64,
+    /// Digest of the authority that was found to have issued it. A block can have more certificates than a thread remembers.
+    issuer: OnceLock<Digest>,
 }
 
 impl Certificate {
@@ -122,6 +132,7 @@ impl Certificate {
             key: key.to_vec(),
             not_before,
             not_after,
+            issuer: OnceLock::new(),
         })))
     }
 
@@ -296,7 +307,11 @@ fn is_issued(certificate: &Certificate, authorities: &[Vec<u8>]) -> bool {
     let mut name = Domain::Certificate.hasher();
     name.bytes(certificate.digest().as_bytes());
     for authority in authorities {
-        name.bytes(Domain::Certificate.hash(authority).as_bytes());
+        let digest = Domain::Certificate.hash(authority);
+        if certificate.0.issuer.get() == Some(&digest) {
+            return true;
+        }
+        name.bytes(digest.as_bytes());
     }
     let name = name.finish();
     if ISSUED.with_borrow(|issued| issued.contains(&name)) {
@@ -309,11 +324,15 @@ fn is_issued(certificate: &Certificate, authorities: &[Vec<u8>]) -> bool {
         return false;
     };
     // A configuration whose authorities cannot be read is never in force.
-    let mut authorities = authorities.iter().filter_map(|der| X509::parse(der).ok());
-    if !authorities.any(|authority| x509.is_issued_by(&authority)) {
+    let has_issued = |der: &&Vec<u8>| X509::parse(der).is_ok_and(|authority| x509.is_issued_by(&authority));
+    let Some(issuer) = authorities.iter().find(has_issued) else {
         NOT_ISSUED.set(Some(name));
         return false;
-    }
+    };
+    certificate
+        .0
+        .issuer
+        .get_or_init(|| Domain::Certificate.hash(issuer));
     ISSUED.with_borrow_mut(|issued| {
         if issued.len() >= REMEMBERED {
             issued.clear();

@@ -129,6 +129,7 @@ fn try_history(seed: u64) {
 }
 
 #[test]
+#[allow(clippy::disallowed_methods)]
 fn readers_learn_random_histories() {
     let count = std::env::var("E2L_HISTORIES").map_or(100, |count| count.parse().unwrap());
     (0..count).for_each(try_history);

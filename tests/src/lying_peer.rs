@@ -230,7 +230,14 @@ impl wire::ledger_server::Ledger for Lying {
         request: Request<wire::ConfigChangesRequest>,
     ) -> Result<Response<wire::ConfigChangesReply>, Status> {
         let changes = self.truth.config_changes(request.into_inner().after).await;
-        changes.map(Response::new).map_err(failed)
+        let altered = changes
+            .map_err(failed)?
+            .changes
+            .into_iter()
+            .map(|change| self.alter(&change));
+        // A lie hides a change by clearing it.
+        let changes = altered.filter(|change| !change.is_empty()).collect();
+        Ok(Response::new(wire::ConfigChangesReply { changes }))
     }
 
     async fn collector_code(

@@ -85,6 +85,8 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     let offline = Offline::new(session, args.chaincode_dir.as_deref())?;
     let export = export(session, args)?;
     if let Some(data_dir) = &args.data_dir {
+        // The files' changes are made for a verifier that knows only the genesis. The checkpoint is compared with the blocks afterwards.
+        let anchor = &anchor.afresh();
         let replayer = args.replay.then(|| offline.replayer()).transpose()?;
         let ledger = offline.ledger(data_dir)?;
         let mut audited = Audited::of(data_dir.display().to_string());

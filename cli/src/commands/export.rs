@@ -254,12 +254,13 @@ impl Export<'_> {
             self.save(manifest, &files, unchecked.is_empty())?;
         }
         if manifest.proofs {
-            proofs::write_changes(
-                self.directory,
-                self.session.client().clone(),
-                self.session.anchor(),
-            )
-            .await?;
+            let needed = files
+                .values()
+                .map(|file| file.configuration_from)
+                .max()
+                .unwrap_or(0);
+            let (peers, genesis) = (self.session.client().clone(), self.session.anchor());
+            proofs::write_changes(self.directory, peers, genesis, needed).await?;
         }
         for file in files.values_mut() {
             file.settled = self.args.what == What::Events;

@@ -6,8 +6,8 @@ use crate::election::hear_vote;
 use crate::node::Node;
 use crate::options::MovedPeer;
 use bytes::Bytes;
-use e2l_client::Target;
 use e2l_client::wire::RaftRequest;
+use e2l_client::{Target, connect};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, Transport, TransportError};
 use e2l_ledger::{ActorConfig, Member, PeerConfig};
 use futures::FutureExt;
@@ -20,6 +20,8 @@ use tokio_rustls::rustls::ClientConfig;
 
 /// Cause of the alarm about peers that have no link.
 const NO_LINK: &str = "no link";
+/// Longest attempt to call a peer that waits for its vote. That peer waits 10 s for the answer.
+const STAGING_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// Links to the voting peers of the other actors. They follow the configuration.
 pub struct Links {
@@ -120,6 +122,28 @@ impl Links {
                 "the system gives no thread for it: {error}; raise this process's limits of threads and open files"
             ))
         })
+    }
+
+    /// Checks that a peer which waits for its vote can be called. With a vote and a wrong address it could stop the ledger.
+    /// Other members pass.
+    ///
+    /// # Errors
+    /// A sentence for that peer's log.
+    pub async fn check_staging(&self, member: &Member) -> Result<(), String> {
+        let config = self.node.config();
+        let Some((_, peer)) = config.peer_of(member).filter(|_| config.is_staging_peer(member)) else {
+            return Ok(());
+        };
+        let called =
+            async { connect(&Target::new(&peer.address, self.tls.clone())?.expecting(member.clone())).await };
+        match tokio::time::timeout(STAGING_TIMEOUT, called).await {
+            Ok(Ok(_)) => Ok(()),
+            _ => Err(format!(
+                "{member} gets no vote until it can be called at {}: check `listen` and the firewall. If that address is wrong, have \
+                 the actor removed, and join again",
+                peer.address
+            )),
+        }
     }
 
     /// Where the operator says that peers are, while this peer's ledger is too old to know. By actor.

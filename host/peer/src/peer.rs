@@ -183,6 +183,7 @@ impl Peer {
         )?;
         let routes = Routes::new(ledger_server(LedgerApi::new(
             node.clone(),
+            links.clone(),
             raft.clone(),
             queries,
             chain.clone(),

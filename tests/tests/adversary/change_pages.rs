@@ -62,7 +62,7 @@ async fn changes_with_long_proofs_are_sent_in_several_answers() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn changes_that_only_a_removal_proves_are_sent_in_several_answers() {
-    let (stage, mut story) = changes_below_a_pile().await;
+    let (mut stage, mut story) = changes_below_a_pile().await;
     let (entry, removal) = (story.entry, Change::RemoveActor(ACTOR.to_owned()));
     let blocks = deciding_blocks(&stage, &mut story, HONEST[0], vec![removal], &HONEST[1..]);
     stage
@@ -78,6 +78,25 @@ async fn changes_that_only_a_removal_proves_are_sent_in_several_answers() {
     // This reads the blocks from the newest down, and verifies each.
     let events = stage.network.json(HONEST[0], &["events", "-n", "200"]);
     assert_eq!(events.as_array().unwrap().len(), 200);
+
+    // The checkpoint and the files show the changes in different orders.
+    let (checkpoint, data) = (
+        stage.network.root().join("checkpoint.json"),
+        stage.members.home(HONEST[0], "peer").join("data"),
+    );
+    stage.network.stop_peer(HONEST[0]);
+    for _ in 0..2 {
+        stage.network.run(
+            HONEST[0],
+            &[
+                "audit",
+                "--checkpoint",
+                checkpoint.to_str().unwrap(),
+                "--data-dir",
+                data.to_str().unwrap(),
+            ],
+        );
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -45,7 +45,13 @@ async fn propose_unchecked(members: &Members, changes: &[Change]) -> String {
         argument: Proposing { proposal, components }.encode(),
     };
     let admin = members.identity("provider", Role::Admin, "admin").unwrap();
-    let request = SignedRequest::sign(members.digest(), [7; 16], 1000, call, &*admin);
+    let request = SignedRequest::sign(
+        members.digest(),
+        fastrand::u128(..).to_le_bytes(),
+        1000,
+        call,
+        &*admin,
+    );
     let client = members.client(&admin, "provider").unwrap();
     let envelope = Envelope::Request(request).encode();
     client.submit(envelope.into()).await.unwrap();
@@ -218,5 +224,37 @@ fn a_removed_actor_returns_only_with_a_new_peer_name() {
     // The second approval finds the name in use, by this very proposal.
     for _ in 0..2 {
         network.run("provider", &["proposal", "approve", &id]);
+    }
+}
+
+/// Every peer tries all authorities of an actor for each of its certificates.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn many_or_large_authorities_are_not_approved() {
+    let network = Network::start(1);
+    let members = Members::of(&network).unwrap();
+    let authority = |padding| {
+        let mut params = rcgen::CertificateParams::new(vec!["a".repeat(60); padding]).unwrap();
+        params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+        params
+            .self_signed(&rcgen::KeyPair::generate().unwrap())
+            .unwrap()
+            .der()
+            .to_vec()
+    };
+    for (paddings, is_approved) in [(&[0, 0, 0][..], false), (&[40], false), (&[0, 10], true)] {
+        let mut authorities = members.config().actor("provider").unwrap().authorities.clone();
+        authorities.extend(paddings.iter().copied().map(authority));
+        let change = Change::Authorities {
+            actor: "provider".to_owned(),
+            authorities,
+        };
+        let id = propose_unchecked(&members, &[change]).await;
+        let output = network.e2l("user", &["proposal", "approve", &id]);
+        assert_eq!(output.status.success(), is_approved, "{}", said(&output));
+        assert!(
+            is_approved || said(&output).contains("at most"),
+            "{}",
+            said(&output)
+        );
     }
 }

@@ -1,10 +1,14 @@
 //! A peer moves to another address, and the other programs find it there.
 
 use super::{other, proposed, status};
+use e2l_ledger::governance::NewActor;
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Approval, Canonical, GenesisFile, Role};
-use e2l_tests::{Members, Network, PATIENCE, event, eventually, free_addresses, record, wait_until};
+use e2l_tests::{
+    Line, Members, Network, Newcomer, PATIENCE, Relay, event, eventually, free_addresses, record, wait_until,
+};
 use serde_json::Value;
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 /// Moves an actor's peer to another address, in the order that also works while another peer is down.
@@ -21,6 +25,13 @@ fn tell_provider_where_user_is(network: &Network, address: &str, until_height: &
         r#"moved = [{{ actor = "user", name = "peer", address = "{address}", until_height = {until_height} }}]"#
     );
     network.configure_peer("provider", |text| format!("{moved}\n{text}"));
+}
+
+/// Tells the user's `e2l` where its peer is now.
+fn set_joined(network: &Network, address: &str) {
+    let path = network.root().join("actors/user/client/profile.toml");
+    let joined = format!(r#"joined = {{ actor = "user", name = "peer", address = "{address}" }}"#);
+    std::fs::write(&path, std::fs::read_to_string(&path).unwrap() + &joined).unwrap();
 }
 
 /// Runs a collector until ten more events are final.
@@ -252,12 +263,7 @@ fn a_network_directory_finds_a_moved_peer_by_the_actors_profile() {
     for actor in ["provider", "developer"] {
         network.stop_peer(actor);
     }
-    let path = network.root().join("actors/user/client/profile.toml");
-    let joined = format!(
-        r#"joined = {{ actor = "user", name = "peer", address = "{}" }}"#,
-        new[0]
-    );
-    std::fs::write(&path, std::fs::read_to_string(&path).unwrap() + &joined).unwrap();
+    set_joined(&network, &new[0]);
     assert_eq!(status(&network, "user")["actor"], "user");
 }
 
@@ -278,4 +284,59 @@ fn a_move_is_tried_although_all_peers_answer() {
         network.run("user", &["peer", "move", &new]);
         collect(&network, 1);
     }
+}
+
+#[test]
+fn a_move_to_loopback_is_refused_if_another_peer_is_elsewhere() {
+    let [provider, developer, user] = free_addresses();
+    let mut network = Network::laid_out(&[provider, "peer.invalid:7051".to_owned(), user], 1, &[]);
+    network.listen_at("developer", &developer);
+    network.start_peers();
+    let local = Members::of(&network)
+        .unwrap()
+        .address("user")
+        .unwrap()
+        .replace("127.0.0.1", "localhost");
+    let said = e2l_tests::said(&network.e2l("user", &["peer", "move", &local]));
+    assert!(said.contains("only from this machine"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_newcomer_gets_its_vote_only_when_it_can_be_called() {
+    let network = Network::start(1);
+    let mut newcomer = Newcomer::of(&network, "fourth", &[]);
+    let mut actor: NewActor = serde_json::from_slice(&std::fs::read(newcomer.file()).unwrap()).unwrap();
+    let address = &mut actor.peer.as_mut().unwrap().address;
+    let firewall = Relay::to(address.clone(), Line::SHORT).await;
+    firewall.cut(true);
+    address.clone_from(&firewall.address);
+    std::fs::write(newcomer.file(), serde_json::to_vec(&actor).unwrap()).unwrap();
+    network.decide(&["peer", "join", &newcomer.file()]);
+    newcomer.start_peer();
+    wait_until("the newcomer is told why it has no vote", PATIENCE, || {
+        assert!(other(&network, "provider", "fourth").is_none());
+        newcomer.log().contains("gets no vote until").then_some(())
+    });
+    firewall.cut(false);
+    wait_until("it has its vote", PATIENCE, || {
+        other(&network, "provider", "fourth")
+    });
+}
+
+#[test]
+fn old_addresses_are_not_called_while_the_own_peer_sends_changes() {
+    let (mut network, new) = (Network::start(1), free_addresses());
+    // These two changes fill the first page.
+    let digests = Vec::from_iter((0..1100).map(|number| format!("{number:064}")));
+    let command = ["proposal", "create", "executables"].into_iter();
+    network.decide(&Vec::from_iter(command.chain(digests.iter().map(String::as_str))));
+    network.decide(&["proposal", "create", "labels", "team"]);
+    move_peer(&mut network, "user", &new[0]);
+    set_joined(&network, &new[0]);
+    network.wait_until_final(network.view("user").unwrap().final_height);
+
+    let old = TcpListener::bind(Members::of(&network).unwrap().address("user").unwrap()).unwrap();
+    old.set_nonblocking(true).unwrap();
+    network.run("user", &["events"]);
+    assert!(old.accept().is_err(), "the old address was called");
 }

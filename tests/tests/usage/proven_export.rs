@@ -1,9 +1,13 @@
 //! An export with proofs convinces somebody who has only the genesis and does not trust the exporter.
 
 use super::Scene;
-use e2l_tests::{Network, said};
+use e2l_ledger::Canonical;
+use e2l_ledger::proof::ConfigChange;
+use e2l_tests::{LyingPeer, Members, Network, said};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 fn export(scene: &Scene, name: &str, what: &str, format: &str) -> PathBuf {
     let out = scene.network.root().join(name);
@@ -148,4 +152,33 @@ fn changes_are_stored_once_and_the_former_layout_is_still_read() {
         (later["version"], later["new_field"]) = (99.into(), true.into())
     });
     verify(&scene.network, &export, 2, "has version 99");
+}
+
+#[test]
+fn a_peer_that_hides_changes_does_not_spoil_an_export() {
+    let mut scene = Scene::set();
+    scene.network.decide(&["proposal", "create", "labels", "team"]);
+    scene.record(&scene.life("web", 300_000, 100, &[]));
+    let export = export(&scene, "out", "usage", "csv");
+    scene.network.stop_peer("user");
+    let was_shown = AtomicBool::new(false);
+    let show_once = move |bytes: &mut Vec<u8>| {
+        if ConfigChange::decode(bytes).is_ok() && was_shown.swap(true, Ordering::Relaxed) {
+            bytes.clear();
+        }
+    };
+    let _liar = LyingPeer::start(
+        &Members::of(&scene.network).unwrap(),
+        "user",
+        "provider",
+        Arc::new(show_once),
+    )
+    .unwrap();
+    let out = export.parent().unwrap().to_str().unwrap();
+    let updated = scene.network.e2l(
+        "user",
+        &["export", "usage", "--proofs", "--format", "csv", "--out", out],
+    );
+    assert_eq!(updated.status.code(), Some(3), "{}", said(&updated));
+    verify(&scene.network, &export, 0, "the ledger gives exactly these rows");
 }

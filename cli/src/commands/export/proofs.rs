@@ -46,9 +46,7 @@ impl ExportSource {
     /// The directory cannot be emptied or created.
     pub fn of_peers(peers: LedgerClient, directory: Option<PathBuf>) -> CliResult<Self> {
         if let Some(path) = &directory {
-            if path.exists() {
-                std::fs::remove_dir_all(path).map_err(|error| CliError::file("remove", path, &error))?;
-            }
+            remove_if_there(path)?;
             std::fs::create_dir_all(path).map_err(|error| CliError::file("create", path, &error))?;
         }
         Ok(Self {
@@ -145,10 +143,31 @@ impl Source for ExportSource {
 /// Replaces the export's changes of the configuration by all that the peers prove now.
 ///
 /// # Errors
-/// There is no proven answer, or it cannot be written.
-pub async fn write_changes(export: &Path, peers: LedgerClient, genesis: &Anchor) -> CliResult<()> {
-    let source = ExportSource::of_peers(peers, Some(export.join(PROOFS).join(CHANGES)))?;
-    learn_changes(&source, &genesis.afresh()).await.map(drop)
+/// The peers do not prove all configurations up to the height `needed`, or a file cannot be written. The former changes then stay.
+pub async fn write_changes(
+    export: &Path,
+    peers: LedgerClient,
+    genesis: &Anchor,
+    needed: u64,
+) -> CliResult<()> {
+    let (place, anchor) = (export.join(PROOFS).join(CHANGES), genesis.afresh());
+    let unfinished = place.with_extension("new");
+    learn_changes(&ExportSource::of_peers(peers, Some(unfinished.clone()))?, &anchor).await?;
+    if anchor.known_from() < needed {
+        return Err(CliError::not_proven(
+            format!("the peer does not show all changes of the configuration up to height {needed}"),
+            "export again, or ask another actor's peer with --actor",
+        ));
+    }
+    remove_if_there(&place)?;
+    std::fs::rename(unfinished, &place).map_err(|error| CliError::file("write", &place, &error))
+}
+
+fn remove_if_there(directory: &Path) -> CliResult<()> {
+    match std::fs::remove_dir_all(directory) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(CliError::file("remove", directory, &error)),
+        _ => Ok(()),
+    }
 }
 
 /// Verifies the export's changes of the configuration, and returns an anchor that knows them.

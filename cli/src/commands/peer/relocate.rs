@@ -7,6 +7,7 @@ use crate::session::Session;
 use e2l_client::{LedgerClient, PeerAddress};
 use e2l_ledger::governance::Change;
 use futures::future::join_all;
+use std::net::IpAddr;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -44,6 +45,12 @@ async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<(
         return Err(CliError::usage(
             format!("{address} is the address of {}'s peer", other.actor),
             "check the address, and add --force if it is right",
+        ));
+    }
+    if is_loopback(address) && !client.peers().all(|peer| is_loopback(&peer.address)) {
+        return Err(CliError::usage(
+            format!("{address} can be reached only from this machine"),
+            "name the address at which the other actors' peers reach yours",
         ));
     }
     // The ledger does not depend on a peer without a vote.
@@ -90,6 +97,17 @@ async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<(
         format!("{actor}'s peer does not answer at {address}, and a wrong address can stop the ledger"),
         next,
     ))
+}
+
+/// Whether `host:port` names the caller's own machine.
+fn is_loopback(address: &str) -> bool {
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    match host.trim_matches(['[', ']']).parse::<IpAddr>() {
+        Ok(ip) => ip.to_canonical().is_loopback(),
+        Err(_) => host
+            .split('.')
+            .any(|label| label.eq_ignore_ascii_case("localhost")),
+    }
 }
 
 /// TLS checks the peer's name, so another peer or service at the address does not count.

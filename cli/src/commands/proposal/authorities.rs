@@ -9,6 +9,11 @@ use e2l_ledger::governance::Change;
 use e2l_ledger::{Digest, Domain, InForce, Member};
 use std::path::Path;
 
+/// Most authorities that an actor may have after it gets a new one: a former, a present and a next one.
+const MAX_APPROVED: usize = 3;
+/// Largest new authority, in bytes of DER. Usual ones have less than 700.
+const MAX_APPROVED_BYTES: usize = 2048;
+
 /// DER bytes of a certificate file.
 pub(super) fn read_certificate(path: &Path) -> CliResult<Vec<u8>> {
     e2l_identity::read_certificate(path)
@@ -55,6 +60,38 @@ pub(super) fn note_changes(session: &Session, actor: &str, authorities: &[Vec<u8
         session.note(&format!(
             "{actor} loses an authority, and all certificates from it stop working. Renew them before this is approved"
         ));
+    }
+}
+
+/// Checks that new authorities are few and small. Every peer tries them all for each certificate of their actor.
+///
+/// # Errors
+/// They are too many or too large, or no peer answers.
+pub(super) async fn check_cost(session: &Session, change: &Change) -> CliResult<()> {
+    let (actor, proposed) = match change {
+        Change::Authorities { actor, authorities } => (actor, authorities),
+        // A former actor must return with the authorities that it had.
+        Change::AddActor(new) if !returns(session, &new.name).await? => (&new.name, &new.authorities),
+        _ => return Ok(()),
+    };
+    let config = session.current_config().await?;
+    let known = config.actor(actor).map_or(&[][..], |actor| &actor.authorities);
+    let new = proposed.iter().filter(|der| !known.contains(der));
+    match new.map(Vec::len).max() {
+        Some(bytes) if bytes > MAX_APPROVED_BYTES => Err(CliError::refused(
+            format!(
+                "a new authority of `{actor}` has {bytes} bytes, which would slow down every peer; nothing was approved"
+            ),
+            format!("have `{actor}` make one of at most {MAX_APPROVED_BYTES} bytes"),
+        )),
+        Some(_) if proposed.len() > MAX_APPROVED => Err(CliError::refused(
+            format!(
+                "`{actor}` would have {} authorities, which would slow down every peer; nothing was approved",
+                proposed.len()
+            ),
+            format!("have `{actor}` retire old ones, so that it has at most {MAX_APPROVED}"),
+        )),
+        _ => Ok(()),
     }
 }
 

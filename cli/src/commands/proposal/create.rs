@@ -1,6 +1,6 @@
 //! `e2l proposal create`.
 
-use super::authorities::{self, check_newcomer, read_certificate};
+use super::authorities::{self, check_cost, check_newcomer, read_certificate};
 use super::decide::conclude;
 use super::holders::Holders;
 use super::readable::{only_removes, sole_change};
@@ -242,7 +242,9 @@ async fn propose_changes(
         .apply(&config)
         .map_err(|why| CliError::usage(why, "correct the proposal"))?;
     if !only_removes(&proposal) {
-        check_newcomer(session, sole_change(&proposal)?).await?;
+        let change = sole_change(&proposal)?;
+        check_newcomer(session, change).await?;
+        check_cost(session, change).await?;
     }
     follow_unfinal_changes(session, &mut proposal).await?;
     let id = proposal.id();

@@ -43,6 +43,7 @@ pub(crate) async fn approve(session: &Session, id: &Digest, own_authorities: &[P
     if !only_removes(&proposal) {
         let change = sole_change(&proposal)?;
         authorities::check_newcomer(session, change).await?;
+        authorities::check_cost(session, change).await?;
         authorities::check_own(session, change, &named).await?;
         executable::check(session, change).await?;
     }

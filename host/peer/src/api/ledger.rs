@@ -9,6 +9,7 @@ use crate::chain_thread::ChainThread;
 use crate::collector_code::collector_code;
 use crate::config_changes::config_changes;
 use crate::evidence::signed_batch;
+use crate::links::Links;
 use crate::node::{Executed, Finalized, Node};
 use crate::proofs::{self, NoProof};
 use crate::repair::{Damage, Damaged};
@@ -48,6 +49,7 @@ const LEAST_START: usize = 4;
 /// The service.
 pub struct LedgerApi {
     node: Arc<Node>,
+    links: Arc<Links>,
     raft: Arc<RaftNode>,
     queries: QueryThreads,
     chain: ChainThread,
@@ -55,9 +57,16 @@ pub struct LedgerApi {
 
 impl LedgerApi {
     /// Serves a node.
-    pub fn new(node: Arc<Node>, raft: Arc<RaftNode>, queries: QueryThreads, chain: ChainThread) -> Self {
+    pub fn new(
+        node: Arc<Node>,
+        links: Arc<Links>,
+        raft: Arc<RaftNode>,
+        queries: QueryThreads,
+        chain: ChainThread,
+    ) -> Self {
         Self {
             node,
+            links,
             raft,
             queries,
             chain,
@@ -222,6 +231,7 @@ impl Ledger for LedgerApi {
         let (replies, receiver) = mpsc::channel(1);
         spawn_for_call(submit(
             self.node.clone(),
+            self.links.clone(),
             certificate,
             request.into_inner(),
             replies,

@@ -3,6 +3,7 @@
 use super::duplicate::on_ledger;
 use super::ledger::unsound;
 use crate::admission::{self, Brought};
+use crate::links::Links;
 use crate::node::Node;
 use crate::pool::{Pooled, Taken};
 use crate::soundness::sound_block;
@@ -38,10 +39,15 @@ struct Ended;
 /// Reading and answering run side by side. Both wait for the caller's threads, so neither may keep the other from being polled.
 pub(super) async fn submit(
     node: Arc<Node>,
+    links: Arc<Links>,
     certificate: Certificate,
     requests: Streaming<SubmitRequest>,
     replies: Replies,
 ) {
+    if let Err(why) = links.check_staging(certificate.member()).await {
+        let _ = replies.send(Err(Status::failed_precondition(why))).await;
+        return;
+    }
     let (pooled, waiting) = mpsc::channel(1);
     let reading = read(&node, &certificate, requests, pooled, &replies);
     tokio::select! {
