@@ -38,11 +38,6 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 /// last.
 const PAUSES: [u64; 5] = [100, 100, 200, 400, 1000];
 
-/// Longest time that a message of so many bytes may take.
-fn patience(bytes: usize) -> Duration {
-    ANSWER + Duration::from_millis(bytes as u64 * 1000 / SLOWEST_LINE)
-}
-
 /// A pointer on its way.
 #[derive(Serialize, Deserialize)]
 pub struct SnapshotMessage {
@@ -133,6 +128,15 @@ impl Connection {
         self.network.application.slowest_clock_nano()
     }
 
+    /// Longest time that a message of so many bytes may take. The copies for all followers share the leader's line.
+    fn patience(&self, bytes: usize) -> Duration {
+        let electorates = self.network.application.electorates();
+        let followers = electorates
+            .last()
+            .map_or(0, |newest| newest.voters.len().saturating_sub(1));
+        ANSWER + Duration::from_millis((bytes * followers.max(1)) as u64 * 1000 / SLOWEST_LINE)
+    }
+
     async fn call<A: DeserializeOwned>(
         &self,
         kind: MessageKind,
@@ -150,7 +154,9 @@ impl Connection {
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
     ) -> Result<AppendEntriesResponse<u64>, CallError> {
-        let answer = self.call(MessageKind::AppendEntries, encode_append(request), patience);
+        let answer = self.call(MessageKind::AppendEntries, encode_append(request), |bytes| {
+            self.patience(bytes)
+        });
         let answer = believed_append(request, answer.await?, self.clock_nano())?;
         match &answer {
             AppendEntriesResponse::HigherVote(later) => self.believe(&request.vote, later)?,
@@ -286,7 +292,7 @@ impl RaftNetwork<TypeConfig> for Connection {
     async fn vote(&mut self, rpc: VoteRequest<u64>, _option: RPCOption) -> RpcResult<VoteResponse<u64>> {
         // openraft has written this vote, which is for this node itself.
         self.network.reached.note(&rpc.vote, None);
-        let mut answer: VoteResponse<u64> = self.call(MessageKind::Vote, encode(&rpc), patience).await?;
+        let mut answer: VoteResponse<u64> = self.call(MessageKind::Vote, encode(&rpc), |_| ANSWER).await?;
         answer.vote = believed_vote(&rpc.vote, answer.vote, self.clock_nano()).map_err(CallError::from)?;
         if answer.vote_granted {
             // With votes that it cannot show it would lead, and nobody would follow.

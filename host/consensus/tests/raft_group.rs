@@ -122,6 +122,20 @@ async fn a_leader_is_elected_and_keeps_the_lead_on_slow_lines_however_long_a_pro
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_large_proposal_reaches_followers_that_share_the_slowest_line() {
+    let group = Group::found().await;
+    propose_all(&group, 0..1).await;
+    group.agreed(1).await;
+    // Each of the two followers gets half of 32 KiB a second.
+    group.wires.slow_down(Duration::ZERO, 16 << 10);
+    let large = "large ".repeat(35_000);
+    tokio::time::timeout(Duration::from_secs(60), group.propose(&large))
+        .await
+        .unwrap();
+    assert_eq!(group.agreed(2).await[1], large);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_is_elected_where_a_round_trip_takes_more_than_a_second() {
     let mut group = Group::found().await;
     propose_all(&group, 0..1).await;

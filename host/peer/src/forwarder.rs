@@ -155,12 +155,11 @@ async fn forward_some(
         certificate: pooled.certificate.der().to_vec().into(),
         ..ForwardedEnvelope::default()
     });
-    let reply = match link
-        .forward(ForwardRequest {
-            envelopes: envelopes.collect(),
-        })
-        .await
-    {
+    let request = ForwardRequest {
+        envelopes: envelopes.collect(),
+    };
+    let followers = node.config().voters().count().saturating_sub(1);
+    let reply = match link.forward(request, followers).await {
         Ok(reply) => reply,
         Err(status) => {
             tracing::debug!(leader = %link.actor, status = %status.message(), "cannot forward");

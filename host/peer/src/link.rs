@@ -234,17 +234,17 @@ impl Link {
         answer
     }
 
-    /// Sends envelopes to the leader.
+    /// Sends envelopes to the leader. So many `followers` may be doing that at once, and share the leader's line.
     ///
     /// # Errors
     /// No link, or the other side refuses.
-    pub async fn forward(&self, request: ForwardRequest) -> Result<ForwardReply, Status> {
-        let bytes = request
+    pub async fn forward(&self, request: ForwardRequest, followers: usize) -> Result<ForwardReply, Status> {
+        let bytes: usize = request
             .envelopes
             .iter()
             .map(|one| one.packed.len() + one.certificate.len())
             .sum();
-        within(patience(bytes), self.bulk().forward(request)).await
+        within(patience(bytes * followers.max(1)), self.bulk().forward(request)).await
     }
 
     /// Asks for final blocks with their proofs.
