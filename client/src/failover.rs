@@ -14,8 +14,10 @@ use tonic::Status;
 
 /// So many bytes must arrive within each period of [`Wait::WhileBytesArrive`], or the peer counts as silent.
 const LEAST_PROGRESS: u64 = 64 << 10;
-/// Most periods of [`Wait::WhileBytesArrive`]. With the usual timeout that is enough for 128 MiB at 10 Mbit/s.
+/// Most periods of [`Wait::WhileBytesArrive`] for a call that is alone. With the usual timeout that is enough for 128 MiB at 10 Mbit/s.
 const MOST_PERIODS: u32 = 12;
+/// Most calls that count as sharing a line. This bounds how long a liar can hold a reader.
+const MOST_SHARERS: usize = 8;
 /// Most periods of [`Wait::ForProof`]. The limit is low, because the client asks no other peer while it waits.
 const PROOF_PERIODS: u32 = 3;
 /// Longest time that a call spends on finding out whether a peer has moved.
@@ -48,7 +50,7 @@ impl Wait {
             let before = peer.received();
             sleep(period).await;
             periods += 1;
-            counted += 1.0 / share.as_ref().map_or(1, Weak::weak_count) as f64;
+            counted += 1.0 / share.as_ref().map_or(1, Weak::weak_count).min(MOST_SHARERS) as f64;
             if counted >= f64::from(most) || peer.received() < before + LEAST_PROGRESS {
                 return period.saturating_mul(periods);
             }

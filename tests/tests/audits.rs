@@ -9,7 +9,7 @@ use e2l_ledger::{
 };
 use e2l_store::{Intruder, RawRecord};
 use e2l_tests::{
-    Lie, LyingPeer, Members, Network, PATIENCE, component, copy_dir, event, next_component, run_python,
+    Lie, LyingPeer, Members, Network, PATIENCE, component, copy_dir, event, next_component, run_python, said,
     wait_until,
 };
 use std::path::{Path, PathBuf};
@@ -525,4 +525,38 @@ fn flip(intruder: &Intruder, column: &str) {
     let at = record.value.len() - 1;
     record.value[at] ^= 1;
     intruder.put(&record).unwrap();
+}
+
+/// An honest proof can run past a change that is not final yet. Headers that do not follow each other are false in any case.
+#[test]
+fn a_proof_that_runs_past_an_unknown_change_is_undecided() {
+    let mut network = Network::start(1);
+    network.run("provider", &["proposal", "create", "labels", "team"]);
+    network.stop_peer("user");
+    let members = Members::of(&network).unwrap();
+    for (step, code, verdict) in [(1, 2, "has not proven"), (2, 1, "FALSE")] {
+        let extend = move |bytes: &mut Vec<u8>| {
+            let Ok(mut proof) = FinalHeaderProof::decode(bytes) else {
+                return;
+            };
+            for _ in 0..2 {
+                let below = proof.endorsed_header().clone();
+                proof.descendants.push(Header {
+                    height: below.height + step,
+                    previous: below.digest(),
+                    config_root: below.next_config_root,
+                    next_config_root: Digest::ZERO,
+                    ..below
+                });
+            }
+            *bytes = proof.encode();
+        };
+        let _liar = LyingPeer::start(&members, "user", "provider", Arc::new(extend)).unwrap();
+        let audited = network.e2l("provider", &["audit", "--of", "user"]);
+        assert!(
+            audited.status.code() == Some(code) && said(&audited).contains(verdict),
+            "{}",
+            said(&audited)
+        );
+    }
 }

@@ -272,16 +272,21 @@ async fn walk(
     while let Some(reply) = blocks.next().await {
         let reply = reply.map_err(unreachable)?;
         let taken = passing.take(auditor, audited, &reply.block, &reply.finality);
-        taken.map_err(|finding| waits_for_change(anchor, &reply.finality).unwrap_or(finding))?;
+        taken
+            .map_err(|finding| waits_for_change(anchor, &reply.block, &reply.finality).unwrap_or(finding))?;
         progress.show(auditor.height());
     }
     Ok(())
 }
 
 /// An honest proof can run past a change that is not final yet. It is then neither true nor false.
-fn waits_for_change(anchor: &Anchor, proof: &[u8]) -> Option<Finding> {
+fn waits_for_change(anchor: &Anchor, block: &[u8], proof: &[u8]) -> Option<Finding> {
     let proof = FinalHeaderProof::decode(proof).ok()?;
+    Block::decode(block)
+        .ok()
+        .filter(|block| block.header == proof.header && block.is_complete())?;
     anchor.config_of(&proof.header).ok()?;
+    proof.check_chain().ok()?;
     let is_unknown = matches!(
         proof.verify(anchor),
         Err(ProofError::Configuration {
@@ -291,7 +296,7 @@ fn waits_for_change(anchor: &Anchor, proof: &[u8]) -> Option<Finding> {
     );
     (is_unknown && !proof.descendants.is_empty()).then(|| {
         Finding::Unreachable(format!(
-            "the proof of block {} needs a later change of the configuration, which is not proven yet",
+            "its proof of block {} names a later change of the configuration that it has not proven",
             proof.header.height
         ))
     })

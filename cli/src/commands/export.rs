@@ -23,7 +23,6 @@ use columns::{FileFormat, What};
 use e2l_client::Verifier;
 use e2l_ledger::StateKey;
 use e2l_ledger::event::Day;
-use e2l_ledger::proof::FinalHeaderProof;
 use e2l_reader::{Checkpoint, DAY, EVENTS_CONTRACT, Gatherer};
 use manifest::{DayFile, MANIFEST};
 use proofs::{ExportSource, HEAD, ROWS, check_age, events_on};
@@ -189,11 +188,7 @@ fn lock(directory: &Path) -> CliResult<File> {
 
 /// Checks that the peer's ledger continues the one that was exported before. An older one would overwrite good files.
 async fn check_continues(session: &Session, manifest: &Manifest) -> CliResult<()> {
-    let Some(proof) = manifest
-        .as_of
-        .as_ref()
-        .and_then(|file| file.only::<FinalHeaderProof>().ok())
-    else {
+    let Some(proof) = manifest.as_of_proof() else {
         return Ok(());
     };
     let exported = Checkpoint {
@@ -223,6 +218,8 @@ impl Export<'_> {
         let gatherer = Gatherer::new(self.verifier, &self.args.chaincode, None, &|_, _, _| {});
         let with_events = gatherer.days_with_events().await?;
         let days = self.days(&with_events);
+        // The changes come first, so that a peer which hides one spoils no day.
+        let saved_from = self.write_changes(manifest).await?;
         let files = manifest.files.drain(..).map(|file| (file.day.clone(), file));
         let mut files: BTreeMap<String, DayFile> = files.collect();
         // Files of an earlier export hold as of its block, until they were compared with the ledger again.
@@ -253,20 +250,28 @@ impl Export<'_> {
             // An export that is interrupted goes on from here.
             self.save(manifest, &files, unchecked.is_empty())?;
         }
-        if manifest.proofs {
-            let needed = files
-                .values()
-                .map(|file| file.configuration_from)
-                .max()
-                .unwrap_or(0);
-            let (peers, genesis) = (self.session.client().clone(), self.session.anchor());
-            proofs::write_changes(self.directory, peers, genesis, needed).await?;
+        if self.session.anchor().newest_from() > saved_from {
+            self.write_changes(manifest).await?;
         }
         for file in files.values_mut() {
             file.settled = self.args.what == What::Events;
         }
         self.save(manifest, &files, unchecked.is_empty())?;
         Ok(written)
+    }
+
+    /// Writes the changes of the configuration, if the export has proofs. Returns the first height of the newest one that is needed so far.
+    async fn write_changes(&self, manifest: &Manifest) -> CliResult<u64> {
+        let anchor = self.session.anchor();
+        let needed = manifest
+            .files
+            .iter()
+            .map(|file| file.configuration_from)
+            .fold(anchor.newest_from(), u64::max);
+        if manifest.proofs {
+            proofs::write_changes(self.directory, self.session.client().clone(), anchor, needed).await?;
+        }
+        Ok(needed)
     }
 
     /// The days that are asked for, from the first to the last that has events.
@@ -310,7 +315,7 @@ impl Export<'_> {
         are_current: bool,
     ) -> CliResult<()> {
         manifest.files = files.values().cloned().collect();
-        let saved = manifest.as_of.as_ref().and_then(|file| file.only().ok());
+        let saved = manifest.as_of_proof();
         let newer = self
             .verifier
             .oldest_answer()

@@ -125,7 +125,7 @@ pub async fn forward(node: Arc<Node>, links: Arc<Links>, mut leadership: watch::
     }
 }
 
-/// Most bytes of the next message. The last one had this `room`, has carried `sent` bytes, and took so long.
+/// The size limit for the next message, from the last one's limit, size and duration. Sizes are in bytes.
 ///
 /// A new batch waits for the message that is under way. One actor can fill every message, so none should take long.
 fn next_room(room: usize, sent: usize, took: Duration) -> usize {

@@ -10,6 +10,7 @@ use crate::own_request::own_request;
 use crate::standing::{ask_all, majority_of_others};
 use anyhow::{Result, bail};
 use e2l_ledger::governance::function;
+use futures::future::join_all;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -119,8 +120,23 @@ async fn has_caught_up(node: &Node, links: &Links) -> bool {
     reached.count() > majority_of_others(node)
 }
 
+/// Checks that most voters can call this peer. One voter's word is not enough, because it may lie.
+async fn check_callable(node: &Node, links: &Links) -> Result<(), String> {
+    let links = links.all();
+    let answers = join_all(links.iter().map(|link| link.calls_back())).await;
+    if answers.iter().flatten().count() > majority_of_others(node) {
+        return Ok(());
+    }
+    let failures = links
+        .iter()
+        .zip(answers)
+        .filter_map(|(link, answer)| Some(format!("{}: {:.400}", link.actor, answer.err()?)));
+    Err(Vec::from_iter(failures).join("; "))
+}
+
 /// Submits the request that says that this peer is ready. Each attempt begins with another peer.
 async fn say_ready(node: &Node, links: &Links, attempt: usize) -> Result<(), String> {
+    check_callable(node, links).await?;
     let envelope = own_request(node, function::READY, Vec::new());
     let mut failed = "no peer votes".to_owned();
     let links = links.all();

@@ -234,7 +234,7 @@ impl Link {
         answer
     }
 
-    /// Sends envelopes to the leader. So many `followers` may be doing that at once, and share the leader's line.
+    /// Sends envelopes to the leader. `followers` is the number of peers that may share the leader's line.
     ///
     /// # Errors
     /// No link, or the other side refuses.
@@ -343,6 +343,20 @@ impl Link {
             Some(Outcome::Refusal(refused)) => Err(Status::failed_precondition(refused.message)),
             None => Err(Status::unavailable("it gives no answer")),
         }
+    }
+
+    /// Asks whether the other side can call this peer, which waits for its vote. The other side tries that at the start of each `Submit`.
+    ///
+    /// # Errors
+    /// Why it cannot, or why it does not answer.
+    pub async fn calls_back(&self) -> Result<(), String> {
+        let opened = within(
+            CALL_TIMEOUT,
+            self.ledger().submit(tokio_stream::empty::<SubmitRequest>()),
+        )
+        .await;
+        let mut replies = opened.map_err(|status| status.message().to_owned())?;
+        next_within(&mut replies, SETTLE_TIMEOUT).await.map(drop)
     }
 
     /// Asks what entries of a log refer to.

@@ -136,14 +136,15 @@ impl Links {
         };
         let called =
             async { connect(&Target::new(&peer.address, self.tls.clone())?.expecting(member.clone())).await };
-        match tokio::time::timeout(STAGING_TIMEOUT, called).await {
-            Ok(Ok(_)) => Ok(()),
-            _ => Err(format!(
-                "{member} gets no vote until it can be called at {}: check `listen` and the firewall. If that address is wrong, have \
-                 the actor removed, and join again",
-                peer.address
-            )),
-        }
+        let why = match tokio::time::timeout(STAGING_TIMEOUT, called).await {
+            Ok(Ok(_)) => return Ok(()),
+            Ok(Err(error)) => error.to_string(),
+            Err(_) => format!("nothing answers at {}", peer.address),
+        };
+        Err(format!(
+            "{member} gets no vote until it can be called: {why}. Check `listen` and the firewall, and restart it. If the address is \
+             wrong, have the actor removed, and join again"
+        ))
     }
 
     /// Where the operator says that peers are, while this peer's ledger is too old to know. By actor.

@@ -49,7 +49,7 @@ pub fn stored_copy_stays(
         .rev()
         .filter(|epoch| epoch.from <= height);
     let below = Vec::from_iter(below.take(CONFIGURATIONS));
-    // One certificate after the other, because only the last failed check of an issuer is cached.
+    // Check one certificate against all configurations before the other, because only the last failed check of an issuer is cached.
     let verdicts = |one| Vec::from_iter(below.iter().map(|epoch| holds(one, &epoch.config)));
     let trusted = Vec::from_iter(std::iter::zip(verdicts(&signer), verdicts(certificate)));
     let (loses, gains) = (trusted.contains(&(true, false)), trusted.contains(&(false, true)));

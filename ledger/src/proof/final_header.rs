@@ -124,8 +124,11 @@ impl FinalHeaderProof {
         (self.endorsements, self.certificates) = counted.unzip();
     }
 
-    /// The header that is endorsed.
-    pub(super) fn check_chain(&self) -> Result<&Header, ProofError> {
+    /// Checks that each header follows the one before it, and returns the last.
+    ///
+    /// # Errors
+    /// [`ProofError::Chain`].
+    pub fn check_chain(&self) -> Result<&Header, ProofError> {
         let mut below = &self.header;
         for header in &self.descendants {
             let follows = header.network == below.network

@@ -241,9 +241,15 @@ async fn many_or_large_authorities_are_not_approved() {
             .der()
             .to_vec()
     };
-    for (paddings, is_approved) in [(&[0, 0, 0][..], false), (&[40], false), (&[0, 10], true)] {
-        let mut authorities = members.config().actor("provider").unwrap().authorities.clone();
-        authorities.extend(paddings.iter().copied().map(authority));
+    let known = members.config().actor("provider").unwrap().authorities.clone();
+    let cases = [
+        (vec![authority(0), authority(0), authority(0)], false),
+        (vec![authority(40)], false),
+        (vec![known[0].clone(); 3], false),
+        (vec![authority(0), authority(10)], true),
+    ];
+    for (added, is_approved) in cases {
+        let authorities = [known.clone(), added].concat();
         let change = Change::Authorities {
             actor: "provider".to_owned(),
             authorities,

@@ -298,7 +298,7 @@ fn a_move_to_loopback_is_refused_if_another_peer_is_elsewhere() {
         .unwrap()
         .replace("127.0.0.1", "localhost");
     let said = e2l_tests::said(&network.e2l("user", &["peer", "move", &local]));
-    assert!(said.contains("only from this machine"), "{said}");
+    assert!(said.contains("loopback"), "{said}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -334,6 +334,9 @@ fn old_addresses_are_not_called_while_the_own_peer_sends_changes() {
     move_peer(&mut network, "user", &new[0]);
     set_joined(&network, &new[0]);
     network.wait_until_final(network.view("user").unwrap().final_height);
+    for actor in ["provider", "developer"] {
+        network.stop_peer(actor);
+    }
 
     let old = TcpListener::bind(Members::of(&network).unwrap().address("user").unwrap()).unwrap();
     old.set_nonblocking(true).unwrap();

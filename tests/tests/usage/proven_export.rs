@@ -157,9 +157,10 @@ fn changes_are_stored_once_and_the_former_layout_is_still_read() {
 #[test]
 fn a_peer_that_hides_changes_does_not_spoil_an_export() {
     let mut scene = Scene::set();
-    scene.network.decide(&["proposal", "create", "labels", "team"]);
     scene.record(&scene.life("web", 300_000, 100, &[]));
     let export = export(&scene, "out", "usage", "csv");
+    scene.network.decide(&["proposal", "create", "labels", "team"]);
+    scene.record(&scene.life("late", 200, 100, &[]));
     scene.network.stop_peer("user");
     let was_shown = AtomicBool::new(false);
     let show_once = move |bytes: &mut Vec<u8>| {

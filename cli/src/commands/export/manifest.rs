@@ -11,7 +11,7 @@ use crate::replace_file::replace_file;
 use crate::strict_json;
 use e2l_ledger::Digest;
 use e2l_ledger::event::Day;
-use e2l_ledger::proof::Anchor;
+use e2l_ledger::proof::{Anchor, FinalHeaderProof};
 use e2l_reader::{ReadLimit, time_of};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -129,6 +129,11 @@ impl Manifest {
             .as_ref()
             .and_then(|proof| proof.claim["height"].as_u64())
             .unwrap_or_default()
+    }
+
+    /// The proof of the block up to which the files are complete. This does not verify it.
+    pub fn as_of_proof(&self) -> Option<FinalHeaderProof> {
+        self.as_of.as_ref()?.only().ok()
     }
 
     /// The days that have files. Consecutive days are written as `FIRST to LAST`.

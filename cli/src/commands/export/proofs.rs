@@ -256,6 +256,10 @@ pub async fn verify_day(
         // Old pages of events stay good while the day has no new events. Runs and usage also depend on other days.
         let is_events = manifest.rows_of == What::Events;
         check_age(if is_events { &head } else { &rows }, manifest.height())?;
+        // Otherwise the exporter could have a day judged by an old configuration, whose keys it holds.
+        if let Some(proof) = manifest.as_of_proof() {
+            anchor.config_of(&proof.header).map_err(Unproven::from)?;
+        }
         let is_whole = events == file.events && (!is_events || count >= events);
         CliResult::Ok(is_whole && count == file.rows && file_digest(again.path())? == file.blake3)
     };

@@ -7,7 +7,6 @@ use crate::session::Session;
 use e2l_client::{LedgerClient, PeerAddress};
 use e2l_ledger::governance::Change;
 use futures::future::join_all;
-use std::net::IpAddr;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -47,10 +46,11 @@ async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<(
             "check the address, and add --force if it is right",
         ));
     }
-    if is_loopback(address) && !client.peers().all(|peer| is_loopback(&peer.address)) {
+    let are_local = join_all(own.iter().chain(&others).map(|peer| is_loopback(&peer.address)));
+    if is_loopback(address).await && are_local.await.contains(&false) {
         return Err(CliError::usage(
-            format!("{address} can be reached only from this machine"),
-            "name the address at which the other actors' peers reach yours",
+            format!("{address} is a loopback address here, which can be reached only from this machine"),
+            "name the address at which the other actors' peers reach yours, and add --force if it is this one",
         ));
     }
     // The ledger does not depend on a peer without a vote.
@@ -99,14 +99,11 @@ async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<(
     ))
 }
 
-/// Whether `host:port` names the caller's own machine.
-fn is_loopback(address: &str) -> bool {
-    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    match host.trim_matches(['[', ']']).parse::<IpAddr>() {
-        Ok(ip) => ip.to_canonical().is_loopback(),
-        Err(_) => host
-            .split('.')
-            .any(|label| label.eq_ignore_ascii_case("localhost")),
+/// Whether `host:port` resolves to a loopback address. A machine's own host name often does.
+async fn is_loopback(address: &str) -> bool {
+    match timeout(TIMEOUT, tokio::net::lookup_host(address)).await {
+        Ok(Ok(mut found)) => found.any(|found| found.ip().to_canonical().is_loopback()),
+        _ => false,
     }
 }
 

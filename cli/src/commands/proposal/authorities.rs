@@ -84,13 +84,16 @@ pub(super) async fn check_cost(session: &Session, change: &Change) -> CliResult<
             ),
             format!("have `{actor}` make one of at most {MAX_APPROVED_BYTES} bytes"),
         )),
-        Some(_) if proposed.len() > MAX_APPROVED => Err(CliError::refused(
-            format!(
-                "`{actor}` would have {} authorities, which would slow down every peer; nothing was approved",
-                proposed.len()
-            ),
-            format!("have `{actor}` retire old ones, so that it has at most {MAX_APPROVED}"),
-        )),
+        // A longer list from the genesis may only shrink. Copies of a known authority cost as much as new ones.
+        new if proposed.len() > MAX_APPROVED && (new.is_some() || proposed.len() >= known.len()) => {
+            Err(CliError::refused(
+                format!(
+                    "`{actor}` would have {} authorities, which would slow down every peer; nothing was approved",
+                    proposed.len()
+                ),
+                format!("have `{actor}` retire old ones, so that it has at most {MAX_APPROVED}"),
+            ))
+        }
         _ => Ok(()),
     }
 }
