@@ -308,7 +308,7 @@ fn a_change_that_holds_only_before_a_lower_one_is_shown_first() {
     assert_eq!(stranger.known_from(), 3);
 }
 
-/// A check of the certificate against each configuration would need many minutes here.
+/// A check of the certificate against each configuration takes about a minute here.
 #[test]
 fn moves_do_not_slow_down_the_check_of_evidence() {
     const MOVES: u64 = 10_000;

@@ -218,7 +218,7 @@ impl Export<'_> {
         let gatherer = Gatherer::new(self.verifier, &self.args.chaincode, None, &|_, _, _| {});
         let with_events = gatherer.days_with_events().await?;
         let days = self.days(&with_events);
-        // The changes come first, so that a peer which hides one spoils no day.
+        // The changes come first, so the export fails before it touches any day if a peer hides a change.
         let saved_from = self.write_changes(manifest).await?;
         let files = manifest.files.drain(..).map(|file| (file.day.clone(), file));
         let mut files: BTreeMap<String, DayFile> = files.collect();
@@ -260,7 +260,7 @@ impl Export<'_> {
         Ok(written)
     }
 
-    /// Writes the changes of the configuration, if the export has proofs. Returns the first height of the newest one that is needed so far.
+    /// Writes the configuration changes, if the export has proofs. Returns the start height of the newest configuration that the export needs.
     async fn write_changes(&self, manifest: &Manifest) -> CliResult<u64> {
         let anchor = self.session.anchor();
         let needed = manifest

@@ -51,7 +51,7 @@ pub struct Finality {
     /// Highest height that each peer has endorsed, by its actor and its name, this peer's own among them. Another peer in its place does not
     /// speak about the heights before.
     endorsed: BTreeMap<(String, String), u64>,
-    /// First heights of those later eras that all their voters have endorsed. One actor can add eras that are never sealed, and
+    /// Start heights of the eras whose first block all voters have endorsed, except era 0. One actor can add eras that are never sealed, and
     /// [`sealed_height`](Self::sealed_height) must not walk through them for each vote.
     sealed_eras: BTreeSet<u64>,
     final_height: u64,
@@ -558,7 +558,7 @@ impl Finality {
             .min(self.eras.end(from))
     }
 
-    /// The highest height that all peers have endorsed that vote about this one.
+    /// Returns the highest height that every voter of block `height` has endorsed.
     fn endorsed_by_all(&self, height: u64) -> u64 {
         let voters = self.eras.at(height).voters();
         voters

@@ -124,8 +124,8 @@ impl Links {
         })
     }
 
-    /// Checks that a peer which waits for its vote can be called. With a vote and a wrong address it could stop the ledger.
-    /// Other members pass.
+    /// Checks that a peer which waits for its vote can be called. A voter with a wrong address could stop the ledger.
+    /// Returns `Ok` for all other members.
     ///
     /// # Errors
     /// A sentence for that peer's log.

@@ -59,9 +59,9 @@ impl Epoch {
     }
 }
 
-/// The last epoch, then the one at half that distance, and so on. The others follow in order.
+/// Yields the last epoch, then halves the index until it is 0. The remaining epochs follow, oldest first.
 ///
-/// An actor can make thousands of changes of which none can be skipped. Trying them all before each step would take quadratic time.
+/// An actor can force a verifier to learn thousands of changes one by one. Halving keeps the search for each next change short.
 fn by_halving(epochs: &[Epoch]) -> impl Iterator<Item = &Epoch> {
     let halved = std::iter::successors(epochs.len().checked_sub(1), |place| {
         (*place > 0).then_some(place / 2)
@@ -183,7 +183,7 @@ impl Anchor {
         self.read(<[Epoch]>::to_vec)
     }
 
-    /// The first epoch, and each one that has changed the authorities or the revoked keys, in order.
+    /// Returns the genesis epoch and every epoch with new authorities or revocations, oldest first.
     ///
     /// Use these to check a certificate against the network's history. One actor alone can add thousands of other epochs.
     pub fn trust_epochs(&self) -> Vec<Epoch> {
@@ -398,7 +398,7 @@ impl Anchor {
 
     /// The changes that somebody who has the genesis alone must learn to judge headers of these heights, in order.
     ///
-    /// Changes in between are skipped where a later one holds without them. Changes without a proof are left out, and so is what needs them.
+    /// A change is skipped if a later change verifies without it. Changes that have no proof, or depend on such a change, are left out.
     pub fn changes_for(&self, heights: &BTreeSet<u64>) -> Vec<ConfigChange> {
         let (epochs, learner) = (self.epochs(), self.afresh());
         let mut changes = Vec::new();

@@ -2,7 +2,7 @@
 
 use super::{Anchor, ConfigChange, Epoch, FinalHeaderProof};
 
-/// Most changes that one page is made for. It may have as many later ones in addition, if its own need them.
+/// Most consecutive changes in one page. The page may add the same number of later changes, if their proofs are needed first.
 pub const PAGE_CHANGES: usize = 64;
 
 /// The change in the block of this height cannot be proven to the caller with the given endorsements.

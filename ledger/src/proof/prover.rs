@@ -34,7 +34,7 @@ pub trait StoredChain {
     fn endorsers(&self, height: u64) -> Result<BTreeSet<String>, Self::Error>;
 }
 
-/// Proves that the first of `heights` is final, with the endorsements of the lowest of these heights that has enough. `None` if none has.
+/// Proves that block `heights.start` is final. It uses the lowest height in the range with enough endorsements, or returns `None`.
 ///
 /// `endorsements` returns the valid ones for a height and its header's digest. `anchor` must know every configuration of the chain.
 ///

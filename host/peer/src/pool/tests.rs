@@ -77,11 +77,6 @@ fn take(pool: &Pool, pooled: Pooled) -> Result<Taken, Refusal> {
     known.unwrap()
 }
 
-/// Bytes that an envelope takes of a message to the leader.
-fn travels(pooled: &Pooled) -> usize {
-    pooled.envelope.size() + pooled.certificate.der().len()
-}
-
 fn name_of(pooled: &Pooled) -> (String, u64) {
     match pooled.envelope.source() {
         EnvelopeSource::Batch(member, _, sequence) => (member.name, sequence),
@@ -112,7 +107,7 @@ fn one_that_floods_the_pool_holds_nobody_up() {
     let expected = [("loud", 1), ("loud", 2), ("quiet", 1), ("quiet", 2)];
     assert_eq!(names, expected.map(|(name, number)| (name.to_owned(), number)));
     // There is room for four batches.
-    let room = first.iter().map(travels).sum();
+    let room = first.iter().map(Pooled::size).sum();
     let forwarded: Vec<_> = pool.to_forward(1, room).iter().map(name_of).collect();
     assert!(forwarded.contains(&("quiet".to_owned(), 2)), "{forwarded:?}");
 }
@@ -143,9 +138,9 @@ fn an_actor_with_many_senders_takes_neither_all_turns_nor_all_room() {
     };
     assert_eq!(of_honest(pool.cut(1, events(200))), 10);
     // The honest batches cost about as much as one of the others.
-    let large = travels(&Collector::of("developer", "made-up-0").batch(100));
+    let large = Collector::of("developer", "made-up-0").batch(100).size();
     assert_eq!(
-        of_honest(pool.to_forward(1, 10 * travels(&honest.batch(5)) + large + 100)),
+        of_honest(pool.to_forward(1, 10 * honest.batch(5).size() + large + 100)),
         10
     );
 }
@@ -251,7 +246,7 @@ fn certificates_count_in_the_pool_and_in_a_message_to_the_leader() {
     let pool = Pool::new(PoolOptions::default());
     let mut collector = Collector::new("c");
     let batches: Vec<Pooled> = (0..10).map(|_| collector.batch(1)).collect();
-    let travels = travels(&batches[0]);
+    let travels = batches[0].size();
     batches.into_iter().for_each(|batch| drop(take(&pool, batch)));
     assert!(pool.load().1 > 10 * travels as u64);
     assert_eq!(pool.to_forward(1, 4 * travels).len(), 4);
