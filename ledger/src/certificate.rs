@@ -6,9 +6,9 @@ use crate::in_force::InForce;
 use crate::member::{InvalidName, Member};
 use crate::signature::Algorithm;
 use crate::x509::X509;
-use std::cell::{Cell, RefCell};
-use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, OnceLock};
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError};
 
 /// Why a certificate is not acceptable.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -88,7 +88,7 @@ struct Parsed {
     key: Vec<u8>,
     not_before: i64,
     not_after: i64,
-    /// Digest of the authority that was found to have issued it. A block can have more certificates than a thread remembers.
+    /// Digest of the authority that was found to have issued it. It saves a lookup in the shared cache, which strangers can flush.
     issuer: OnceLock<Digest>,
 }
 
@@ -296,49 +296,27 @@ thread_local! {
     /// Certificates by digest, of those that an authority issued: the same few come again and again, and strangers fill
     /// no memory. Forgetting costs time only.
     static PARSED: RefCell<HashMap<Digest, Certificate>> = RefCell::default();
-    /// Which certificates were found to be issued by which authorities: a few certificates sign everything.
-    static ISSUED: RefCell<HashSet<Digest>> = RefCell::default();
-    /// The last certificate and authorities that did not match. A search through the configurations meets the same pair many times in a row.
-    static NOT_ISSUED: Cell<Option<Digest>> = Cell::default();
 }
 
-/// Whether one of the authorities issued a certificate, unless that was found before.
+/// Most verdicts that are cached. They take about 1 MB.
+const MAX_VERDICTS: usize = 16_384;
+
+/// Whether an authority has issued a certificate, by the hash of both digests. All threads share it, because a peer checks a new
+/// certificate on several of them. Forgetting costs time only.
+static VERDICTS: LazyLock<Mutex<HashMap<Digest, bool>>> = LazyLock::new(Mutex::default);
+
+/// Whether one of the authorities has issued a certificate.
 fn is_issued(certificate: &Certificate, authorities: &[Vec<u8>]) -> bool {
-    let mut name = Domain::Certificate.hasher();
-    name.bytes(certificate.digest().as_bytes());
-    for authority in authorities {
-        let digest = Domain::Certificate.hash(authority);
-        if certificate.0.issuer.get() == Some(&digest) {
-            return true;
-        }
-        name.bytes(digest.as_bytes());
-    }
-    let name = name.finish();
-    if ISSUED.with_borrow(|issued| issued.contains(&name)) {
+    let mut named = authorities.iter().map(|der| (Domain::Certificate.hash(der), der));
+    if let Some(issuer) = certificate.0.issuer.get()
+        && named.clone().any(|(digest, _)| digest == *issuer)
+    {
         return true;
     }
-    if NOT_ISSUED.get() == Some(name) {
-        return false;
-    }
-    let Ok(x509) = X509::parse(certificate.der()) else {
+    let Some((issuer, _)) = named.find(|(digest, der)| has_issued(digest, der, certificate)) else {
         return false;
     };
-    // A configuration whose authorities cannot be read is never in force.
-    let has_issued = |der: &&Vec<u8>| X509::parse(der).is_ok_and(|authority| x509.is_issued_by(&authority));
-    let Some(issuer) = authorities.iter().find(has_issued) else {
-        NOT_ISSUED.set(Some(name));
-        return false;
-    };
-    certificate
-        .0
-        .issuer
-        .get_or_init(|| Domain::Certificate.hash(issuer));
-    ISSUED.with_borrow_mut(|issued| {
-        if issued.len() >= REMEMBERED {
-            issued.clear();
-        }
-        issued.insert(name);
-    });
+    certificate.0.issuer.get_or_init(|| issuer);
     PARSED.with_borrow_mut(|parsed| {
         if parsed.len() >= REMEMBERED {
             parsed.clear();
@@ -346,4 +324,23 @@ fn is_issued(certificate: &Certificate, authorities: &[Vec<u8>]) -> bool {
         parsed.insert(certificate.digest(), certificate.clone());
     });
     true
+}
+
+/// Whether the authority with this digest and DER has issued a certificate. The signature is checked unless the verdict is cached.
+fn has_issued(digest: &Digest, authority: &[u8], certificate: &Certificate) -> bool {
+    let lock = || VERDICTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let pair = Domain::Certificate.hash_pair(digest, &certificate.digest());
+    if let Some(verdict) = lock().get(&pair) {
+        return *verdict;
+    }
+    let verdict = match (X509::parse(certificate.der()), X509::parse(authority)) {
+        (Ok(certificate), Ok(authority)) => certificate.is_issued_by(&authority),
+        _ => false,
+    };
+    let mut verdicts = lock();
+    if verdicts.len() >= MAX_VERDICTS {
+        verdicts.clear();
+    }
+    verdicts.insert(pair, verdict);
+    verdict
 }

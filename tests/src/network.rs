@@ -260,8 +260,12 @@ impl Network {
 
     /// Bytes of memory that an actor's peer has now.
     pub fn peer_memory(&self, actor: &str) -> u64 {
-        let id = self.peers.get(actor).expect("the peer runs").id();
-        process_memory(id, "VmRSS").expect("the peer runs")
+        process_memory(self.peer_process(actor), "VmRSS").expect("the peer runs")
+    }
+
+    /// The process id of an actor's peer.
+    pub fn peer_process(&self, actor: &str) -> u32 {
+        self.peers.get(actor).expect("the peer runs").id()
     }
 
     /// Ends an actor's peer as a power cut would.

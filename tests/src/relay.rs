@@ -1,6 +1,7 @@
 //! The line in front of a peer: it can be slow, long, and cut.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
@@ -41,18 +42,22 @@ impl Line {
 struct Direction {
     line: Line,
     free: Mutex<Instant>,
+    /// Bytes so far.
+    passed: AtomicU64,
 }
 
 impl Direction {
-    fn of(line: Line) -> Arc<Self> {
-        Arc::new(Self {
+    fn of(line: Line) -> Self {
+        Self {
             line,
             free: Mutex::new(Instant::now()),
-        })
+            passed: AtomicU64::new(0),
+        }
     }
 
     /// Waits until so many bytes have left; returns when they arrive.
     async fn pass(&self, bytes: usize) -> Instant {
+        self.passed.fetch_add(bytes as u64, Ordering::Relaxed);
         let left = {
             let mut free = self.free.lock().await;
             let takes = Duration::from_secs_f64(bytes as f64 / self.line.rate as f64);
@@ -64,11 +69,20 @@ impl Direction {
     }
 }
 
+/// What all connections of a relay share.
+struct Shared {
+    there: Direction,
+    back: Direction,
+    /// The id of the only process that may connect.
+    only: watch::Sender<Option<u32>>,
+}
+
 /// Passes connections on to an address over a line. Dropping it ends it.
 pub struct Relay {
     /// Where it listens.
     pub address: String,
     cut: watch::Sender<bool>,
+    shared: Arc<Shared>,
     accepting: JoinHandle<()>,
 }
 
@@ -86,10 +100,16 @@ impl Relay {
         let listener = socket.listen(64).expect("it listens");
         let address = listener.local_addr().expect("an address").to_string();
         let (cut, is_cut) = watch::channel(false);
-        let accepting = tokio::spawn(accept(listener, target, line, is_cut));
+        let shared = Arc::new(Shared {
+            there: Direction::of(line),
+            back: Direction::of(line),
+            only: watch::Sender::new(None),
+        });
+        let accepting = tokio::spawn(accept(listener, target, Arc::clone(&shared), is_cut));
         Self {
             address,
             cut,
+            shared,
             accepting,
         }
     }
@@ -97,6 +117,16 @@ impl Relay {
     /// Cuts what is connected and lets nothing through, or lets it through again.
     pub fn cut(&self, cut: bool) {
         self.cut.send_replace(cut);
+    }
+
+    /// Takes new connections only from the process with this id, like a firewall. `None` takes all.
+    pub fn admit_only(&self, process: Option<u32>) {
+        self.shared.only.send_replace(process);
+    }
+
+    /// Bytes that the target has sent to all its callers.
+    pub fn answered_bytes(&self) -> u64 {
+        self.shared.back.passed.load(Ordering::Relaxed)
     }
 }
 
@@ -107,22 +137,43 @@ impl Drop for Relay {
     }
 }
 
-async fn accept(listener: TcpListener, target: String, line: Line, is_cut: watch::Receiver<bool>) {
-    let (there, back) = (Direction::of(line), Direction::of(line));
-    while let Ok((caller, _)) = listener.accept().await {
-        let (target, directions) = (target.clone(), (there.clone(), back.clone()));
+async fn accept(listener: TcpListener, target: String, shared: Arc<Shared>, is_cut: watch::Receiver<bool>) {
+    while let Ok((caller, from)) = listener.accept().await {
+        if shared
+            .only
+            .borrow()
+            .is_some_and(|process| !has_port(process, from.port()))
+        {
+            continue;
+        }
+        let (target, shared) = (target.clone(), Arc::clone(&shared));
         let mut is_cut = is_cut.clone();
         tokio::spawn(async move {
             tokio::select! {
                 biased;
                 _ = is_cut.wait_for(|cut| *cut) => {}
-                () = connect(caller, &target, directions) => {}
+                () = connect(caller, &target, &shared) => {}
             }
         });
     }
 }
 
-async fn connect(caller: TcpStream, target: &str, (there, back): (Arc<Direction>, Arc<Direction>)) {
+/// Whether a process has a TCP socket with this local port.
+fn has_port(process: u32, port: u16) -> bool {
+    let descriptors = std::fs::read_dir(format!("/proc/{process}/fd"))
+        .into_iter()
+        .flatten()
+        .flatten();
+    let open = Vec::from_iter(descriptors.filter_map(|entry| std::fs::read_link(entry.path()).ok()));
+    let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap_or_default();
+    sockets.lines().any(|line| {
+        let fields = Vec::from_iter(line.split_whitespace());
+        let (local, inode) = (fields[1], fields[9]);
+        local.ends_with(&format!(":{port:04X}")) && open.contains(&format!("socket:[{inode}]").into())
+    })
+}
+
+async fn connect(caller: TcpStream, target: &str, shared: &Shared) {
     // A peer that does not listen yet is as good as a cut.
     let Ok(callee) = TcpStream::connect(target).await else {
         return;
@@ -134,8 +185,8 @@ async fn connect(caller: TcpStream, target: &str, (there, back): (Arc<Direction>
     let (from_caller, to_caller) = caller.into_split();
     let (from_callee, to_callee) = callee.into_split();
     tokio::join!(
-        carry(from_caller, to_callee, &there),
-        carry(from_callee, to_caller, &back)
+        carry(from_caller, to_callee, &shared.there),
+        carry(from_callee, to_caller, &shared.back)
     );
 }
 

@@ -736,6 +736,9 @@ pub struct FetchBlocksRequest {
     /// Asks for executed blocks, final or not. They come without proofs and votes.
     #[prost(bool, tag = "3")]
     pub unproven: bool,
+    /// Asks for the proofs of final blocks, without blocks and votes. Earlier releases ignore it. It has no effect with `unproven`.
+    #[prost(bool, tag = "4")]
+    pub proofs_only: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FetchLogRequest {

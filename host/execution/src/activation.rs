@@ -7,8 +7,8 @@ use crate::host::CallHost;
 use crate::overlay::SharedArgument;
 use e2l_ledger::governance::{GovernanceProposal, ProposalRecord, ProposalStatus, authorities_digest};
 use e2l_ledger::{
-    ActorConfig, Canonical, ChaincodeDefinition, Digest, InForce, Limits, NetworkConfig, Provenance, Refused,
-    StateKey, Suffrage, ValidationCode,
+    ActorConfig, Canonical, ChaincodeDefinition, Digest, InForce, Limits, Provenance, Refused, StateKey,
+    Suffrage, ValidationCode,
 };
 use e2l_runtime::{Admitted, Outcome};
 use std::sync::Arc;
@@ -44,7 +44,7 @@ impl BlockRun<'_> {
         if let Some(next) = &mut changed {
             next.note_replaced_collector(self.config, self.time_nano);
             // Verifiers tell configurations apart by their digests. If one came back, a peer could hide the changes in between.
-            if self.was_in_force(next)? {
+            if self.overlay().was_in_force(next)? {
                 next.next_raft_id = next.next_raft_id.saturating_add(1);
             }
         }
@@ -54,21 +54,10 @@ impl BlockRun<'_> {
                 let number = number.to_be_bytes().to_vec();
                 self.overlay().put_system(StateKey::revoked(key), number);
             }
-            let bytes = next.config().encode();
-            let from = StateKey::config_from(self.height + 1);
-            self.overlay().put_system(from, bytes.clone());
-            self.overlay().put_system(StateKey::config(), bytes);
+            let from = self.height + 1;
+            self.overlay().put_config(from, next.config())?;
         }
         Ok(changed)
-    }
-
-    /// Whether this configuration is in force, or was at any earlier height.
-    fn was_in_force(&mut self, config: &NetworkConfig) -> Result<bool, ExecutionError> {
-        let overlay = self.overlay();
-        let earlier = overlay.scan(&(StateKey::config_from(0)..StateKey::configs_end()), usize::MAX)?;
-        let bytes = config.encode();
-        Ok(earlier.iter().any(|(_, earlier)| *earlier == bytes)
-            || overlay.genesis_config_root()? == Some(config.root()))
     }
 
     pub(crate) fn proposal_record(&mut self, id: &Digest) -> Result<Option<ProposalRecord>, ExecutionError> {

@@ -7,9 +7,11 @@ pub use value::{SharedArgument, Value};
 use crate::head_cache::HeadCache;
 use crate::scan_index::ScanIndex;
 use e2l_ledger::governance::Written;
-use e2l_ledger::{Canonical, Digest, Domain, LogEntry, LogHead, Provenance, StateKey, StateMap};
+use e2l_ledger::{
+    Canonical, Digest, Domain, LogEntry, LogHead, NetworkConfig, Provenance, StateKey, StateMap,
+};
 use e2l_store::{LogItem, LogNode, LogRun, StoreError, View};
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -47,6 +49,8 @@ pub struct Caches {
     heads: HeadCache,
     /// Follows every write, also those of the current call.
     keys: ScanIndex,
+    /// Value digests of all configurations after the genesis's. `None` until a change needs them.
+    configs: Option<HashSet<Digest>>,
 }
 
 /// The state of a block in execution.
@@ -127,12 +131,39 @@ impl Overlay {
         }
     }
 
-    /// Digest of the genesis's configuration, which the state does not keep after the first change.
+    /// Whether this configuration is in force, or was at any earlier height. Only digests are compared.
     ///
     /// # Errors
     /// The store cannot be read.
-    pub fn genesis_config_root(&self) -> Result<Option<Digest>, StoreError> {
-        Ok(self.base.header(0)?.map(|header| header.config_root))
+    pub fn was_in_force(&mut self, config: &NetworkConfig) -> Result<bool, StoreError> {
+        // The state does not keep the genesis's configuration after the first change.
+        let first = self.base.header(0)?.map(|header| header.config_root);
+        Ok(first == Some(config.root()) || self.configs()?.contains(&Domain::Value.hash(&config.encode())))
+    }
+
+    /// Writes the configuration that is in force from this height on.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn put_config(&mut self, from: u64, config: &NetworkConfig) -> Result<(), StoreError> {
+        let bytes = config.encode();
+        self.configs()?.insert(Domain::Value.hash(&bytes));
+        self.put_system(StateKey::config_from(from), bytes.clone());
+        self.put_system(StateKey::config(), bytes);
+        Ok(())
+    }
+
+    fn configs(&mut self) -> Result<&mut HashSet<Digest>, StoreError> {
+        let configs = match self.caches.configs.take() {
+            Some(configs) => configs,
+            None => {
+                let keys = self
+                    .base
+                    .keys(&StateKey::config_from(0), &StateKey::configs_end())?;
+                keys.iter().filter_map(|key| self.map.get(&key.hash())).collect()
+            }
+        };
+        Ok(self.caches.configs.insert(configs))
     }
 
     /// Writes or removes a value in the current call.

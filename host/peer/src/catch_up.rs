@@ -1,23 +1,17 @@
 //! Brings a peer that is far behind up to a height, by fetching final blocks from others and executing them.
 
-use crate::below_change::proof_by_change;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
 use crate::evidence::check_vote;
-use crate::first_good::first_good;
-use crate::links::{Link, Links};
-use crate::lookahead::check_certificates;
+use crate::fetched::{BLOCK_TIMEOUT, checked_block, fetch_block};
+use crate::links::{Fetch, Link, Links};
 use crate::node::Node;
-use crate::off_workers::off_workers;
-use crate::soundness::leader_fault;
 use crate::vote_copies::stored_copy_stays;
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::OrderedAt;
-use e2l_ledger::proof::{Anchor, FinalHeaderProof, ProofError};
-use e2l_ledger::{Block, Canonical, Certificate, Digest, ProposalHeader};
-use e2l_reader::learn_changes_from;
+use e2l_ledger::proof::{Anchor, FinalHeaderProof};
+use e2l_ledger::{Block, Certificate, Digest, ProposalHeader};
 use e2l_store::StoreError;
-use std::error::Error;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tonic::Streaming;
@@ -25,8 +19,6 @@ use tonic::Streaming;
 /// Blocks asked for at once.
 pub(crate) const PAGE: u32 = 256;
 
-/// Longest wait for one block, unless it is on its way: then another peer is asked for it besides.
-const BLOCK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest wait for one peer's blocks in all. Then it is the next peer's turn, so that one that sends slowly cannot hold this peer up.
 const TURN: Duration = Duration::from_secs(20);
 
@@ -90,69 +82,6 @@ pub fn ordered_at(anchor: &Anchor, proposal: &ProposalHeader) -> OrderedAt {
     }
 }
 
-/// A block with its proof, from whichever of these peers has it here first.
-///
-/// # Errors
-/// What each of them said.
-pub(crate) async fn fetch_block(
-    node: &Node,
-    links: Vec<Arc<Link>>,
-    height: u64,
-) -> Result<(Arc<Link>, Block, FinalHeaderProof), String> {
-    let ask = |link: Arc<Link>| async move {
-        match block_of(node, &link, height).await {
-            Ok((block, proof)) => Ok((link, block, proof)),
-            Err(why) => Err(format!("{}: {why}", link.actor)),
-        }
-    };
-    let found = first_good(links, BLOCK_TIMEOUT, ask).await;
-    found.map_err(|said| said.join("; "))
-}
-
-async fn block_of(node: &Node, link: &Link, height: u64) -> Result<(Block, FinalHeaderProof), String> {
-    let blocks = link.fetch_blocks(height, 1).await;
-    let mut blocks = blocks.map_err(|status| status.message().to_owned())?;
-    let reply = link.next_block(&mut blocks, BLOCK_TIMEOUT).await?;
-    let reply = reply.ok_or_else(|| "it has no such block".to_owned())?;
-    let (block, proof) = learn_and_prove(node, link, &reply).await?;
-    if block.header.height != height {
-        return Err(format!("it sent block {}", block.header.height));
-    }
-    // No proof covers the leader's signature. If the block is still to be executed, the chain checks it.
-    if height <= node.newest().header.height
-        && let Some(why) = leader_fault(node, &block).map_err(|error| error.to_string())?
-    {
-        return Err(why);
-    }
-    Ok((block, proof))
-}
-
-/// Learns changes of the configuration from a peer, if the proof of its block cannot be judged without them.
-async fn learn_changes(node: &Node, link: &Link, reply: &GetBlockReply) -> Result<(), String> {
-    let proof = FinalHeaderProof::decode(&reply.finality).map_err(|error| error.to_string())?;
-    let judged = proof.verify(&node.anchor);
-    if matches!(
-        judged,
-        Err(ProofError::Configuration {
-            changed_later: true,
-            ..
-        })
-    ) {
-        learn_all_changes(node, link).await?;
-    }
-    Ok(())
-}
-
-/// Learns every change of the configuration that a peer can prove.
-pub(crate) async fn learn_all_changes(node: &Node, link: &Link) -> Result<(), String> {
-    let ask = |after| async move {
-        Ok::<_, Box<dyn Error + Send + Sync>>(link.config_changes(after).await?.changes)
-    };
-    let learned = learn_changes_from(&node.anchor, ask).await;
-    learned.map_err(|error| error.to_string())?;
-    Ok(())
-}
-
 /// The next block of a peer's page, or the same one from another peer, if that is here first.
 enum Next {
     OfPage(Block, FinalHeaderProof),
@@ -171,7 +100,7 @@ async fn next_block(
         let Some(reply) = link.next_block(blocks, BLOCK_TIMEOUT).await? else {
             return Ok(Next::End);
         };
-        let (block, proof) = learn_and_prove(node, link, &reply).await?;
+        let (block, proof) = checked_block(node, link, &reply).await?;
         Ok(Next::OfPage(block, proof))
     };
     let of_others = async {
@@ -203,7 +132,7 @@ pub(crate) async fn fetch_up_to(
     while node.newest().header.height < height {
         let from = node.newest().header.height + 1;
         let asked = Instant::now();
-        let mut blocks = match link.fetch_blocks(from, PAGE).await {
+        let mut blocks = match link.fetch(Fetch::Blocks, from, PAGE).await {
             Ok(blocks) => blocks,
             Err(status) => return Ok(Err(status.message().to_owned())),
         };
@@ -246,50 +175,6 @@ pub(crate) async fn fetch_up_to(
         }
     }
     Ok(Ok(()))
-}
-
-/// The block of a reply, after learning from the same peer what has changed in the configuration, if that is what it takes.
-pub(crate) async fn learn_and_prove(
-    node: &Node,
-    link: &Link,
-    reply: &GetBlockReply,
-) -> Result<(Block, FinalHeaderProof), String> {
-    off_workers(async {
-        let (known, proven) = (node.anchor.count(), proven_block(node, reply));
-        if proven.is_err() {
-            learn_changes(node, link, reply).await?;
-            if node.anchor.count() > known {
-                return proven_block(node, reply);
-            }
-        }
-        proven
-    })
-    .await
-}
-
-/// The block of a reply, if enough actors have endorsed it: one peer's word is not enough to execute, and then to
-/// endorse, what Raft has not told this peer.
-fn proven_block(node: &Node, reply: &GetBlockReply) -> Result<(Block, FinalHeaderProof), String> {
-    let block = Block::decode(&reply.block).map_err(|error| error.to_string())?;
-    check_certificates(block.proposal.certificates.len(), block.proposal.envelopes.len())?;
-    let proof = FinalHeaderProof::decode(&reply.finality).map_err(|error| error.to_string())?;
-    let proof = match proof.verify(&node.anchor) {
-        Ok(_) => proof,
-        Err(error) => proof_by_change(&node.anchor, &proof).ok_or_else(|| error.to_string())?,
-    };
-    // `is_complete` skips the calls of refused envelopes, but execution depends on them too.
-    let has_refused_calls = || {
-        block
-            .outcomes()
-            .all(|outcome| !outcome.refused || outcome.envelope.is_consistent())
-    };
-    if proof.header == block.header && block.is_complete() && has_refused_calls() {
-        return Ok((block, proof));
-    }
-    Err(format!(
-        "block {} is not the one that its endorsers signed",
-        block.header.height
-    ))
 }
 
 /// Stores the endorsements of a proof, so that this peer can prove the block to others. The caller has verified them.

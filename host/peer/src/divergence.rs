@@ -1,7 +1,7 @@
 //! What an honest peer says when it is outvoted: which of its results is not that of the others. Its engine, its disk
 //! or its memory is at fault, or somebody has altered it (DESIGN section 5).
 
-use crate::catch_up::fetch_block;
+use crate::fetched::fetch_block;
 use crate::links::{Link, Links};
 use crate::node::Node;
 use e2l_ledger::Block;

@@ -50,6 +50,7 @@ mod engine;
 mod evidence;
 mod evidence_book;
 mod fault;
+mod fetched;
 mod finality;
 mod first_good;
 mod forwarder;

@@ -47,6 +47,17 @@ fn patience(bytes: usize) -> Duration {
     CALL_TIMEOUT + Duration::from_millis((bytes / (SLOWEST_LINE / 1000)) as u64)
 }
 
+/// What [`Link::fetch`] asks for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Fetch {
+    /// Final blocks with their proofs.
+    Blocks,
+    /// Only the proofs of final blocks. A peer of an earlier release sends the blocks too.
+    Proofs,
+    /// Executed blocks, final or not, without proofs.
+    UnprovenBlocks,
+}
+
 /// Three connections to one peer. On a slow line a block or a contract takes seconds: elections, heartbeats and votes must not
 /// wait behind it.
 #[derive(Clone)]
@@ -247,40 +258,21 @@ impl Link {
         within(patience(bytes * followers.max(1)), self.bulk().forward(request)).await
     }
 
-    /// Asks for final blocks with their proofs.
+    /// Asks for at most `limit` blocks, or for their proofs.
     ///
     /// # Errors
     /// No link, or the other side refuses.
-    pub async fn fetch_blocks(
+    pub async fn fetch(
         &self,
+        what: Fetch,
         from_height: u64,
         limit: u32,
-    ) -> Result<Streaming<GetBlockReply>, Status> {
-        self.fetch(from_height, limit, false).await
-    }
-
-    /// Asks for executed blocks, final or not. They come without proofs.
-    ///
-    /// # Errors
-    /// No link, or the other side refuses.
-    pub async fn fetch_unproven(
-        &self,
-        from_height: u64,
-        limit: u32,
-    ) -> Result<Streaming<GetBlockReply>, Status> {
-        self.fetch(from_height, limit, true).await
-    }
-
-    async fn fetch(
-        &self,
-        from_height: u64,
-        limit: u32,
-        unproven: bool,
     ) -> Result<Streaming<GetBlockReply>, Status> {
         let request = FetchBlocksRequest {
             from_height,
             limit,
-            unproven,
+            unproven: what == Fetch::UnprovenBlocks,
+            proofs_only: what == Fetch::Proofs,
         };
         within(CALL_TIMEOUT, self.bulk().fetch_blocks(request)).await
     }

@@ -1,6 +1,6 @@
 //! Connections to the other actors' peers.
 
-pub use crate::link::Link;
+pub use crate::link::{Fetch, Link};
 
 use crate::election::hear_vote;
 use crate::node::Node;

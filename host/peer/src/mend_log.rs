@@ -8,6 +8,7 @@ use crate::cross_check::{Rival, ask_all};
 use crate::join::fetch_new;
 use crate::links::{Link, Links};
 use crate::node::{Executed, Node};
+use crate::reach::nobody_calls;
 use crate::unproven_blocks::UnprovenBlocks;
 use e2l_consensus::{ConsensusError, Participation, RaftNode};
 use e2l_ledger::{Canonical, PackedProposal};
@@ -91,6 +92,8 @@ pub async fn mend_log(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, c
         {
             tracing::error!(%error, "what became final without this peer cannot be executed");
         }
+        // Raft brings no block to a peer that cannot be called. That has its own alarm, which ends with its cause.
+        let is_explained = blocks.is_some() && nobody_calls(&node);
         let take_blocks = async {
             if let Some(blocks) = blocks
                 && let Err(error) = blocks.execute(&node, &links, &chain).await
@@ -100,6 +103,13 @@ pub async fn mend_log(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, c
             }
         };
         raft.rewind_after(take_blocks).await;
+        if is_explained {
+            tracing::warn!(
+                why,
+                "this peer has fetched blocks itself, because nobody can call it"
+            );
+            continue;
+        }
         let alarm = format!(
             "this peer has given up its Raft entries above the newest block, because {why}: some peer has lied, or has a \
              wrong clock or address; see `e2l evidence`, and docs/operations/recovery.md if nothing becomes final"

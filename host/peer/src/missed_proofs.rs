@@ -4,10 +4,11 @@
 //! the voters may have changed in between, or an actor may have signed again with a certificate that was not trusted then. The peers that
 //! were there have the votes of that time.
 
-use crate::catch_up::{keep_endorsements, learn_and_prove};
+use crate::catch_up::keep_endorsements;
 use crate::config_changes::final_change;
+use crate::fetched::checked_proof;
 use crate::first_good::first_good;
-use crate::links::{Link, Links};
+use crate::links::{Fetch, Link, Links};
 use crate::node::Node;
 use crate::proofs::{NoProof, final_header};
 use crate::scattered_votes::collect_endorsements;
@@ -22,8 +23,8 @@ use tokio::sync::Notify;
 
 /// Heights asked for at once.
 const PAGE: u32 = 256;
-/// Longest wait for a block, whose proof comes with it.
-const BLOCK_TIMEOUT: Duration = Duration::from_secs(5);
+/// Longest wait for the next proof, unless it is on its way.
+const PROOF_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a peer is waited for alone: a page has many blocks.
 const PAGE_PATIENCE: Duration = Duration::from_secs(20);
 /// Pause before the others are asked again, and before heights are looked at that are not final yet.
@@ -186,20 +187,20 @@ fn is_change_proven(node: &Node, change: &Epoch, all: &[Epoch]) -> bool {
 /// Keeps the endorsements that another peer has of a height and those above. Returns the first height that it did not
 /// prove; the inner error is that peer's fault.
 async fn fetch_proofs(node: &Node, link: &Link, first: u64) -> Result<Result<u64, String>, StoreError> {
-    let mut blocks = match link.fetch_blocks(first, PAGE).await {
-        Ok(blocks) => blocks,
+    let mut proofs = match link.fetch(Fetch::Proofs, first, PAGE).await {
+        Ok(proofs) => proofs,
         Err(status) => return Ok(Err(status.message().to_owned())),
     };
     let mut next = first;
     loop {
-        let reply = match link.next_block(&mut blocks, BLOCK_TIMEOUT).await {
+        let reply = match link.next_block(&mut proofs, PROOF_TIMEOUT).await {
             Ok(Some(reply)) => reply,
             Ok(None) => return Ok(Ok(next)),
             Err(_) if next > first => return Ok(Ok(next)),
             Err(why) => return Ok(Err(why)),
         };
-        match learn_and_prove(node, link, &reply).await {
-            Ok((block, proof)) if block.header.height == next && node.missed_proofs.contains(next) => {
+        match checked_proof(node, link, &reply).await {
+            Ok(proof) if proof.header.height == next && node.missed_proofs.contains(next) => {
                 keep_endorsements(node, &proof)?;
                 next += 1;
             }

@@ -58,6 +58,15 @@ pub fn does_not_call(node: &Node, actor: &str) -> bool {
     node.callers.silent_for(actor, PATIENCE) && node.heard_peers.is_linked(actor)
 }
 
+/// Whether no other peer has called this one for a while, for example because it is moving. One liar among several cannot bring that about.
+pub fn nobody_calls(node: &Node) -> bool {
+    let config = node.config();
+    let mut others = config
+        .voters()
+        .filter(|(actor, _)| actor.name != node.me.member().actor);
+    others.all(|(actor, _)| does_not_call(node, &actor.name))
+}
+
 fn unreached(node: &Node, by: &[&str]) -> String {
     let config = node.config();
     let address = config

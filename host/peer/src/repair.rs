@@ -1,7 +1,8 @@
 //! What is damaged is never served: it is kept aside, what is true is fetched from another peer (or made anew from
 //! what holds), checked and written, and the incident is recorded.
 
-use crate::catch_up::{fetch_block, keep_endorsements};
+use crate::catch_up::keep_endorsements;
+use crate::fetched::fetch_block;
 use crate::incident_log::IncidentLog;
 use crate::links::Links;
 use crate::log_references::fetch_references;

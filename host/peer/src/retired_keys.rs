@@ -2,7 +2,7 @@
 //!
 //! Expiry is judged by the time of a block. A wrong clock then cannot hide a true signature.
 
-use crate::catch_up::{fetch_block, learn_all_changes};
+use crate::fetched::{fetch_proof, learn_all_changes};
 use crate::finality::Finality;
 use crate::links::Links;
 use crate::node::Node;
@@ -105,6 +105,6 @@ async fn proven_header(node: &Node, links: &Links, answer: &Standing) -> Option<
     }
     let link = links.all().into_iter().rfind(|link| link.actor == answer.actor)?;
     off_workers(learn_all_changes(node, &link)).await.ok()?;
-    let (_, block, _) = fetch_block(node, vec![link], answer.final_height).await.ok()?;
-    Some(block.header)
+    let proof = fetch_proof(node, &link, answer.final_height).await.ok()?;
+    Some(proof.header)
 }

@@ -4,9 +4,10 @@
 //! liar, may have the endorsements of only a few heights. Its proofs then grow with the square of the ledger. So it looks at every 32nd height,
 //! and asks the others where the proof is long. If they have short proofs, none of its own keeps more than 64 headers.
 
-use crate::catch_up::{fetch_block, keep_endorsements};
+use crate::catch_up::keep_endorsements;
+use crate::fetched::fetch_proof;
 use crate::finality::Finality;
-use crate::links::Links;
+use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::proofs::final_header;
 use e2l_store::StoreError;
@@ -55,9 +56,9 @@ async fn shorten(node: &Arc<Node>, links: &Links, height: u64) -> Result<(), Sto
     let Some(own) = own.await.ok().flatten().filter(|own| *own > STRIDE) else {
         return Ok(());
     };
-    let ask = |link| async move {
-        let fetched = tokio::time::timeout(PATIENCE, fetch_block(node, vec![link], height)).await;
-        fetched.ok()?.ok().map(|(_, _, proof)| proof)
+    let ask = |link: Arc<Link>| async move {
+        let fetched = tokio::time::timeout(PATIENCE, fetch_proof(node, &link, height)).await;
+        fetched.ok()?.ok()
     };
     let proofs = join_all(links.all().into_iter().map(ask)).await;
     let shortest = proofs

@@ -90,7 +90,10 @@ pub fn sound_block(node: &Node, height: u64) -> Result<Option<(Block, FinalHeade
 }
 
 /// The proof that a height is final, verified.
-fn verified_proof(node: &Node, height: u64) -> Result<FinalHeaderProof, Unsound> {
+///
+/// # Errors
+/// See [`Unsound`].
+pub fn verified_proof(node: &Node, height: u64) -> Result<FinalHeaderProof, Unsound> {
     if let Some(proof) = remembered_proof(node, height) {
         return Ok(proof);
     }

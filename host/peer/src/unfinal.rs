@@ -3,7 +3,8 @@
 //! A leader could order any number of blocks and endorse none, or only the last. The proof of each would then hold all headers up to
 //! the first block that has enough endorsements.
 
-use crate::catch_up::{fetch_block, keep_endorsements};
+use crate::catch_up::keep_endorsements;
+use crate::fetched::fetch_proof;
 use crate::finality::Finality;
 use crate::links::Link;
 use crate::lookahead::check_lookahead;
@@ -112,14 +113,9 @@ pub async fn learn_finality(node: Arc<Node>, link: Arc<Link>) {
 
 /// A peer's proof of a height above `known` and up to `height`. A peer cannot always prove its final height: an endorsement counts for
 /// all heights below it, but a proof needs all endorsements of one block. So lower heights are tried, too.
-async fn proof_between(
-    node: &Node,
-    link: &Arc<Link>,
-    known: u64,
-    mut height: u64,
-) -> Option<FinalHeaderProof> {
+async fn proof_between(node: &Node, link: &Link, known: u64, mut height: u64) -> Option<FinalHeaderProof> {
     while height > known {
-        if let Ok((_, _, proof)) = fetch_block(node, vec![link.clone()], height).await {
+        if let Ok(proof) = fetch_proof(node, link, height).await {
             return Some(proof);
         }
         height = known.midpoint(height);

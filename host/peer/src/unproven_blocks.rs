@@ -12,7 +12,7 @@ use crate::catch_up::ordered_at;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
 use crate::cross_check::{ask_all, fetch_relayed};
-use crate::links::{Link, Links};
+use crate::links::{Fetch, Link, Links};
 use crate::node::Node;
 use crate::unfinal::check_pile;
 use bytes::Bytes;
@@ -153,7 +153,7 @@ impl UnprovenBlocks {
         if node.relay.is_one_way(self.link.peer.raft_id, Instant::now()) {
             return Ok(Transfer::Relayed);
         }
-        let blocks = self.link.fetch_unproven(first, limit).await;
+        let blocks = self.link.fetch(Fetch::UnprovenBlocks, first, limit).await;
         let blocks = blocks.map_err(|status| status.message().to_owned())?;
         Ok(Transfer::Direct(Box::new(blocks)))
     }

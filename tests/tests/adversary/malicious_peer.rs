@@ -541,6 +541,7 @@ impl MaliciousPeer {
             from_height: height,
             limit: 1,
             unproven: false,
+            proofs_only: false,
         };
         let mut fetched = self.stub(actor).fetch_blocks(request).await.unwrap().into_inner();
         fetched.message().await.unwrap().unwrap()

@@ -17,6 +17,7 @@ async fn proof_of_change(stage: &Stage, height: u64) -> ConfigChange {
         from_height: height,
         limit: 1,
         unproven: true,
+        proofs_only: false,
     };
     let fetched = stage.liar.stub(HONEST[STAYING]).fetch_blocks(request).await;
     let reply = fetched.unwrap().into_inner().message().await.unwrap().unwrap();

@@ -121,6 +121,11 @@ impl Stage {
         self.between[honest].cut(cut);
     }
 
+    /// Bytes that an honest peer has sent to those who have called its published address.
+    pub fn answered_bytes(&self, honest: usize) -> u64 {
+        self.between[honest].answered_bytes()
+    }
+
     /// The next batch of a collector, and its certificate: what a collector has given to the leader.
     pub fn batch(&mut self, collector: usize) -> (Envelope, Vec<u8>) {
         let collector = &mut self.collectors[collector];

@@ -8,8 +8,8 @@ use e2l_client::wire::{FetchBlocksRequest, GetBlockReply, StatusReply};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::governance::Change;
 use e2l_ledger::proof::FinalHeaderProof;
-use e2l_ledger::{Canonical, Digest, Endorsement, PackedProposal, SignedVote, Vote};
-use e2l_tests::{PATIENCE, eventually, wait_until};
+use e2l_ledger::{Canonical, Digest, Endorsement, Envelope, PackedProposal, SignedVote, Signer, Vote};
+use e2l_tests::{PATIENCE, event, eventually, wait_until};
 use time::{Duration, OffsetDateTime};
 
 /// All must endorse. The honest peers execute a first block of this time; returns their endorsement.
@@ -164,6 +164,7 @@ async fn a_block_that_is_final_by_endorsements_of_different_heights_is_no_damage
         from_height: 2,
         limit: 1,
         unproven: false,
+        proofs_only: false,
     };
     let fetched = async {
         stage
@@ -254,9 +255,18 @@ async fn long_proofs_from_a_liar_are_replaced_by_short_ones() {
     let mut stage = Stage::set("majority").await;
     stage.network.stop_peer(HONEST[1]);
     let mut story = stage.liar.beginning.clone();
+    let mut large = event("web", "start");
+    large.attributes.insert("padding".to_owned(), "a".repeat(2000));
     // One at a time, so that each is endorsed at its own height.
     for height in 1..=BLOCKS {
-        stage.order(&mut story, 1).await;
+        // Peers ask for the proof of every 32nd block.
+        let events = vec![large.clone(); if height % 32 == 0 { 300 } else { 1 }];
+        let collector = &mut stage.collectors[0];
+        let batch = Envelope::Batch(collector.batch(events));
+        let batch = (batch, collector.identity.certificate().der().to_vec());
+        stage
+            .liar
+            .propose(stage.liar.continue_story(&mut story, batch), None);
         stage
             .until_one(0, "it is final", |status| status.final_height == height)
             .await;
@@ -279,6 +289,8 @@ async fn long_proofs_from_a_liar_are_replaced_by_short_ones() {
         reply.finality = longest.encode().into();
     }
 
+    let large_block = replies[31].block.len() as u64;
+
     // The second peer can ask only the liar. The first forgets which votes it has still to announce.
     stage.liar.raft.shutdown().await;
     stage.liar.sign_no_votes();
@@ -289,6 +301,7 @@ async fn long_proofs_from_a_liar_are_replaced_by_short_ones() {
         .until_one(1, "it has them", |status| status.applied_height == BLOCKS)
         .await;
     stage.network.stop_peer(HONEST[1]);
+    let before = stage.answered_bytes(0);
     for actor in HONEST {
         stage.network.start_peer(actor);
     }
@@ -304,6 +317,11 @@ async fn long_proofs_from_a_liar_are_replaced_by_short_ones() {
     })
     .await
     .unwrap();
+    let fetched = stage.answered_bytes(0) - before;
+    assert!(
+        fetched < large_block,
+        "{fetched} bytes came: blocks of {large_block} were fetched for their proofs"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -378,6 +396,7 @@ async fn peers_that_each_lack_the_others_endorsement_put_a_proof_together() {
             from_height: 1,
             limit: 1,
             unproven: false,
+            proofs_only: false,
         };
         let mut blocks = stage
             .liar

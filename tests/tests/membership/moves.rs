@@ -302,13 +302,14 @@ fn a_move_to_loopback_is_refused_if_another_peer_is_elsewhere() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_newcomer_gets_its_vote_only_when_it_can_be_called() {
+async fn a_newcomer_gets_its_vote_only_when_most_can_call_it() {
     let network = Network::start(1);
     let mut newcomer = Newcomer::of(&network, "fourth", &[]);
     let mut actor: NewActor = serde_json::from_slice(&std::fs::read(newcomer.file()).unwrap()).unwrap();
     let address = &mut actor.peer.as_mut().unwrap().address;
     let firewall = Relay::to(address.clone(), Line::SHORT).await;
-    firewall.cut(true);
+    // One voter can call the newcomer. That is not enough, because a liar would say the same.
+    firewall.admit_only(Some(network.peer_process("developer")));
     address.clone_from(&firewall.address);
     std::fs::write(newcomer.file(), serde_json::to_vec(&actor).unwrap()).unwrap();
     network.decide(&["peer", "join", &newcomer.file()]);
@@ -317,7 +318,7 @@ async fn a_newcomer_gets_its_vote_only_when_it_can_be_called() {
         assert!(other(&network, "provider", "fourth").is_none());
         newcomer.log().contains("gets no vote until").then_some(())
     });
-    firewall.cut(false);
+    firewall.admit_only(None);
     wait_until("it has its vote", PATIENCE, || {
         other(&network, "provider", "fourth")
     });
@@ -342,4 +343,46 @@ fn old_addresses_are_not_called_while_the_own_peer_sends_changes() {
     old.set_nonblocking(true).unwrap();
     network.run("user", &["events"]);
     assert!(old.accept().is_err(), "the old address was called");
+}
+
+fn where_all_endorse() -> Network {
+    let mut network = Network::laid_out(&free_addresses(), 1, &["--finality", "all"]);
+    network.start_peers();
+    network
+}
+
+#[test]
+fn a_correct_move_leaves_no_alarm() {
+    let (mut network, [new, ..]) = (where_all_endorse(), free_addresses());
+    network.stop_peer("user");
+    network.listen_at("user", &new);
+    network.start_peer("user");
+    // The user's peer must endorse this block, and no leader can send it there.
+    network.run(
+        "provider",
+        &["--timeout", "90s", "proposal", "create", "labels", "team"],
+    );
+    network.run("user", &["peer", "move", &new]);
+    wait_until("the moved peer has no alarm", PATIENCE, || {
+        (status(&network, "user")["alarms"] == serde_json::json!([])).then_some(())
+    });
+}
+
+#[test]
+fn a_move_that_is_not_final_can_be_taken_back() {
+    let mut network = where_all_endorse();
+    let first = Members::of(&network).unwrap().address("user").unwrap();
+    network.stop_peer("developer");
+    network.wait_for_leader();
+    for address in [&first.replace("127.0.0.1", "localhost"), &first] {
+        let height = || status(&network, "user")["applied_height"].as_u64().unwrap();
+        let before = height();
+        let output = network.e2l("user", &["--timeout", "3s", "peer", "move", "--force", address]);
+        wait_until(&e2l_tests::said(&output), PATIENCE, || {
+            (height() > before).then_some(())
+        });
+    }
+    network.start_peer("developer");
+    collect(&network, 1);
+    assert_eq!(other(&network, "provider", "user").unwrap()["address"], first);
 }

@@ -4,11 +4,11 @@ use super::authorities::{self, check_cost, check_newcomer, read_certificate};
 use super::decide::conclude;
 use super::holders::Holders;
 use super::readable::{only_removes, sole_change};
+use super::unfinal::{base_config, follow_unfinal_changes};
 use crate::component::engine;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::limits::{parse_setting, with_settings};
-use crate::request::unproven_config;
 use crate::session::Session;
 use e2l_ledger::governance::{
     Change, GOVERNANCE, GovernanceProposal, MAX_NOTE, ProposedChange, Proposing, function,
@@ -224,7 +224,7 @@ async fn propose_changes(
     components: Vec<Vec<u8>>,
     life: &Lifetime,
 ) -> CliResult<()> {
-    let config = session.current_config().await?;
+    let config = base_config(session, &changes).await?;
     let height = session.status().await?.final_height;
     let mut proposal = GovernanceProposal {
         changes: changes
@@ -255,18 +255,6 @@ async fn propose_changes(
     };
     session.note(&format!("proposal {id}"));
     conclude(session, &id, call, ("proposed", true)).await
-}
-
-/// Bases removals on the peer's newest configuration, also if that is not final. An actor could otherwise change its authorities, withhold
-/// its endorsement, and so supersede every proposal to remove it. A peer that lies here can only get the proposal refused.
-async fn follow_unfinal_changes(session: &Session, proposal: &mut GovernanceProposal) -> CliResult<()> {
-    let changes = proposal.changes.iter_mut();
-    for removal in changes.filter(|proposed| matches!(proposed.change, Change::RemoveActor(_))) {
-        if let Some(newest) = unproven_config(session).await? {
-            *removal = ProposedChange::of(&newest, removal.change.clone());
-        }
-    }
-    Ok(())
 }
 
 /// The ledger knows the holder of a key only once the key has signed something there. So the note names the holders, as far as it has room.

@@ -9,6 +9,7 @@ mod list;
 mod read;
 mod readable;
 mod show;
+mod unfinal;
 
 pub(crate) use authorities::authority_digest;
 pub use create::CreateCommand;

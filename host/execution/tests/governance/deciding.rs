@@ -43,6 +43,8 @@ fn no_configuration_is_in_force_twice() {
             let root = stage.peers[0].config().root();
             assert!(!roots.contains(&root), "after {} moves", roots.len());
             roots.push(root);
+            // One peer keeps its cache of configurations, and the other builds it anew.
+            stage.peers[1].restart();
         }
         assert_eq!(stage.peers[0].config().next_raft_id, ids + 2);
     });

@@ -9,7 +9,7 @@ use crate::evidence::{check_ledger_batch, hear_all, told};
 use crate::inquiry;
 use crate::node::Node;
 use crate::pool::{MAX_FORWARDED, Pooled, Taken};
-use crate::soundness::Unsound;
+use crate::soundness::{Unsound, verified_proof};
 use crate::standing;
 use crate::standpoint::standpoint;
 use bytes::Bytes;
@@ -268,13 +268,18 @@ impl Peering for PeeringApi {
             from_height,
             limit,
             unproven,
+            proofs_only,
         } = request.into_inner();
         let first = from_height.max(1);
         let newest = match unproven {
             true => self.node.newest().header.height,
             false => self.node.with_finality(|finality| finality.final_height()),
         };
-        let read = if unproven { unproven_reply } else { block_reply };
+        let read = match (unproven, proofs_only) {
+            (true, _) => unproven_reply,
+            (false, true) => proof_reply,
+            (false, false) => block_reply,
+        };
         let last = newest.min(
             first
                 .saturating_add(u64::from(limit.min(MAX_BLOCKS)))
@@ -367,6 +372,14 @@ impl Peering for PeeringApi {
 fn unproven_reply(node: &Node, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
     Ok(node.store.view().block(height)?.map(|block| GetBlockReply {
         block: block.encode().into(),
+        ..GetBlockReply::default()
+    }))
+}
+
+/// The proof of a final block, without the block.
+fn proof_reply(node: &Node, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
+    Ok(Some(GetBlockReply {
+        finality: verified_proof(node, height)?.encode().into(),
         ..GetBlockReply::default()
     }))
 }

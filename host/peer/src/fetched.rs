@@ -1,0 +1,149 @@
+//! Fetches single blocks and proofs from other peers, and checks what they send.
+
+use crate::below_change::proof_by_change;
+use crate::first_good::first_good;
+use crate::links::{Fetch, Link};
+use crate::lookahead::check_certificates;
+use crate::node::Node;
+use crate::off_workers::off_workers;
+use crate::soundness::leader_fault;
+use e2l_client::wire::GetBlockReply;
+use e2l_ledger::proof::{FinalHeaderProof, ProofError};
+use e2l_ledger::{Block, Canonical};
+use e2l_reader::learn_changes_from;
+use std::error::Error;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Longest wait for a block of which nothing arrives. If it arrives slowly, another peer is asked too after this time.
+pub(crate) const BLOCK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A block with its proof, from whichever of these peers has it here first.
+///
+/// # Errors
+/// What each of them said.
+pub(crate) async fn fetch_block(
+    node: &Node,
+    links: Vec<Arc<Link>>,
+    height: u64,
+) -> Result<(Arc<Link>, Block, FinalHeaderProof), String> {
+    let ask = |link: Arc<Link>| async move {
+        match block_of(node, &link, height).await {
+            Ok((block, proof)) => Ok((link, block, proof)),
+            Err(why) => Err(format!("{}: {why}", link.actor)),
+        }
+    };
+    let found = first_good(links, BLOCK_TIMEOUT, ask).await;
+    found.map_err(|said| said.join("; "))
+}
+
+async fn block_of(node: &Node, link: &Link, height: u64) -> Result<(Block, FinalHeaderProof), String> {
+    let reply = fetch_one(link, Fetch::Blocks, height).await?;
+    let (block, proof) = checked_block(node, link, &reply).await?;
+    if block.header.height != height {
+        return Err(format!("it sent block {}", block.header.height));
+    }
+    // No proof covers the leader's signature. If the block is still to be executed, the chain checks it.
+    if height <= node.newest().header.height
+        && let Some(why) = leader_fault(node, &block).map_err(|error| error.to_string())?
+    {
+        return Err(why);
+    }
+    Ok((block, proof))
+}
+
+/// A peer's verified proof that a height is final. The block is left out, because any member can make it large.
+///
+/// # Errors
+/// The peer sends no valid proof of that height.
+pub(crate) async fn fetch_proof(node: &Node, link: &Link, height: u64) -> Result<FinalHeaderProof, String> {
+    let reply = fetch_one(link, Fetch::Proofs, height).await?;
+    let proof = checked_proof(node, link, &reply).await?;
+    if proof.header.height != height {
+        return Err(format!("it sent the proof of block {}", proof.header.height));
+    }
+    Ok(proof)
+}
+
+async fn fetch_one(link: &Link, what: Fetch, height: u64) -> Result<GetBlockReply, String> {
+    let replies = link.fetch(what, height, 1).await;
+    let mut replies = replies.map_err(|status| status.message().to_owned())?;
+    let reply = link.next_block(&mut replies, BLOCK_TIMEOUT).await?;
+    reply.ok_or_else(|| "it has no such block".to_owned())
+}
+
+/// Learns every change of the configuration that a peer can prove.
+pub(crate) async fn learn_all_changes(node: &Node, link: &Link) -> Result<(), String> {
+    let ask = |after| async move {
+        Ok::<_, Box<dyn Error + Send + Sync>>(link.config_changes(after).await?.changes)
+    };
+    let learned = learn_changes_from(&node.anchor, ask).await;
+    learned.map_err(|error| error.to_string())?;
+    Ok(())
+}
+
+/// Verifies the proof in a reply. If the proof depends on unknown changes of the configuration, they are learned from the same peer.
+///
+/// # Errors
+/// The proof or the changes are not valid.
+pub(crate) async fn checked_proof(
+    node: &Node,
+    link: &Link,
+    reply: &GetBlockReply,
+) -> Result<FinalHeaderProof, String> {
+    off_workers(async {
+        let proof = FinalHeaderProof::decode(&reply.finality).map_err(|error| error.to_string())?;
+        let (known, mut checked) = (node.anchor.count(), verify(node, &proof));
+        if let Err(ProofError::Configuration {
+            changed_later: true, ..
+        }) = checked
+        {
+            learn_all_changes(node, link).await?;
+        }
+        if checked.is_err() && node.anchor.count() > known {
+            checked = verify(node, &proof);
+        }
+        checked.map_err(|error| error.to_string())
+    })
+    .await
+}
+
+/// Returns the proof if it is valid, or else a proof of the same header that ends in a known change.
+fn verify(node: &Node, proof: &FinalHeaderProof) -> Result<FinalHeaderProof, ProofError> {
+    match proof.verify(&node.anchor) {
+        Ok(_) => Ok(proof.clone()),
+        Err(error) => proof_by_change(&node.anchor, proof).ok_or(error),
+    }
+}
+
+/// The block in a reply, with its verified proof.
+///
+/// # Errors
+/// As [`checked_proof`], or the block is not the one that was endorsed.
+pub(crate) async fn checked_block(
+    node: &Node,
+    link: &Link,
+    reply: &GetBlockReply,
+) -> Result<(Block, FinalHeaderProof), String> {
+    let proof = checked_proof(node, link, reply).await?;
+    let block = off_workers(async { endorsed_block(&reply.block, &proof) }).await?;
+    Ok((block, proof))
+}
+
+fn endorsed_block(bytes: &[u8], proof: &FinalHeaderProof) -> Result<Block, String> {
+    let block = Block::decode(bytes).map_err(|error| error.to_string())?;
+    check_certificates(block.proposal.certificates.len(), block.proposal.envelopes.len())?;
+    // `is_complete` skips the calls of refused envelopes, but execution depends on them too.
+    let has_refused_calls = || {
+        block
+            .outcomes()
+            .all(|outcome| !outcome.refused || outcome.envelope.is_consistent())
+    };
+    if proof.header == block.header && block.is_complete() && has_refused_calls() {
+        return Ok(block);
+    }
+    Err(format!(
+        "block {} is not the one that its endorsers signed",
+        block.header.height
+    ))
+}
