@@ -297,6 +297,11 @@ impl<'a, S: Source> Biller<'a, S> {
     /// # Errors
     /// Says why not. Nobody should agree to such a version.
     pub fn can_bill(&self, terms: &Terms) -> Result<(), BillingError<S::Error>> {
+        self.can_bill_up_to(terms, u64::MAX)
+    }
+
+    /// Like [`can_bill`](Self::can_bill), but for a statement as of this height. A label that is dropped later does not matter to it.
+    fn can_bill_up_to(&self, terms: &Terms, height: u64) -> Result<(), BillingError<S::Error>> {
         let recorded_by = actor_of(&terms.tariff.recorded_by);
         if !actors_of(self.verifier.anchor()).contains(recorded_by) {
             return Err(BillingError::Tariff(format!(
@@ -305,7 +310,7 @@ impl<'a, S: Source> Biller<'a, S> {
             )));
         }
         let progress = |_: &'static str, _: u64, _: u64| {};
-        let gatherer = Gatherer::new(self.verifier, self.events, None, &progress);
+        let gatherer = Gatherer::new(self.verifier, self.events, None, &progress).up_to(height);
         match terms.containers.iter().find(|filter| !gatherer.has_lists(filter)) {
             None => Ok(()),
             Some(filter) => Err(BillingError::Tariff(format!(
@@ -426,7 +431,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let mut read: Vec<Gathered> = Vec::new();
         let mut asked: BTreeSet<(&str, String)> = BTreeSet::new();
         for terms in versions {
-            self.can_bill(terms)?;
+            self.can_bill_up_to(terms, height)?;
             let recorded_by = actor_of(&terms.tariff.recorded_by);
             for filter in &terms.containers {
                 if !asked.insert((recorded_by, filter.to_string())) {

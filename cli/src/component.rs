@@ -2,9 +2,11 @@
 
 use crate::contract_file::ContractFile;
 use crate::error::{CliError, CliResult};
+use crate::output::quoted;
 use crate::session::Session;
 use e2l_chaincode_builder::{Described, PackagedFunction};
-use e2l_ledger::{Digest, Domain, EngineProfile, Limits, StateKey};
+use e2l_ledger::{COLLECTOR, Digest, Domain, EngineProfile, Limits, RECORD, StateKey};
+use e2l_reader::EVENTS_CONTRACT;
 use e2l_runtime::{
     Description, FunctionDescription, REQUIRED_STACK_BYTES, Runtime, StaticLimits, engine_profile,
 };
@@ -58,6 +60,28 @@ impl Component {
         Err(CliError::refused(
             format!("{} has {bytes} bytes, and this network allows {most}", self.name),
             "make it smaller, or raise the limit: `e2l proposal create limits component_max_bytes=...`",
+        ))
+    }
+
+    /// Checks that collectors could use it under this name. Another contract in the place of one of theirs would lose events.
+    ///
+    /// # Errors
+    /// It has another name itself, and lacks the function that collectors call.
+    pub fn check_deployed_as(&self, name: &str) -> CliResult<()> {
+        let needed = match name {
+            EVENTS_CONTRACT => "createEvent",
+            COLLECTOR => RECORD,
+            _ => return Ok(()),
+        };
+        if self.name == name || self.functions.iter().any(|function| function.name == needed) {
+            return Ok(());
+        }
+        Err(CliError::refused(
+            format!(
+                "the contract {} cannot replace {name}: it lacks the function {needed}, which collectors call",
+                quoted(&self.name)
+            ),
+            "propose it under another name",
         ))
     }
 

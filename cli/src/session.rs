@@ -132,7 +132,17 @@ impl Session {
     /// # Errors
     /// Not every actor has approved the genesis; the checkpoint is not there or not of this network.
     pub fn verifier(&self) -> CliResult<Verifier> {
-        let verifier = Verifier::new(self.client.clone(), Arc::clone(&self.anchor));
+        self.since_checkpoint(Verifier::new(self.client.clone(), Arc::clone(&self.anchor)))
+    }
+
+    /// Makes a verifier refuse answers that are older than `--checkpoint`, or of another chain.
+    ///
+    /// # Errors
+    /// As [`last_checkpoint`](Self::last_checkpoint).
+    pub fn since_checkpoint<S: e2l_reader::Source>(
+        &self,
+        verifier: e2l_reader::Verifier<S>,
+    ) -> CliResult<e2l_reader::Verifier<S>> {
         Ok(match self.last_checkpoint()? {
             Some(checkpoint) => verifier.since(checkpoint),
             None => verifier,

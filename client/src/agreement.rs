@@ -100,9 +100,9 @@ impl LedgerClient {
             argument,
             at_height: 0,
         };
-        let mut tries = 1;
+        let (mut tries, mut actors) = (1, Vec::from_iter(self.peers().map(|peer| peer.actor)));
         loop {
-            match self.ask_enough(required, &request).await {
+            match self.ask_enough(&mut actors, required, &request).await {
                 // A peer keeps only its newest heights. On a busy ledger that one may be gone after one slow answer.
                 Round::Settled(Err(AgreementError::TooFew { .. }))
                     if request.at_height > 0 && tries < TRIES =>
@@ -118,8 +118,14 @@ impl LedgerClient {
         }
     }
 
-    async fn ask_enough(&self, required: usize, request: &wire::QueryRequest) -> Round {
-        let mut left: Vec<String> = self.peers().map(|peer| peer.actor).collect();
+    /// Asks the peers of `actors` in order, and moves the silent ones to the end. Waiting for them again would outlast the height that is asked for.
+    async fn ask_enough(
+        &self,
+        actors: &mut [String],
+        required: usize,
+        request: &wire::QueryRequest,
+    ) -> Round {
+        let mut left = actors.to_vec();
         let (mut said, mut refused, mut silent) = (Vec::new(), None, Vec::new());
         while said.len() < required && !left.is_empty() {
             let missing = required - said.len();
@@ -143,6 +149,7 @@ impl LedgerClient {
                 }
             }
         }
+        actors.sort_by_key(|actor| !left.contains(actor) && said.iter().all(|said| said.actor != *actor));
         if said.len() >= required {
             return compare(said, refused);
         }

@@ -246,3 +246,21 @@ fn no_peer_makes_its_caller_wait_for_long() {
         Some(Duration::from_secs(10))
     );
 }
+
+#[tokio::test]
+async fn a_query_waits_for_a_failing_peer_only_once() {
+    let actors = ["provider", "developer", "user"];
+    let network = Network::new(&actors);
+    let peers = actors.map(|actor| TestPeer::start(&network, actor));
+    let client = client(&network, &peers.each_ref());
+    let calls = || peers[0].behaviour.calls.load(std::sync::atomic::Ordering::SeqCst);
+    assert_eq!(
+        client
+            .query_agreed(2, "eventdb", "apart", bytes(""))
+            .await
+            .unwrap()
+            .height,
+        1
+    );
+    assert_eq!(calls(), 1);
+}

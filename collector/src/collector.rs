@@ -47,7 +47,6 @@ const STATS_EVERY: Duration = Duration::from_secs(1);
 /// A collector whose spool is open.
 pub struct Collector {
     options: CollectorOptions,
-    config: NetworkConfig,
     anchor: Arc<Anchor>,
     identity: Arc<CurrentIdentity>,
     new_identities: IdentitySource,
@@ -156,7 +155,7 @@ impl Collector {
         let head = place.map(|place| place.head);
         if let Some(head) = head.filter(|head| !spool.has_signed(head) || !spool.can_follow(head)) {
             let reason = Reason::of(&spool, &head, None, started_nano);
-            let most = BatchLimits::new(&config.limits, options.batch.max_events).event_bytes;
+            let most = BatchLimits::new(&anchor.newest().limits, options.batch.max_events).event_bytes;
             Renewal::after(head, reason).renew(&mut spool, (&mut recorder, most), &stats)?;
         }
         stats.change(|stats| {
@@ -168,7 +167,6 @@ impl Collector {
         serve_metrics(&options.metrics, Arc::new(Watched(stats.clone()))).await?;
         Ok(Self {
             options,
-            config,
             anchor,
             identity,
             new_identities,
@@ -255,12 +253,13 @@ impl Collector {
         };
         let watches_engine = !self.source.waits();
         let started = (Instant::now(), now_nano());
+        let limits = BatchLimits::new(&self.anchor.newest().limits, self.options.batch.max_events);
         let pipeline = Pipeline {
             anchor: self.anchor,
             inventories: watches_engine.then(|| Inventories::new(self.options.inventory_every())),
             heartbeat: watches_engine.then(|| Heartbeat::new(self.options.heartbeat_every(), &name, started)),
             options: PipelineOptions {
-                limits: BatchLimits::new(&self.config.limits, self.options.batch.max_events),
+                limits,
                 max_events: self.options.batch.max_events,
                 window: window as u64,
                 repeats: self.source.repeats(),

@@ -157,6 +157,7 @@ impl Pipeline {
             }
             let waits = [
                 self.batch_left(),
+                self.renewal_left(),
                 self.sync_left(),
                 self.heartbeat_left(),
                 self.standstill.left(Instant::now()),

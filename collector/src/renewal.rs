@@ -16,6 +16,10 @@ use tokio::time::Instant;
 
 /// Between two attempts to write on a full disk.
 const RETRY: Duration = Duration::from_millis(500);
+/// Least pause after a copy of the spool has found no room.
+const COPY_RETRY: Duration = Duration::from_secs(10);
+/// The alarm during that time.
+const NO_ROOM: &str = "events wait in the spool until there is room for a copy of it";
 
 /// Why nothing that waits will be taken by the ledger.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -157,6 +161,11 @@ impl Pipeline {
         }
     }
 
+    /// How long the pipeline may sleep while a renewal waits for room on the disk.
+    pub(crate) fn renewal_left(&self) -> Option<Duration> {
+        self.renewal.as_ref().map(|_| RETRY)
+    }
+
     /// Begins another incarnation, if the ledger takes no more of this one.
     pub(crate) fn renew(&mut self) -> Result<(), CollectorError> {
         let Some(renewal) = self.renewal.take_if(|renewal| renewal.due <= Instant::now()) else {
@@ -177,7 +186,18 @@ impl Pipeline {
         }
         self.unsynced = None;
         let most = self.options.limits.event_bytes;
-        renewal.renew(&mut self.spool, (&mut self.recorder, most), &self.stats)?;
+        let began = Instant::now();
+        match renewal.renew(&mut self.spool, (&mut self.recorder, most), &self.stats) {
+            Err(error @ SpoolError::NoRoomForCopy(_)) => {
+                self.stats.trouble_because(NO_ROOM, Some(error.to_string()));
+                // No events are taken during an attempt, so attempts get at most a tenth of the time.
+                let due = Instant::now() + COPY_RETRY.max(9 * began.elapsed());
+                self.renewal = Some(Renewal { due, ..renewal });
+                return Ok(());
+            }
+            renewed => renewed?,
+        }
+        self.stats.trouble(NO_ROOM, false);
         self.settled = 0;
         self.signing = Signing::Goes;
         Ok(())

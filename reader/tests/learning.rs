@@ -65,6 +65,11 @@ fn mislead(history: &History, reader: &Anchor, rng: &mut Rng) -> Vec<String> {
 
 /// The reader verifies the peer's proof of each block, and can show it to somebody who has only the genesis.
 fn pass_on(history: &History, reader: &Anchor) -> Outcome {
+    let receiver = reader.afresh();
+    for change in reader.learned_changes() {
+        receiver.learn(&change)?;
+    }
+    assert_eq!(receiver.known_changes(), reader.known_changes());
     for height in 1..=history.height() {
         let Ok(proof) = prove_final(history, &history.anchor, height..u64::MAX, |at, _| {
             Ok(history.heard(at))

@@ -2,6 +2,7 @@
 
 mod foreign;
 mod fractions;
+mod later_changes;
 mod old_rules;
 mod padded;
 mod routine;

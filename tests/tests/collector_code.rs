@@ -5,8 +5,8 @@ mod stage;
 use e2l_client::ClientError;
 use e2l_client::wire::refusal::Reason;
 use e2l_tests::{
-    Network, PATIENCE, collector_component, event, failing_collector_component, strict_collector_component,
-    wait_until,
+    Network, PATIENCE, SmallDisk, collector_component, event, failing_collector_component,
+    strict_collector_component, wait_until,
 };
 use serde_json::Value;
 use stage::Stage;
@@ -325,5 +325,44 @@ fn one_peer_that_knows_no_change_does_not_bring_the_built_in_rules_back() {
     assert!(
         recorded_by.len() > 1 && recorded_by.iter().all(|by| *by == Some(strict)),
         "{recorded_by:?}"
+    );
+}
+
+#[test]
+fn a_collector_waits_for_room_to_record_its_events_anew() {
+    let stage = Stage::set(1);
+    let spool = stage.network.collector_home(1).join("spool");
+    let Some(_disk) = SmallDisk::mount(&spool) else {
+        return e2l_tests::skip("a renewal on a full disk", "no file system can be mounted");
+    };
+    stage.set_limit("collector_grace_ms=0");
+    stage
+        .network
+        .decide(&["proposal", "create", "executables", &"1".repeat(64)]);
+    let mut collector = stage.invents(0.0, 3000);
+    wait_until("a backlog", PATIENCE, || {
+        (stage.stats()["spooled"] == 3000).then_some(())
+    });
+    stage.terminate(&mut collector);
+    stage.deploy(collector_component());
+    stage.network.decide(&["proposal", "create", "executables"]);
+    // The component still fits on the disk, but a copy of the backlog does not.
+    let filler = spool.join("filler");
+    std::fs::write(&filler, vec![0; 24 << 20]).unwrap_err();
+    let file = std::fs::File::options().write(true).open(&filler).unwrap();
+    file.set_len(file.metadata().unwrap().len() - (1 << 20)).unwrap();
+
+    let mut collector = stage.invents(0.0, 1);
+    stage.wait_for_log("no room");
+    file.set_len(0).unwrap();
+    let ended = wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
+    assert!(ended.success(), "{}", stage.network.collector_log(1));
+    assert_eq!(
+        stage
+            .events()
+            .iter()
+            .filter(|event| event["type"] == "container")
+            .count(),
+        3001
     );
 }

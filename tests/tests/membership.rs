@@ -2,6 +2,7 @@
 
 mod five_voters;
 mod moves;
+mod newcomers;
 
 use crate::governance::propose_removal;
 use anyhow::Context;

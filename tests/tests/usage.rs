@@ -2,6 +2,7 @@
 
 mod bloated;
 mod cache;
+pub mod lying_export;
 mod proven_export;
 mod read_limit;
 
@@ -25,7 +26,11 @@ pub struct Scene {
 
 impl Scene {
     pub fn set() -> Self {
-        let network = Network::start(2);
+        Self::on(Network::start(2))
+    }
+
+    /// Uses a network that is running already.
+    pub fn on(network: Network) -> Self {
         let members = Members::of(&network).unwrap();
         Self {
             provider: members.collector(1, "provider").unwrap(),

@@ -5,6 +5,7 @@ mod files;
 mod manifest;
 mod proofs;
 mod rows;
+mod staged;
 
 pub use manifest::{Manifest, ManifestKind};
 
@@ -26,6 +27,8 @@ use e2l_ledger::event::Day;
 use e2l_reader::{Checkpoint, DAY, EVENTS_CONTRACT, Gatherer};
 use manifest::{DayFile, MANIFEST};
 use proofs::{ExportSource, HEAD, ROWS, check_age, events_on};
+use staged::Staged;
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, TryLockError};
 use std::io::Write;
@@ -124,7 +127,7 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     }
     check_continues(session, &manifest).await?;
     let verifier = session.verifier()?;
-    let reader = verifier.of(ExportSource::of_peers(session.client().clone(), None)?);
+    let reader = verifier.of(ExportSource::of_peers(session.client().clone(), None));
     let shelf = CacheShelf::new(&manifest.network, &args.chaincode);
     let export = Export {
         session,
@@ -133,6 +136,7 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
             .within(Arc::clone(&budget)),
         args,
         directory: &directory,
+        written_configs: Cell::new(0),
     };
     let written = export.update(&mut manifest).await?;
     let claim = |name: &str| manifest.as_of.as_ref()?.claim[name].as_i64();
@@ -173,6 +177,14 @@ fn other_actors(directory: &Path, known: &Manifest) -> CliError {
     )
 }
 
+/// The error for a peer that shows fewer events than a day is known to have.
+fn too_few(day: Day, shown: u64, known: u64) -> CliError {
+    CliError::not_proven(
+        format!("the peer shows only {shown} of the {known} events on {day}"),
+        "export again, or ask another actor's peer with --actor",
+    )
+}
+
 /// Keeps a second export out of the directory until the result is dropped.
 fn lock(directory: &Path) -> CliResult<File> {
     let file = File::open(directory).map_err(|error| CliError::file("open", directory, &error))?;
@@ -210,6 +222,8 @@ struct Export<'a> {
     shared: &'a Gatherer<'a, ExportSource>,
     args: &'a ExportArgs,
     directory: &'a Path,
+    /// How many configurations were known when the changes were last written.
+    written_configs: Cell<usize>,
 }
 
 impl Export<'_> {
@@ -217,9 +231,11 @@ impl Export<'_> {
     async fn update(&self, manifest: &mut Manifest) -> CliResult<usize> {
         let gatherer = Gatherer::new(self.verifier, &self.args.chaincode, None, &|_, _, _| {});
         let with_events = gatherer.days_with_events().await?;
+        // This answer sets the height for all later ones. An old one would take the export back in time.
+        check_age(self.verifier, manifest.height())?;
         let days = self.days(&with_events);
         // The changes come first, so the export fails before it touches any day if a peer hides a change.
-        let saved_from = self.write_changes(manifest).await?;
+        self.write_changes(manifest)?;
         let files = manifest.files.drain(..).map(|file| (file.day.clone(), file));
         let mut files: BTreeMap<String, DayFile> = files.collect();
         // Files of an earlier export hold as of its block, until they were compared with the ledger again.
@@ -250,9 +266,6 @@ impl Export<'_> {
             // An export that is interrupted goes on from here.
             self.save(manifest, &files, unchecked.is_empty())?;
         }
-        if self.session.anchor().newest_from() > saved_from {
-            self.write_changes(manifest).await?;
-        }
         for file in files.values_mut() {
             file.settled = self.args.what == What::Events;
         }
@@ -260,18 +273,15 @@ impl Export<'_> {
         Ok(written)
     }
 
-    /// Writes the configuration changes, if the export has proofs. Returns the start height of the newest configuration that the export needs.
-    async fn write_changes(&self, manifest: &Manifest) -> CliResult<u64> {
+    /// Writes the changes of the configuration, if the export has proofs and this run has not written them all. Call it before
+    /// replacing proofs that depend on them.
+    fn write_changes(&self, manifest: &Manifest) -> CliResult<()> {
         let anchor = self.session.anchor();
-        let needed = manifest
-            .files
-            .iter()
-            .map(|file| file.configuration_from)
-            .fold(anchor.newest_from(), u64::max);
-        if manifest.proofs {
-            proofs::write_changes(self.directory, self.session.client().clone(), anchor, needed).await?;
+        if !manifest.proofs || self.written_configs.replace(anchor.count()) == anchor.count() {
+            return Ok(());
         }
-        Ok(needed)
+        let used = manifest.files.iter().map(|file| file.configuration_from);
+        proofs::write_changes(self.directory, anchor, used.fold(anchor.newest_from(), u64::max))
     }
 
     /// The days that are asked for, from the first to the last that has events.
@@ -326,28 +336,34 @@ impl Export<'_> {
         manifest.write(self.directory)
     }
 
-    /// A verifier that keeps its answers as one part of a day's proofs, if the export has proofs.
-    fn reader(
-        &self,
-        manifest: &Manifest,
-        day: Day,
-        part: &str,
-    ) -> CliResult<e2l_reader::Verifier<ExportSource>> {
-        let directory = manifest.proofs.then(|| proofs::place(self.directory, day, part));
-        Ok(self
-            .verifier
-            .of(ExportSource::of_peers(self.session.client().clone(), directory)?))
+    /// A new directory for one part of a day's proofs, if the export has proofs.
+    fn stage(&self, manifest: &Manifest, day: Day, part: &str) -> CliResult<Option<Staged>> {
+        let stage = || Staged::beside(proofs::place(self.directory, day, part));
+        manifest.proofs.then(stage).transpose()
+    }
+
+    /// A verifier that keeps its pages in this directory.
+    fn reader(&self, directory: Option<&Staged>) -> e2l_reader::Verifier<ExportSource> {
+        self.verifier
+            .of(ExportSource::of_peers(self.session.client().clone(), directory))
     }
 
     /// Brings a day's file up to date. A file of events is kept if the day has no new events.
     async fn day(&self, manifest: &Manifest, day: Day, known: Option<&DayFile>) -> CliResult<DayFile> {
-        let head = self.reader(manifest, day, HEAD)?;
+        let staged = self.stage(manifest, day, HEAD)?;
+        let head = self.reader(staged.as_ref());
         let events = events_on(&head, &manifest.chaincode, day).await?;
         check_age(&head, self.height())?;
         let file = match known {
-            Some(known) if known.settled && known.events == events => known.clone(),
+            // After an update of single days, a file can be newer than the manifest's block.
+            Some(known) if events < known.events => return Err(too_few(day, events, known.events)),
+            Some(known) if known.settled && known.events == events => {
+                self.write_changes(manifest)?;
+                known.clone()
+            }
             _ => self.write(manifest, day, events).await?,
         };
+        staged.map_or(Ok(()), Staged::commit)?;
         Ok(DayFile {
             configuration_from: self.session.anchor().newest_from(),
             ..file
@@ -369,15 +385,22 @@ impl Export<'_> {
         // The name is fixed, so that the next export overwrites what a killed one has left.
         let temporary = self.directory.join("_unfinished");
         let file = File::create(&temporary).map_err(|error| CliError::file("write", &temporary, &error))?;
+        let staged = self.stage(manifest, day, ROWS)?;
         let rows = if manifest.proofs {
             // Each day's directory needs all its proofs, so read without the cache and without other days' answers.
-            let verifier = self.reader(manifest, day, ROWS)?;
+            let verifier = self.reader(staged.as_ref());
             let gatherer = Gatherer::new(&verifier, &manifest.chaincode, None, &|_, _, _| {});
             let gatherer = gatherer.within(self.session.budget(manifest.recorded_by.as_deref()));
             self.write_rows(&gatherer, manifest, day, file).await?
         } else {
             self.write_rows(self.shared, manifest, day, file).await?
         };
+        // The rows may be from an older block than the count. Later updates would take such a file for complete.
+        if self.args.what == What::Events && rows < events {
+            return Err(too_few(day, rows, events));
+        }
+        self.write_changes(manifest)?;
+        staged.map_or(Ok(()), Staged::commit)?;
         std::fs::rename(&temporary, &place).map_err(|error| CliError::file("write", &place, &error))?;
         Ok(DayFile {
             day: day.to_string(),

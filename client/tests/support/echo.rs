@@ -177,6 +177,12 @@ impl Ledger for EchoLedger {
                     "that height is gone",
                 ))),
             },
+            // The provider fails. The others first answer as of different heights.
+            "apart" if self.actor == "provider" => Err(Status::internal("it is broken")),
+            "apart" => Ok(Response::new(wire::QueryReply {
+                height: 1 + u64::from(request.at_height == 0 && self.actor == "user"),
+                ..wire::QueryReply::default()
+            })),
             "silence" => std::future::pending().await,
             "forbidden" => Err(refusal_status(&refusal(
                 Reason::Forbidden,

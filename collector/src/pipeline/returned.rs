@@ -169,7 +169,8 @@ impl Pipeline {
             return Ok(());
         };
         let (code, times) = (failure.code, self.standstill.count(event.sequence));
-        let gives_up = code == ValidationCode::ContractRejected || times >= TRIES;
+        // A contract that rejects everything rejects gaps too. They must outlast it, or the loss would leave no trace.
+        let gives_up = (code == ValidationCode::ContractRejected && !is_gap(&event)) || times >= TRIES;
         tracing::error!(
             alarm = true, %code, why = failure.why, action = %event.action, id = %event.actor_id, gives_up,
             "the ledger did not execute an event: it is brought again, or named in a gap"

@@ -22,6 +22,11 @@ pub enum SpoolError {
         /// The file.
         path: PathBuf,
     },
+    /// A new incarnation needs a copy of all waiting events, and the disk has no room for it. The spool can still be used.
+    #[error(
+        "the waiting events must be recorded anew, and the disk has no room for that: free as much space as {0} takes"
+    )]
+    NoRoomForCopy(PathBuf),
     /// Another collector uses it.
     #[error("the spool {0} is in use by another collector: give every collector a spool of its own")]
     Locked(PathBuf),
@@ -71,12 +76,27 @@ impl SpoolError {
         move |source| Self::Io { what, path, source }
     }
 
+    /// Whether a full disk has caused it.
+    pub(super) fn is_lack_of_room(&self) -> bool {
+        match self {
+            Self::Io { source, .. } => is_full(source),
+            other => matches!(other, Self::Full { .. }),
+        }
+    }
+
     /// For `map_err` of what takes room on the disk.
     pub(super) fn writing(what: &'static str, path: &std::path::Path) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_owned();
-        move |source| match source.kind() {
-            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Self::Full { path },
-            _ => Self::Io { what, path, source },
+        move |source| match is_full(&source) {
+            true => Self::Full { path },
+            false => Self::Io { what, path, source },
         }
     }
+}
+
+fn is_full(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
+    )
 }

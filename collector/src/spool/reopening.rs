@@ -52,8 +52,14 @@ impl Spool {
         self.doubt_delivery(reopening.head);
         self.finalize(self.reached_by(reopening.head), reopening.head.failed);
         self.commit()?;
-        let first = self.write_anew(reopening, &mut anew, statement)?;
         let path = self.directory.path().to_owned();
+        let first = match self.write_anew(reopening, &mut anew, statement) {
+            Err(error) if error.is_lack_of_room() => {
+                remove(&path.join(NEW))?;
+                return Err(SpoolError::NoRoomForCopy(path));
+            }
+            written => written?,
+        };
         say_whole(&path, first).map_err(SpoolError::writing("write", &path.join(WHOLE)))?;
         self.read_again()
     }

@@ -200,7 +200,8 @@ impl Candidate {
             }
             self.elections.tell(true);
             // The founder stands first: see `RaftNode::initialize`.
-            let is_founded = metrics.current_term > 0 || metrics.last_log_index > Some(0);
+            let is_new = metrics.current_term == 0 && metrics.last_log_index <= Some(0);
+            let is_founded = !is_new || self.application.newest_block().height > 0;
             if !is_founded || !self.may_stand() || self.is_bloated(metrics.last_log_index) {
                 self.elections.wait(Duration::ZERO);
                 continue;
@@ -213,7 +214,12 @@ impl Candidate {
                 Duration::ZERO
             };
             self.elections.wait(least);
-            if would_win {
+            if would_win && is_new {
+                // This node has fetched its blocks, and no leader will fill its log. The log must go on from the newest block.
+                self.progress
+                    .divergence
+                    .report("its log is empty, and nobody leads".to_owned());
+            } else if would_win {
                 stood = Instant::now();
                 // The others may refuse a leader for its whole term, as when they know that the key of one of its votes is revoked.
                 let has_failed = leads && self.leave(metrics.current_term).await.is_err();

@@ -63,6 +63,7 @@ mod inquiry;
 #[doc(hidden)]
 pub mod inside;
 mod join;
+mod later_actors;
 mod left_out;
 mod link;
 mod links;

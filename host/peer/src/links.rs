@@ -64,7 +64,13 @@ impl Links {
         let old = self.peers.read().clone();
         let moves = self.unexecuted_moves();
         let configs = self.node.deciding();
-        for (actor, peer) in configs.iter().flat_map(|config| config.voters()) {
+        let proven = self.node.anchor.newest();
+        let voters = || configs.iter().flat_map(|config| config.voters());
+        // All voters that this peer's ledger knows may be gone. The operator then names one that has joined later.
+        let later = proven.voters().filter(|(actor, _)| {
+            moves.contains_key(&actor.name) && voters().all(|(known, _)| known.name != actor.name)
+        });
+        for (actor, peer) in voters().chain(later) {
             if actor.name == self.node.me.member().actor || self.node.is_left_out(&actor.name) {
                 continue;
             }
@@ -152,6 +158,13 @@ impl Links {
         let height = self.node.newest().header.height;
         let moves = self.moved.iter().filter(|moved| height < moved.until_height);
         moves.map(|moved| (moved.actor.clone(), moved)).collect()
+    }
+
+    /// The peers that the operator has named, and whose actors are not known to vote.
+    pub fn unknown_peers(&self) -> Vec<&MovedPeer> {
+        let (mut named, proven) = (self.unexecuted_moves(), self.node.anchor.newest());
+        named.retain(|name, _| proven.voters().all(|(actor, _)| actor.name != *name));
+        named.into_values().collect()
     }
 
     /// Whether a link goes where the operator has said. A later block ends that.

@@ -88,7 +88,7 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
             tokio::select! {
                 changed = config.changed() => changed,
                 changed = finalized.changed(), if changing || links.follows_operator() => changed,
-                () = tokio::time::sleep(RELINK), if wanted.len() < links.count() => Ok(()),
+                () = tokio::time::sleep(RELINK), if wanted.len() < links.count() || links.follows_operator() => Ok(()),
             }
         };
         if changed.await.is_err() {

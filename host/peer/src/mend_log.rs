@@ -93,7 +93,8 @@ pub async fn mend_log(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, c
             tracing::error!(%error, "what became final without this peer cannot be executed");
         }
         // Raft brings no block to a peer that cannot be called. That has its own alarm, which ends with its cause.
-        let is_explained = blocks.is_some() && nobody_calls(&node);
+        // A new peer that has not been in any term gives up nothing.
+        let is_explained = (blocks.is_some() && nobody_calls(&node)) || raft.reach().term == 0;
         let take_blocks = async {
             if let Some(blocks) = blocks
                 && let Err(error) = blocks.execute(&node, &links, &chain).await
@@ -106,7 +107,7 @@ pub async fn mend_log(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, c
         if is_explained {
             tracing::warn!(
                 why,
-                "this peer has fetched blocks itself, because nobody can call it"
+                "this peer's Raft log goes on from the blocks that it has fetched"
             );
             continue;
         }

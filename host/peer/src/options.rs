@@ -184,7 +184,7 @@ pub enum OptionsError {
     },
 }
 
-/// Another actor's peer that has moved or was replaced. This peer calls it there until it has caught up.
+/// Another actor's peer that has moved, was replaced, or has joined later. This peer calls it there until it has caught up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MovedPeer {

@@ -9,6 +9,7 @@ use crate::components::ComponentDirectory;
 use crate::divergence::report_divergence;
 use crate::forwarder::forward;
 use crate::join::join;
+use crate::later_actors::link_later_actors;
 use crate::links::Links;
 use crate::lone_dispute::end_lone_disputes;
 use crate::lookout::look_out;
@@ -131,6 +132,7 @@ impl Peer {
         let tls = client_config(&identity, trust.clone(), ExpectedPeer::Any)?;
         let links = Links::new(&node, &tls, &options.moved);
         let introduction = introduction_config(&identity, identity.network())?;
+        link_later_actors(&node, &links, &introduction).await;
         node.run(get_introduced(node.clone(), links.clone(), introduction));
         // A restore or a join can outlast the certificate.
         node.run(rotate(node.clone(), links.clone(), source));

@@ -58,13 +58,15 @@ pub fn does_not_call(node: &Node, actor: &str) -> bool {
     node.callers.silent_for(actor, PATIENCE) && node.heard_peers.is_linked(actor)
 }
 
-/// Whether no other peer has called this one for a while, for example because it is moving. One liar among several cannot bring that about.
+/// Whether no other peer has called this one for a while, for example because it is moving.
 pub fn nobody_calls(node: &Node) -> bool {
     let config = node.config();
-    let mut others = config
-        .voters()
-        .filter(|(actor, _)| actor.name != node.me.member().actor);
-    others.all(|(actor, _)| does_not_call(node, &actor.name))
+    let actors = config.voters().map(|(actor, _)| &actor.name);
+    let others = Vec::from_iter(actors.filter(|actor| **actor != node.me.member().actor));
+    others
+        .iter()
+        .all(|actor| node.callers.silent_for(actor, PATIENCE))
+        && others.iter().any(|actor| does_not_call(node, actor))
 }
 
 fn unreached(node: &Node, by: &[&str]) -> String {

@@ -83,6 +83,7 @@ pub async fn restore(
 
 /// Executes all that the others can prove.
 async fn fetch_all(node: &Arc<Node>, links: &Links, chain: &ChainThread, answers: &[Standing]) -> Result<()> {
+    let began_nano = now_nano();
     let highest = answers
         .iter()
         .map(|answer| answer.final_height)
@@ -101,7 +102,8 @@ async fn fetch_all(node: &Arc<Node>, links: &Links, chain: &ChainThread, answers
                     && answer.is_some_and(|answer| reached < answer.final_height);
             }
         }
-        if !has_more {
+        // On a busy ledger, a liar that has claimed a great height always has another page.
+        if !has_more || node.newest().header.time_nano > began_nano {
             return Ok(());
         }
     }

@@ -441,6 +441,14 @@ impl Anchor {
         None
     }
 
+    /// The proofs of all changes that were verified here. Somebody who has only the genesis can learn them in this order.
+    pub fn learned_changes(&self) -> Vec<Arc<ConfigChange>> {
+        self.by_arrival()
+            .into_iter()
+            .filter_map(|epoch| epoch.proof)
+            .collect()
+    }
+
     fn by_arrival(&self) -> Vec<Epoch> {
         let mut epochs = self.epochs();
         epochs.sort_by_key(|epoch| epoch.arrival);

@@ -4,7 +4,8 @@ use super::source::{Heights, SentBlock, SentCode, SentHead, Source};
 use super::unproven::Unproven;
 use borsh::{BorshDeserialize, BorshSerialize};
 use bytes::Bytes;
-use e2l_ledger::{Digest, Member, StateKey};
+use e2l_ledger::proof::Anchor;
+use e2l_ledger::{Canonical, Digest, Member, StateKey};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
@@ -52,7 +53,7 @@ impl Source for Answers {
     }
 }
 
-/// Asks a source, and keeps its pages of logs and its changes of the configuration. What it has kept it does not ask for again.
+/// Asks a source, and keeps its pages of logs. It asks for each page only once.
 pub struct Keeping<S> {
     source: S,
     kept: Mutex<Answers>,
@@ -72,9 +73,13 @@ impl<S> Keeping<S> {
         self.change(|kept| kept.pages.retain(|(_, name, _), _| name != log));
     }
 
-    /// What was kept.
-    pub fn answers(&self) -> Answers {
-        self.change(|kept| kept.clone())
+    /// The kept pages, and the changes that `anchor` has verified. The source's own lists of changes could contain unverified padding.
+    pub fn answers(&self, anchor: &Anchor) -> Answers {
+        let changes = Vec::from_iter(anchor.learned_changes().iter().map(|change| change.encode()));
+        Answers {
+            pages: self.change(|kept| kept.pages.clone()),
+            changes: BTreeMap::from_iter((!changes.is_empty()).then_some((0, changes))),
+        }
     }
 
     fn change<T>(&self, change: impl FnOnce(&mut Answers) -> T) -> T {
@@ -96,10 +101,7 @@ impl<S: Source> Source for Keeping<S> {
     }
 
     async fn config_changes(&self, after: u64) -> Result<Vec<Bytes>, S::Error> {
-        let changes = self.source.config_changes(after).await?;
-        let kept = changes.iter().map(|change| change.to_vec()).collect();
-        self.change(|all| all.changes.insert(after, kept));
-        Ok(changes)
+        self.source.config_changes(after).await
     }
 
     async fn block(&self, height: u64) -> Result<SentBlock, S::Error> {

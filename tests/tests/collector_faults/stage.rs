@@ -4,11 +4,10 @@ use super::check::Ledger;
 use super::truth::{Life, Limits, Truth};
 use super::usage;
 use e2l_event::{Event, EventKind, Observation};
-use e2l_tests::{CollectorProcess, HostClock, Members, Network, PrivateEngine, wait_until};
+use e2l_tests::{CollectorProcess, HostClock, Members, Network, PrivateEngine, SmallDisk, wait_until};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::runtime::Runtime;
 
@@ -51,7 +50,7 @@ impl Stage {
         let home = network.collector_home(1);
         // Often, so that a comparison that finds what is not so is found.
         network.configure_collector(1, |text| format!("reconcile_every_s = 2\n{text}"));
-        let spool = SmallDisk::mount(&home.join("spool"));
+        let spool = SmallDisk::mount(&home.join("spool")).expect("a small disk");
         let mut stage = Self {
             collector: None,
             _spool: spool,
@@ -436,32 +435,6 @@ fn options_of(limits: Limits) -> Vec<String> {
         [format!("--memory={bytes}"), format!("--memory-swap={bytes}")]
     });
     cpus.into_iter().chain(memory.into_iter().flatten()).collect()
-}
-
-/// A file system in memory. Dropping it removes it.
-struct SmallDisk {
-    path: PathBuf,
-}
-
-impl SmallDisk {
-    fn mount(path: &Path) -> Self {
-        std::fs::create_dir_all(path).unwrap();
-        let mounted = Command::new("mount")
-            .args(["-t", "tmpfs", "-o", "size=24m", "tmpfs"])
-            .arg(path)
-            .status()
-            .unwrap();
-        assert!(mounted.success());
-        Self {
-            path: path.to_owned(),
-        }
-    }
-}
-
-impl Drop for SmallDisk {
-    fn drop(&mut self) {
-        let _ = Command::new("umount").arg("-l").arg(&self.path).status();
-    }
 }
 
 /// Nanoseconds since the Unix epoch.

@@ -1,7 +1,7 @@
 //! Events that the ledger takes and does not execute: none is lost.
 
 use super::steps::{approve, start_collector_of, text, wait_until_active};
-use e2l_tests::{Network, PATIENCE, component, wait_until};
+use e2l_tests::{Network, PATIENCE, component, said, wait_until};
 use std::collections::BTreeSet;
 
 /// What the collector invents.
@@ -55,4 +55,42 @@ fn events_that_no_contract_has_taken_are_there_once_there_is_one_again() {
         events.iter().any(|event| refused(&event)),
         "none says that it was refused before"
     );
+}
+
+#[test]
+fn another_contract_cannot_take_the_name_of_one_that_collectors_need() {
+    let network = Network::start(1);
+    for name in ["eventdb", "collector"] {
+        let refused = network.e2l("user", &["chaincode", "propose", "billing", "--name", name]);
+        assert!(
+            said(&refused).contains("lacks the function"),
+            "{}",
+            said(&refused)
+        );
+    }
+}
+
+#[test]
+fn events_that_a_broken_contract_has_rejected_are_all_named_in_gaps() {
+    let network = Network::start(1);
+    // This version knows no `createEvent`, so it rejects every event and every gap.
+    let mut broken = std::fs::read(component()).unwrap();
+    while let Some(place) = broken.windows(11).position(|name| name == b"createEvent") {
+        broken[place] = b'k';
+    }
+    let file = network.root().join("broken.wasm");
+    std::fs::write(&file, broken).unwrap();
+    network.decide(&["chaincode", "propose", text(&file)]);
+    let mut collector = start_collector_of(&network, 2);
+    wait_until("a gap is rejected", PATIENCE, || {
+        (network
+            .collector_log(1)
+            .matches("did not execute an event")
+            .count()
+            > 2)
+        .then_some(())
+    });
+    network.decide(&["chaincode", "propose", text(component())]);
+    wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
+    assert_eq!(network.events("provider").len(), 2);
 }

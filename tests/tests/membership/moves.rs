@@ -318,6 +318,7 @@ async fn a_newcomer_gets_its_vote_only_when_most_can_call_it() {
         assert!(other(&network, "provider", "fourth").is_none());
         newcomer.log().contains("gets no vote until").then_some(())
     });
+    assert!(firewall.answered_bytes() > 0, "not even one voter has called it");
     firewall.admit_only(None);
     wait_until("it has its vote", PATIENCE, || {
         other(&network, "provider", "fourth")

@@ -1,15 +1,11 @@
 //! An export with proofs convinces somebody who has only the genesis and does not trust the exporter.
 
 use super::Scene;
-use e2l_ledger::Canonical;
-use e2l_ledger::proof::ConfigChange;
-use e2l_tests::{LyingPeer, Members, Network, said};
+use e2l_tests::{Network, said};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
-fn export(scene: &Scene, name: &str, what: &str, format: &str) -> PathBuf {
+pub fn export(scene: &Scene, name: &str, what: &str, format: &str) -> PathBuf {
     let out = scene.network.root().join(name);
     scene.network.run(
         "user",
@@ -26,7 +22,7 @@ fn export(scene: &Scene, name: &str, what: &str, format: &str) -> PathBuf {
     out.join(what)
 }
 
-fn verify(network: &Network, export: &Path, code: i32, words: &str) {
+pub fn verify(network: &Network, export: &Path, code: i32, words: &str) {
     let genesis = network.root().join("genesis.json");
     let mut command = network.e2l_command(
         "user",
@@ -40,7 +36,7 @@ fn verify(network: &Network, export: &Path, code: i32, words: &str) {
     );
 }
 
-fn manifest(export: &Path) -> Value {
+pub fn manifest(export: &Path) -> Value {
     serde_json::from_slice(&std::fs::read(export.join("manifest.json")).unwrap()).unwrap()
 }
 
@@ -79,7 +75,12 @@ fn rows_are_computed_again_without_a_peer() {
         forge(new, |forged| forged["files"][0] = file);
         verify(network, new, 1, "the ledger gives other rows");
     }
-    std::fs::remove_dir_all(updated.join("_proofs")).unwrap();
+    std::fs::remove_dir_all(
+        updated
+            .join("_proofs")
+            .join(manifest(&updated)["files"][0]["day"].as_str().unwrap()),
+    )
+    .unwrap();
     verify(network, &updated, 1, "does not hold page");
     forge(&updated, |forged| {
         forged["version"] = 1.into();
@@ -121,7 +122,7 @@ fn changes_are_stored_once_and_the_former_layout_is_still_read() {
     std::fs::write(&change, &bytes[1..]).unwrap();
     verify(&scene.network, &export, 1, "NOT proven");
     std::fs::remove_file(&change).unwrap();
-    verify(&scene.network, &export, 1, "NOT proven");
+    verify(&scene.network, &export, 1, "missing in _proofs/changes");
 
     for head in heads {
         std::fs::write(head.join(change.file_name().unwrap()), &bytes).unwrap();
@@ -152,34 +153,4 @@ fn changes_are_stored_once_and_the_former_layout_is_still_read() {
         (later["version"], later["new_field"]) = (99.into(), true.into())
     });
     verify(&scene.network, &export, 2, "has version 99");
-}
-
-#[test]
-fn a_peer_that_hides_changes_does_not_spoil_an_export() {
-    let mut scene = Scene::set();
-    scene.record(&scene.life("web", 300_000, 100, &[]));
-    let export = export(&scene, "out", "usage", "csv");
-    scene.network.decide(&["proposal", "create", "labels", "team"]);
-    scene.record(&scene.life("late", 200, 100, &[]));
-    scene.network.stop_peer("user");
-    let was_shown = AtomicBool::new(false);
-    let show_once = move |bytes: &mut Vec<u8>| {
-        if ConfigChange::decode(bytes).is_ok() && was_shown.swap(true, Ordering::Relaxed) {
-            bytes.clear();
-        }
-    };
-    let _liar = LyingPeer::start(
-        &Members::of(&scene.network).unwrap(),
-        "user",
-        "provider",
-        Arc::new(show_once),
-    )
-    .unwrap();
-    let out = export.parent().unwrap().to_str().unwrap();
-    let updated = scene.network.e2l(
-        "user",
-        &["export", "usage", "--proofs", "--format", "csv", "--out", out],
-    );
-    assert_eq!(updated.status.code(), Some(3), "{}", said(&updated));
-    verify(&scene.network, &export, 0, "the ledger gives exactly these rows");
 }

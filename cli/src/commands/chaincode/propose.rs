@@ -12,8 +12,10 @@ use std::path::Path;
 pub(super) async fn propose(session: &Session, args: &ProposeArgs) -> CliResult<()> {
     let (component, _) = load_contract(&args.component)?;
     component.fits(&session.current_config().await?.limits)?;
+    let name = args.name.as_ref().unwrap_or(&component.name).clone();
+    component.check_deployed_as(&name)?;
     let definition = ChaincodeDefinition {
-        name: args.name.clone().unwrap_or(component.name),
+        name,
         version: component.version,
         digest: Domain::Chaincode.hash(&component.bytes),
     };
@@ -30,7 +32,7 @@ pub(super) async fn approve(session: &Session, args: &ApproveArgs) -> CliResult<
     if let Some(source) = &args.rebuild {
         rebuild(session, &id, source).await?;
     }
-    proposal::approve(session, &id, &[]).await
+    proposal::approve(session, &id, &[], &proposal::DroppedLabels::default()).await
 }
 
 /// Builds the source, which must give the one component that the proposal deploys.

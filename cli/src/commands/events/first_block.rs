@@ -12,7 +12,13 @@ use std::time::Duration;
 /// # Errors
 /// No peer answers, or a block is not proven.
 pub async fn first_block(session: &Session, since: i64, verify: bool) -> CliResult<u64> {
-    let window = Duration::from_millis(session.config().limits.collection_window_ms);
+    // Old blocks were made under the limits of their time.
+    let windows = session
+        .anchor()
+        .epochs()
+        .into_iter()
+        .map(|epoch| epoch.config.limits.collection_window_ms);
+    let window = Duration::from_millis(windows.max().unwrap_or_default());
     let earliest = since.saturating_sub(i64::try_from(window.as_nanos()).unwrap_or(i64::MAX));
     let earliest = earliest.saturating_sub(UNNOTICED_BACKDATING_NANO);
     let last = session.status().await?.final_height;

@@ -3,15 +3,16 @@
 use super::columns::What;
 use super::manifest::{DayFile, Manifest};
 use super::rows::write_day;
+use super::staged::Staged;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
 use crate::output::quoted;
 use bytes::Bytes;
 use e2l_client::{LedgerClient, MAX_MESSAGE_BYTES};
-use e2l_ledger::Domain;
 use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::of_day;
-use e2l_ledger::proof::Anchor;
+use e2l_ledger::proof::{Anchor, ConfigChange};
+use e2l_ledger::{Canonical, Domain};
 use e2l_reader::{Budget, Gatherer, Heights, Source, Unproven, Verifier, learn_changes};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -33,26 +34,19 @@ pub fn place(export: &Path, day: Day, part: &str) -> PathBuf {
     export.join(PROOFS).join(day.to_string()).join(part)
 }
 
-/// Answers from a directory, from peers, or from both. With both, the peers' answers are written to the directory.
+/// Answers from a directory, from peers, or from both. With both, the peers' pages are written to the directory.
 pub struct ExportSource {
     directory: Option<PathBuf>,
     peers: Option<LedgerClient>,
 }
 
 impl ExportSource {
-    /// Asks the peers. If a directory is given, their answers replace its content.
-    ///
-    /// # Errors
-    /// The directory cannot be emptied or created.
-    pub fn of_peers(peers: LedgerClient, directory: Option<PathBuf>) -> CliResult<Self> {
-        if let Some(path) = &directory {
-            remove_if_there(path)?;
-            std::fs::create_dir_all(path).map_err(|error| CliError::file("create", path, &error))?;
-        }
-        Ok(Self {
-            directory,
+    /// Asks the peers. If a directory is given, their pages are written to it.
+    pub fn of_peers(peers: LedgerClient, directory: Option<&Staged>) -> Self {
+        Self {
+            directory: directory.map(Staged::path),
             peers: Some(peers),
-        })
+        }
     }
 
     fn of_directory(directory: PathBuf) -> Self {
@@ -116,17 +110,12 @@ impl Source for ExportSource {
     }
 
     async fn config_changes(&self, after: u64) -> CliResult<Vec<Bytes>> {
-        let questions = (0_u64..).map(|number| format!("change {number} after {after}"));
-        let Some(peers) = &self.peers else {
-            return questions
+        match &self.peers {
+            Some(peers) => Ok(Source::config_changes(peers, after).await?),
+            None => change_questions(after)
                 .map_while(|question| self.read(&question).transpose())
-                .collect();
-        };
-        let changes = Source::config_changes(peers, after).await?;
-        questions
-            .zip(changes)
-            .map(|(question, change)| self.keep(&question, change))
-            .collect()
+                .collect(),
+        }
     }
 
     async fn ancestry(&self, heights: &[Heights]) -> CliResult<Bytes> {
@@ -140,34 +129,35 @@ impl Source for ExportSource {
     }
 }
 
-/// Replaces the export's changes of the configuration by all that the peers prove now.
+/// The names under which the changes after a height are stored, in order.
+fn change_questions(after: u64) -> impl Iterator<Item = String> {
+    (0_u64..).map(move |number| format!("change {number} after {after}"))
+}
+
+/// Replaces the export's changes of the configuration by those that `anchor` has verified.
 ///
 /// # Errors
-/// The peers do not prove all configurations up to the height `needed`, or a file cannot be written. The former changes then stay.
-pub async fn write_changes(
-    export: &Path,
-    peers: LedgerClient,
-    genesis: &Anchor,
-    needed: u64,
-) -> CliResult<()> {
-    let (place, anchor) = (export.join(PROOFS).join(CHANGES), genesis.afresh());
-    let unfinished = place.with_extension("new");
-    learn_changes(&ExportSource::of_peers(peers, Some(unfinished.clone()))?, &anchor).await?;
-    if anchor.known_from() < needed {
+/// It lacks a configuration up to the height `needed`, or a file cannot be written. The former changes then stay.
+pub fn write_changes(export: &Path, anchor: &Anchor, needed: u64) -> CliResult<()> {
+    // Changes from a checkpoint were verified on their own, and may not hold in this order.
+    let (changes, receiver) = (anchor.learned_changes(), anchor.afresh());
+    let holds = |change: &ConfigChange| {
+        receiver
+            .learn(&change.clone().without_known_keys(&receiver))
+            .is_ok()
+    };
+    if !changes.iter().all(|change| holds(change)) || receiver.known_from() < needed {
         return Err(CliError::not_proven(
             format!("the peer does not show all changes of the configuration up to height {needed}"),
             "export again, or ask another actor's peer with --actor",
         ));
     }
-    remove_if_there(&place)?;
-    std::fs::rename(unfinished, &place).map_err(|error| CliError::file("write", &place, &error))
-}
-
-fn remove_if_there(directory: &Path) -> CliResult<()> {
-    match std::fs::remove_dir_all(directory) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(CliError::file("remove", directory, &error)),
-        _ => Ok(()),
+    let staged = Staged::beside(export.join(PROOFS).join(CHANGES))?;
+    let files = ExportSource::of_directory(staged.path());
+    for (question, change) in change_questions(0).zip(changes) {
+        files.keep(&question, change.encode().into())?;
     }
+    staged.commit()
 }
 
 /// Verifies the export's changes of the configuration, and returns an anchor that knows them.
@@ -208,7 +198,7 @@ pub async fn events_on(verifier: &Verifier<ExportSource>, chaincode: &str, day: 
 ///
 /// # Errors
 /// One is older, and may lack events.
-pub fn check_age(verifier: &Verifier<ExportSource>, height: u64) -> Result<(), Unproven> {
+pub fn check_age(verifier: &Verifier<impl Source>, height: u64) -> Result<(), Unproven> {
     match verifier.oldest_answer().map(|block| block.header.height) {
         Some(shown) if shown < height => Err(Unproven::Older {
             shown,
@@ -236,6 +226,9 @@ pub async fn verify_day(
     };
     let day = Day::parse(&file.day).filter(|day| manifest.path(*day) == file.path);
     let day = day.ok_or_else(|| refused("its path is not that of its day".to_owned()))?;
+    if changes.known_from() < file.configuration_from {
+        return Err(refused(format!("files are missing in {PROOFS}/{CHANGES}")));
+    }
     // With a later configuration, a reading may need pages that were never fetched for this day.
     let anchor = Arc::new(changes.up_to(file.configuration_from));
     let [head, rows] = [HEAD, ROWS].map(|part| {

@@ -5,10 +5,11 @@ use crate::commands::proposal::{Lifetime, propose};
 use crate::error::{CliError, CliResult};
 use crate::peer_name::check_peer_name;
 use crate::session::Session;
-use e2l_client::LedgerClient;
+use e2l_client::{LedgerClient, PeerAddress};
 use e2l_ledger::governance::Change;
 use e2l_ledger::{Member, PeerPlace};
 use futures::future::join_all;
+use std::io::Write;
 
 /// Replaces the actor's own peer.
 ///
@@ -24,7 +25,35 @@ pub(super) async fn run(session: &Session, peer: PeerPlace, life: &Lifetime) -> 
         check_address_gets_free(&client, &actor).await?;
     }
     propose(session, Change::ReplacePeer { actor, peer }, Vec::new(), life).await?;
+    note_moved(session, &client)?;
     session.note("next: start the new peer, and let the old one end by itself. See \"Replacing a peer\" in docs/operations/governance.md");
+    Ok(())
+}
+
+/// Prints the setting with which the new peer finds the others. It starts with the genesis, which knows no later actor and no later address.
+fn note_moved(session: &Session, client: &LedgerClient) -> CliResult<()> {
+    let (own, founders) = (
+        own_actor(session),
+        PeerAddress::voters(&session.anchor().config_at(0), None),
+    );
+    let height = session.anchor().newest_from();
+    let moved = client
+        .peers()
+        .filter(|peer| peer.actor != own && !founders.contains(peer))
+        .map(|peer| {
+            format!(
+                "{{ actor = {:?}, name = {:?}, address = {:?}, until_height = {height} }}",
+                peer.actor, peer.name, peer.address
+            )
+        });
+    let moved = Vec::from_iter(moved).join(",\n  ");
+    if !moved.is_empty() {
+        session.note(
+            "some peers are not where the genesis says. Put this at the top of the new peer's peer.toml:",
+        );
+        // A note would be wrapped, and TOML allows no line break inside braces.
+        writeln!(std::io::stderr(), "moved = [\n  {moved},\n]")?;
+    }
     Ok(())
 }
 

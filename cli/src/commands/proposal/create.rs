@@ -3,6 +3,7 @@
 use super::authorities::{self, check_cost, check_newcomer, read_certificate};
 use super::decide::conclude;
 use super::holders::Holders;
+use super::labels::DroppedLabels;
 use super::readable::{only_removes, sole_change};
 use super::unfinal::{base_config, follow_unfinal_changes};
 use crate::component::engine;
@@ -100,7 +101,7 @@ pub enum CreateCommand {
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Set the keys of the labels by which containers are found; with none named, by none
+    /// Set the keys of the labels by which containers are found. The list replaces the present one
     ///
     /// From then on the events contract files each new container under the values that it has of these labels, so that whoever
     /// reads such a list can prove that none is missing. Containers that are there already are not filed.
@@ -108,6 +109,8 @@ pub enum CreateCommand {
         /// Keys, such as `com.example.team`: all that hold from then on
         #[arg(value_name = "KEY")]
         keys: Vec<String>,
+        #[command(flatten)]
+        dropped: DroppedLabels,
         #[command(flatten)]
         life: Lifetime,
     },
@@ -193,7 +196,11 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
             let executables = executables.iter().map(|text| executable(text));
             (Change::Executables(executables.collect::<CliResult<_>>()?), life)
         }
-        CreateCommand::Labels { keys, life } => (Change::Labels(keys.iter().cloned().collect()), life),
+        CreateCommand::Labels { keys, dropped, life } => {
+            let change = Change::Labels(keys.iter().cloned().collect());
+            dropped.check(session, &change).await?;
+            (change, life)
+        }
         CreateCommand::RemoveChaincode { name, life } => (Change::RemoveChaincode(name.clone()), life),
     };
     propose(session, change, Vec::new(), life).await

@@ -3,7 +3,7 @@
 use super::read::{Seen, arrived, listed, seen};
 use super::readable::{only_removes, sole_change};
 use super::show::awaited;
-use super::{authorities, executable};
+use super::{DroppedLabels, authorities, executable};
 use crate::error::{CliError, CliResult, Exit};
 use crate::request::request;
 use crate::session::Session;
@@ -34,7 +34,12 @@ pub(crate) async fn resolve(session: &Session, text: &str) -> CliResult<Digest> 
 
 /// Approves a proposal after reading and checking it, and says what came of it. `own_authorities` are certificate files of new
 /// authorities that the caller's own actor may get.
-pub(crate) async fn approve(session: &Session, id: &Digest, own_authorities: &[PathBuf]) -> CliResult<()> {
+pub(crate) async fn approve(
+    session: &Session,
+    id: &Digest,
+    own_authorities: &[PathBuf],
+    dropped: &DroppedLabels,
+) -> CliResult<()> {
     let named = own_authorities
         .iter()
         .map(|file| authorities::read_certificate(file));
@@ -45,6 +50,7 @@ pub(crate) async fn approve(session: &Session, id: &Digest, own_authorities: &[P
         authorities::check_newcomer(session, change).await?;
         authorities::check_cost(session, change).await?;
         authorities::check_own(session, change, &named).await?;
+        dropped.check(session, change).await?;
         executable::check(session, change).await?;
     }
     conclude(session, id, decision(function::APPROVE, id), ("approved", true)).await

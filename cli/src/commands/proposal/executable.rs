@@ -6,7 +6,7 @@ use crate::component::{Component, component_bytes};
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use e2l_ledger::governance::{Change, Engines};
-use e2l_ledger::{Canonical, Digest, EngineProfile, Member, StateKey};
+use e2l_ledger::{Canonical, ChaincodeDefinition, Digest, EngineProfile, Member, StateKey};
 
 /// Checks that this actor can execute what a change puts in force.
 ///
@@ -15,13 +15,14 @@ use e2l_ledger::{Canonical, Digest, EngineProfile, Member, StateKey};
 pub(super) async fn check(session: &Session, change: &Change) -> CliResult<()> {
     match change {
         Change::Engine(proposed) => check_engine(session, proposed).await,
-        Change::Chaincode(definition) => check_component(session, &definition.digest).await,
+        Change::Chaincode(definition) => check_component(session, definition).await,
         _ => Ok(()),
     }
 }
 
 /// Compiles a proposed component. A leader could show a proposal without its component, and order both after the approvals.
-async fn check_component(session: &Session, digest: &Digest) -> CliResult<()> {
+async fn check_component(session: &Session, definition: &ChaincodeDefinition) -> CliResult<()> {
+    let digest = &definition.digest;
     let bytes = match component_bytes(session, digest).await? {
         Some(bytes) => Some(bytes),
         // A component of the genesis is on no ledger, and every peer has compiled it.
@@ -36,7 +37,7 @@ async fn check_component(session: &Session, digest: &Digest) -> CliResult<()> {
             "approve only a proposal that `e2l proposal show` shows",
         )
     })?;
-    Component::admit(bytes, "the proposed component").map(drop)
+    Component::admit(bytes, "the proposed component")?.check_deployed_as(&definition.name)
 }
 
 fn is_of_genesis(session: &Session, digest: &Digest) -> bool {

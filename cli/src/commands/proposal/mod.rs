@@ -5,6 +5,7 @@ mod create;
 mod decide;
 mod executable;
 mod holders;
+mod labels;
 mod list;
 mod read;
 mod readable;
@@ -15,6 +16,7 @@ pub(crate) use authorities::authority_digest;
 pub use create::CreateCommand;
 pub(crate) use create::{Lifetime, parse_policy, propose, propose_removal};
 pub(crate) use decide::{approve, reject, resolve};
+pub(crate) use labels::DroppedLabels;
 pub(crate) use read::record;
 pub(crate) use readable::sole_change;
 pub(crate) use show::{changed_limits, show};
@@ -65,6 +67,8 @@ pub struct ApproveArgs {
     /// Your own copy of a new certificate authority (PEM) that the proposal gives your actor
     #[arg(long, value_name = "FILE")]
     authority: Vec<PathBuf>,
+    #[command(flatten)]
+    dropped: DroppedLabels,
 }
 
 /// A proposer can make two proposals whose ids start alike, and swap them after one was read. So a decision needs the whole id.
@@ -100,7 +104,9 @@ impl ProposalCommand {
 pub async fn run(session: &Session, command: &ProposalCommand) -> CliResult<()> {
     match command {
         ProposalCommand::Create(command) => create::run(session, command).await,
-        ProposalCommand::Approve(args) => approve(session, &args.proposal.proposal, &args.authority).await,
+        ProposalCommand::Approve(args) => {
+            approve(session, &args.proposal.proposal, &args.authority, &args.dropped).await
+        }
         ProposalCommand::Reject(args) => reject(session, &args.proposal).await,
         ProposalCommand::List => list::list(session).await,
         ProposalCommand::Show(args) => {

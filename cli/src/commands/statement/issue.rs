@@ -62,7 +62,7 @@ pub(super) type Source = Keeping<e2l_client::LedgerClient>;
 /// Begins with the genesis alone, because that is all that the reader of the file has.
 pub(super) fn reader(session: &Session) -> CliResult<Verifier<Source>> {
     let anchor = Arc::new(anchor_of(session.genesis_file())?);
-    Ok(Verifier::new(Keeping::new(session.client().clone()), anchor))
+    session.since_checkpoint(Verifier::new(Keeping::new(session.client().clone()), anchor))
 }
 
 pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) -> CliResult<()> {
@@ -174,7 +174,7 @@ async fn issue(session: &Session, name: &TariffName, statement: &Statement) -> C
 /// # Errors
 /// The proofs are too large for a file.
 pub(super) fn file_of(statement: &Statement, verifier: &Verifier<Source>) -> CliResult<StatementFile> {
-    let file = StatementFile::new(statement.clone(), &verifier.source().answers());
+    let file = StatementFile::new(statement.clone(), &verifier.source().answers(verifier.anchor()));
     file.map_err(|bytes| {
         CliError::refused(
             format!(

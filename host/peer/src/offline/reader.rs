@@ -25,6 +25,16 @@ pub enum OfflineError {
         /// Height of the newest block.
         last: u64,
     },
+    /// A block gives other results here, and was executed by another engine.
+    #[error(
+        "block {height} and those above were not replayed: it needs the engine {engine}. Use the release that has it, or leave out --replay"
+    )]
+    OtherEngine {
+        /// Height of the block.
+        height: u64,
+        /// The engine that was in force for it.
+        engine: String,
+    },
     /// The genesis.
     #[error("the genesis {path} cannot be used: {why}")]
     Genesis {

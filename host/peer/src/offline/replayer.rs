@@ -2,6 +2,7 @@
 
 use super::{OfflineError, read_genesis};
 use crate::components::ComponentDirectory;
+use crate::engine::Engine;
 use e2l_client::pipe::{Frame, read_frame, write_frame};
 use e2l_execution::{ExecutionError, Executor, is_preparing};
 use e2l_ledger::{Block, Canonical, Genesis, Header, InForce, InspectedProposal};
@@ -76,6 +77,13 @@ impl Replayer {
         let proposal = InspectedProposal::of(block.proposal);
         let execution = self.executor.execute(proposal, &self.tip, &self.config, base)?;
         let height = block.header.height;
+        // Another engine may give other results, so a difference then proves nothing.
+        if execution.block.header != block.header && self.config.engine != *Engine::default().profile() {
+            return Err(OfflineError::OtherEngine {
+                height,
+                engine: self.config.engine.to_string(),
+            });
+        }
         let results = execution.block.results.iter().zip(&block.results);
         if let Some((index, (own, recorded))) =
             results.enumerate().find(|(_, (own, recorded))| own != recorded)
