@@ -189,6 +189,7 @@ impl Pipeline {
         let began = Instant::now();
         match renewal.renew(&mut self.spool, (&mut self.recorder, most), &self.stats) {
             Err(error @ SpoolError::NoRoomForCopy(_)) => {
+                tracing::error!(alarm = true, %error, "the collector sends nothing for now");
                 self.stats.trouble_because(NO_ROOM, Some(error.to_string()));
                 // No events are taken during an attempt, so attempts get at most a tenth of the time.
                 let due = Instant::now() + COPY_RETRY.max(9 * began.elapsed());

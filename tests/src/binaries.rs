@@ -28,7 +28,13 @@ pub fn component() -> &'static Path {
     &BUILT.get_or_init(|| Component::built("chaincode/eventdb")).1
 }
 
-/// The version that takes its place, built once for all test programs.
+/// The billing contract, built once for all test programs.
+pub fn billing_component() -> &'static Path {
+    static BUILT: OnceLock<Component> = OnceLock::new();
+    &BUILT.get_or_init(|| Component::built("chaincode/billing")).1
+}
+
+/// The next version of the events contract, built once for all test programs.
 pub fn next_component() -> &'static Path {
     static BUILT: OnceLock<Component> = OnceLock::new();
     &BUILT.get_or_init(|| Component::built("chaincode/eventdb-v2")).1

@@ -41,8 +41,8 @@ mod workload_api;
 
 pub use announce::announce;
 pub use binaries::{
-    binary, collector_component, component, endless_component, failing_collector_component, next_component,
-    strict_collector_component,
+    billing_component, binary, collector_component, component, endless_component,
+    failing_collector_component, next_component, strict_collector_component,
 };
 pub use collector::{TestCollector, record};
 pub use collector_process::CollectorProcess;

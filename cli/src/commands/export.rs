@@ -382,8 +382,8 @@ impl Export<'_> {
         let place = self.directory.join(&path);
         let parent = place.parent().unwrap_or(self.directory);
         std::fs::create_dir_all(parent).map_err(|error| CliError::file("create", parent, &error))?;
-        // The name is fixed, so that the next export overwrites what a killed one has left.
-        let temporary = self.directory.join("_unfinished");
+        // The file is deleted on failure. Its name is fixed, so that the next export overwrites what a killed one has left.
+        let temporary = tempfile::TempPath::try_from_path(self.directory.join("_unfinished"))?;
         let file = File::create(&temporary).map_err(|error| CliError::file("write", &temporary, &error))?;
         let staged = self.stage(manifest, day, ROWS)?;
         let rows = if manifest.proofs {

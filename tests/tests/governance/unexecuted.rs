@@ -1,7 +1,7 @@
 //! Events that the ledger takes and does not execute: none is lost.
 
 use super::steps::{approve, start_collector_of, text, wait_until_active};
-use e2l_tests::{Network, PATIENCE, component, said, wait_until};
+use e2l_tests::{Network, PATIENCE, billing_component, component, said, wait_until};
 use std::collections::BTreeSet;
 
 /// What the collector invents.
@@ -73,10 +73,10 @@ fn another_contract_cannot_take_the_name_of_one_that_collectors_need() {
 #[test]
 fn events_that_a_broken_contract_has_rejected_are_all_named_in_gaps() {
     let network = Network::start(1);
-    // This version knows no `createEvent`, so it rejects every event and every gap.
-    let mut broken = std::fs::read(component()).unwrap();
-    while let Some(place) = broken.windows(11).position(|name| name == b"createEvent") {
-        broken[place] = b'k';
+    // The billing contract rejects every event and every gap. This copy calls itself `eventdb`.
+    let mut broken = std::fs::read(billing_component()).unwrap();
+    while let Some(place) = broken.windows(7).position(|name| name == b"billing") {
+        broken[place..place + 7].copy_from_slice(b"eventdb");
     }
     let file = network.root().join("broken.wasm");
     std::fs::write(&file, broken).unwrap();

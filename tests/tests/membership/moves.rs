@@ -378,10 +378,16 @@ fn a_move_that_is_not_final_can_be_taken_back() {
     for address in [&first.replace("127.0.0.1", "localhost"), &first] {
         let height = || status(&network, "user")["applied_height"].as_u64().unwrap();
         let before = height();
-        let output = network.e2l("user", &["--timeout", "3s", "peer", "move", "--force", address]);
-        wait_until(&e2l_tests::said(&output), PATIENCE, || {
+        let mut command = network
+            .e2l_command("user", &["peer", "move", "--force", address])
+            .stderr(std::process::Stdio::null())
+            .spawn()
+            .unwrap();
+        wait_until("the move is executed", PATIENCE, || {
             (height() > before).then_some(())
         });
+        command.kill().unwrap();
+        command.wait().unwrap();
     }
     network.start_peer("developer");
     collect(&network, 1);

@@ -60,9 +60,13 @@ fn the_last_founder_restores_its_ledger_from_an_actor_that_joined_later() {
 #[test]
 fn the_only_voter_replaces_its_peer() {
     let mut network = Network::start(1);
-    for actor in ["developer", "user"] {
-        network.decide(&["proposal", "create", "vote", actor, "no"]);
-    }
+    network.decide(&["proposal", "create", "vote", "developer", "no"]);
+    let id = proposed(
+        &network,
+        "provider",
+        &["proposal", "create", "vote", "user", "no"],
+    );
+    approved(&network, &["user"], &id);
     let address = Members::of(&network).unwrap().address("provider").unwrap();
     network.run(
         "provider",

@@ -82,7 +82,7 @@ fn a_day_keeps_its_proofs_if_its_update_fails() {
         }
     }));
     for export in &exports {
-        update_fails(&scene, export, "cannot be read");
+        update_fails(&scene, export, "is not a proof");
     }
 }
 

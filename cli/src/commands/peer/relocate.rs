@@ -2,7 +2,7 @@
 
 use super::own_actor;
 use crate::commands::proposal::{Lifetime, propose};
-use crate::error::{CliError, CliResult};
+use crate::error::{CliError, CliResult, Exit};
 use crate::session::Session;
 use e2l_client::{LedgerClient, PeerAddress};
 use e2l_ledger::governance::Change;
@@ -29,7 +29,13 @@ pub async fn run(session: &Session, address: &str, force: bool, life: &Lifetime)
         address: address.to_owned(),
     };
     session.note(&change.to_string());
-    propose(session, change, Vec::new(), life).await?;
+    let proposed = propose(session, change, Vec::new(), life).await;
+    proposed.map_err(|error| match error.exit() {
+        Exit::Refused => error,
+        _ => error.and_next(&format!(
+            "If the move was sent, it can still come into force. Watch `e2l proposal list`, and run the peer at {address} from then on"
+        )),
+    })?;
     session.note(&format!(
         "next: {restart}add the address to `contacts` in each collector.toml and to `joined` in each profile.toml: see \
          \"Moving a peer\" in docs/operations/governance.md"
