@@ -11,7 +11,7 @@ use crate::rewind::{MAX_ABOVE_BLOCK, NOBODY};
 use crate::stall::Stall;
 use crate::state_machine::Progress;
 use crate::transport::{MessageKind, Transport};
-use crate::types::{TypeConfig, decode, encode};
+use crate::types::{TypeConfig, decode, encode, log_id};
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};
 use openraft::error::RaftError;
@@ -200,8 +200,9 @@ impl Candidate {
             }
             self.elections.tell(true);
             // The founder stands first: see `RaftNode::initialize`.
-            let is_new = metrics.current_term == 0 && metrics.last_log_index <= Some(0);
-            let is_founded = !is_new || self.application.newest_block().height > 0;
+            let is_founded = metrics.current_term > 0
+                || metrics.last_log_index > Some(0)
+                || self.application.newest_block().height > 0;
             if !is_founded || !self.may_stand() || self.is_bloated(metrics.last_log_index) {
                 self.elections.wait(Duration::ZERO);
                 continue;
@@ -214,11 +215,11 @@ impl Candidate {
                 Duration::ZERO
             };
             self.elections.wait(least);
-            if would_win && is_new {
+            if would_win && self.lacks_newest_block() {
                 // This node has fetched its blocks, and no leader will fill its log. The log must go on from the newest block.
                 self.progress
                     .divergence
-                    .report("its log is empty, and nobody leads".to_owned());
+                    .report("its log ends before its newest block, and nobody leads".to_owned());
             } else if would_win {
                 stood = Instant::now();
                 // The others may refuse a leader for its whole term, as when they know that the key of one of its votes is revoked.
@@ -273,6 +274,12 @@ impl Candidate {
         let last = self.raft.data_metrics().borrow().last_log;
         let later = VoteRequest::new(Vote::new(term.saturating_add(1), NOBODY), last);
         self.raft.vote(later).await.map(drop)
+    }
+
+    /// Whether the log ends before the entry of the newest block. No block would come of this node's proposals.
+    fn lacks_newest_block(&self) -> bool {
+        let block = self.application.newest_block();
+        block.height > 0 && self.raft.data_metrics().borrow().last_log < Some(log_id(&block.ordered))
     }
 
     fn may_stand(&self) -> bool {

@@ -146,14 +146,15 @@ impl RaftNode {
         self.instance.read().raft.clone()
     }
 
-    /// Starts the group's first election. Does nothing unless this node has the lowest id of the genesis and a new log.
+    /// Starts the group's first election. Does nothing unless this node has the lowest id of the genesis, a new log and no block.
     ///
     /// # Errors
     /// Ordering has stopped.
     pub async fn initialize(&self) -> Result<(), ConsensusError> {
         let founder = Electorates(self.lasting.application.electorates()).founder();
         let Reach { term, last, .. } = self.reach();
-        if founder != Some(self.lasting.node_id) || term > 0 || last > 0 {
+        let has_blocks = self.lasting.application.newest_block().height > 0;
+        if founder != Some(self.lasting.node_id) || term > 0 || last > 0 || has_blocks {
             return Ok(());
         }
         let stood = self.raft().trigger().elect().await;

@@ -7,7 +7,7 @@ use crate::chain_thread::ChainThread;
 use crate::links::Links;
 use crate::node::Node;
 use crate::own_request::own_request;
-use crate::standing::{Standing, ask_all, majority_of_others};
+use crate::standing::{ask_all, majority_of_others};
 use anyhow::{Result, bail};
 use e2l_ledger::governance::function;
 use futures::future::join_all;
@@ -22,8 +22,6 @@ const STRANGER_PAUSE: Duration = Duration::from_millis(500);
 const READY_PAUSES: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(600));
 /// How often it says that it still waits.
 const REMINDER: Duration = Duration::from_secs(30);
-/// How long one voter can delay a round of fetching. After a longer round, the heights from its start are outdated.
-const ROUND_PER_LINK: Duration = Duration::from_secs(30);
 /// Blocks that a peer may be behind when it says that it has caught up: the others go on meanwhile.
 const NEAR: u64 = 32;
 
@@ -43,7 +41,8 @@ pub async fn join(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Resul
             tracing::warn!(
                 peer = %node.me.member(),
                 height = node.newest().header.height,
-                "this peer's ledger does not admit it yet: it fetches blocks until `e2l peer join` or `e2l peer replace` is in force"
+                "this peer's ledger does not admit it yet: it fetches blocks until `e2l peer join` or `e2l peer replace` is in force. \
+                 If no peer is where the genesis says, name one with `moved` in peer.toml"
             );
         }
         links.follow_configuration();
@@ -81,18 +80,12 @@ fn refuse_if_removed(node: &Node) -> Result<()> {
 pub async fn observe(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Result<(), ChainError> {
     let (mut attempts, mut due, mut pause) = (0, Instant::now(), READY_PAUSES.0);
     while !node.me.votes_under(&node.config()) {
-        let (before, began) = (node.newest().header.height, Instant::now());
-        // Repeat the request until this peer has its vote. A liar may report it as final and drop it.
-        let is_due = Instant::now() >= due && node.config().is_staging_peer(node.me.member());
-        // Ask before fetching. A silent voter delays the end of each round, and a busy ledger is far ahead again by then.
-        let standings = match is_due {
-            true => ask_all(node, links).await,
-            false => Vec::new(),
-        };
+        let before = node.newest().header.height;
         fetch_new(node, links, chain).await?;
         let height = node.newest().header.height;
-        let are_recent = began.elapsed() < ROUND_PER_LINK.saturating_mul(links.count() as u32);
-        if are_recent && has_caught_up(node, &standings) && node.config().is_staging_peer(node.me.member()) {
+        // Repeat the request until this peer has its vote. A liar may report it as final and drop it.
+        let is_due = Instant::now() >= due && node.config().is_staging_peer(node.me.member());
+        if is_due && has_caught_up(node, links).await {
             match say_ready(node, links, attempts).await {
                 Ok(()) => tracing::info!(height, "this peer has said that it is ready to vote"),
                 Err(why) => tracing::warn!(why, "this peer cannot say now that it is ready to vote"),
@@ -120,8 +113,9 @@ pub async fn fetch_new(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> 
     Ok(())
 }
 
-/// Whether this peer has nearly reached the final heights that most voters have reported.
-fn has_caught_up(node: &Node, answers: &[Standing]) -> bool {
+/// Whether a majority of those that vote have hardly more than this peer.
+async fn has_caught_up(node: &Node, links: &Links) -> bool {
+    let answers = ask_all(node, links).await;
     let height = node.newest().header.height.saturating_add(NEAR);
     let reached = answers.iter().filter(|answer| answer.final_height <= height);
     reached.count() > majority_of_others(node)

@@ -66,10 +66,10 @@ impl Links {
         let configs = self.node.deciding();
         let proven = self.node.anchor.newest();
         let voters = || configs.iter().flat_map(|config| config.voters());
-        // All voters that this peer's ledger knows may be gone. The operator then names one that has joined later.
-        let later = proven.voters().filter(|(actor, _)| {
-            moves.contains_key(&actor.name) && voters().all(|(known, _)| known.name != actor.name)
-        });
+        // All voters that this peer's ledger knows may be gone. The operator then names one that has joined later, which proves the rest.
+        let later = proven
+            .voters()
+            .filter(|(actor, _)| !moves.is_empty() && voters().all(|(known, _)| known.name != actor.name));
         for (actor, peer) in voters().chain(later) {
             if actor.name == self.node.me.member().actor || self.node.is_left_out(&actor.name) {
                 continue;

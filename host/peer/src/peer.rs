@@ -9,7 +9,7 @@ use crate::components::ComponentDirectory;
 use crate::divergence::report_divergence;
 use crate::forwarder::forward;
 use crate::join::join;
-use crate::later_actors::link_later_actors;
+use crate::later_actors::{catch_up_if_alone, link_later_actors};
 use crate::links::Links;
 use crate::lone_dispute::end_lone_disputes;
 use crate::lookout::look_out;
@@ -140,6 +140,7 @@ impl Peer {
         if let Some(raft_id) = node.seat() {
             node.me.take_part_as(raft_id);
         }
+        catch_up_if_alone(&node, &links, &chain).await?;
         if let Some(why) = restoring {
             restore(&node, &links, &chain, &log, why).await?;
         }

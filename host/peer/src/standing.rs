@@ -140,7 +140,7 @@ pub async fn ask_until(node: &Node, links: &Links, patience: Duration) -> Vec<St
         if round.is_multiple_of(ROUNDS_BETWEEN_NOTES) {
             tracing::warn!(
                 answered = heard.len(),
-                "waiting for the other peers to say where they stand"
+                "waiting for the other peers to say where they stand. If they have moved or left, name a present one with `moved` in peer.toml"
             );
         }
         tokio::time::sleep(PAUSE).await;

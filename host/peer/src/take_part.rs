@@ -173,7 +173,7 @@ async fn follow_until_whole(node: &Node, raft: &RaftNode, links: &Links) -> Resu
         if answers.len() < links.count() || !are_enough {
             continue;
         }
-        if needs_every_vote(node) {
+        if needs_every_vote(node, &answers) {
             break;
         }
         let newest_term = others.iter().map(|answer| answer.term).max().unwrap_or(0);
@@ -202,9 +202,12 @@ async fn follow_until_whole(node: &Node, raft: &RaftNode, links: &Links) -> Resu
 
 /// Whether an election needs the vote of every voter that is not left out. This peer must then vote without waiting for a leader.
 /// The winner still has every committed entry that a remaining voter holds, because each of them voted for it.
-fn needs_every_vote(node: &Node) -> bool {
+fn needs_every_vote(node: &Node, answers: &[Standing]) -> bool {
     let left_out = node.left_out_voters();
-    left_out > 0 && node.config().voters().count() - left_out == majority_of_others(node) + 1
+    // One or two voters always need every vote. But a ledger that lags may not know the present voters.
+    let height = node.newest().header.height;
+    let is_current = height > 0 && answers.iter().all(|answer| answer.final_height <= height);
+    (left_out > 0 || is_current) && node.config().voters().count() - left_out == majority_of_others(node) + 1
 }
 
 /// Whatever was lost of the log is here again.

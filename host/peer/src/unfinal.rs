@@ -9,6 +9,7 @@ use crate::finality::Finality;
 use crate::links::Link;
 use crate::lookahead::check_lookahead;
 use crate::node::Node;
+use crate::unfinal_changes::unfinal_changes;
 use e2l_ledger::PackedProposal;
 use e2l_ledger::proof::FinalHeaderProof;
 use parking_lot::Mutex;
@@ -45,11 +46,19 @@ impl FullPile {
 /// # Errors
 /// Why the proposal must wait.
 pub fn check_pile(node: &Node, leader: u64, proposal: &PackedProposal) -> Result<(), String> {
-    let (config, newest) = (node.config(), node.newest());
-    check_lookahead(proposal, newest.header.height)?;
-    let most = config.limits.max_unfinal_blocks.saturating_add(SURPLUS);
+    let newest = node.newest().header.height;
+    check_lookahead(proposal, newest)?;
     let endorsed = node.with_finality(Finality::provable_height);
-    if newest.header.height.saturating_sub(endorsed) >= most && pile_of(node, leader, endorsed) >= most {
+    if newest.saturating_sub(endorsed) < SURPLUS {
+        return Ok(());
+    }
+    // An honest leader may have ordered its blocks before the limit was lowered.
+    let changes = unfinal_changes(node, endorsed).filter(|height| *height <= newest);
+    let limits = changes.map(|height| node.anchor.config_at(height).limits.max_unfinal_blocks);
+    let most = limits
+        .fold(node.config().limits.max_unfinal_blocks, u64::max)
+        .saturating_add(SURPLUS);
+    if newest - endorsed >= most && pile_of(node, leader, endorsed) >= most {
         return Err(format!("{most} blocks of its leader wait to be final already"));
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! A peer tries to make blocks final that nobody can prove.
 
-use super::leaving::deciding_blocks;
+use super::leaving::{decide_as, deciding_blocks};
 use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::retired_keys::forged_proof;
 use super::stage::{FULL_PILE, HONEST, Stage};
@@ -537,4 +537,16 @@ async fn endorsements_with_an_unfinal_authority_make_no_room_for_more_blocks() {
     // Its endorsement shows that it has executed them. Readers do not trust its new certificate yet.
     endorsement_of(&stage, HONEST[1], story.height);
     stage.one_more_is_refused(&mut story, &HONEST[1..]);
+}
+
+/// Honest leaders may have ordered so many blocks before the limit fell. They must still be able to order the liar's removal.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lower_limit_of_unfinal_blocks_counts_against_a_leader_only_when_it_is_final() {
+    let mut stage = Stage::set("all").await;
+    stage.liar.sign_no_votes();
+    let mut limits = stage.members.config().limits.clone();
+    limits.max_unfinal_blocks = 1;
+    let mut story = decide_as(&mut stage, ACTOR, vec![Change::Limits(limits)], &HONEST).await;
+    let blocks = FULL_PILE - story.height;
+    stage.order(&mut story, blocks).await;
 }

@@ -1,31 +1,16 @@
-//! Actors that join after the genesis, while founders are silent or gone.
+//! Peers that start with empty files after the voters have changed.
 
 use super::{approved, other, proposed, status};
-use e2l_ledger::governance::NewActor;
-use e2l_tests::{Members, Network, Newcomer, PATIENCE, event, said, wait_until};
+use e2l_ledger::governance::{
+    Change, GOVERNANCE, GovernanceProposal, NewActor, ProposedChange, Proposing, function,
+};
+use e2l_ledger::{Call, Canonical, Envelope, PeerPlace, Role, SignedRequest};
+use e2l_tests::{Members, Network, Newcomer, PATIENCE, said, wait_until};
 
 fn wait_for_vote(network: &Network) {
     wait_until("the newcomer has its vote", PATIENCE, || {
         other(network, "provider", "fourth")
     });
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_silent_voter_does_not_keep_a_newcomer_from_its_vote_on_a_busy_ledger() {
-    let network = Network::start(1);
-    let mut newcomer = Newcomer::of(&network, "fourth", &[]);
-    network.decide(&["peer", "join", &newcomer.file()]);
-    // The user's peer is the last that the newcomer asks for blocks.
-    network.freeze_peer("user", true);
-    let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
-    collector.submit(vec![event("web", "start")]).await.unwrap();
-    tokio::spawn(async move {
-        while collector.submit(vec![event("web", "start")]).await.is_ok() {
-            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
-        }
-    });
-    newcomer.start_peer();
-    wait_for_vote(&network);
 }
 
 #[test]
@@ -57,8 +42,38 @@ fn the_last_founder_restores_its_ledger_from_an_actor_that_joined_later() {
     network.run("provider", &["proposal", "create", "labels", "project"]);
 }
 
-#[test]
-fn the_only_voter_replaces_its_peer() {
+/// Replaces the provider's peer without the checks of `e2l`.
+async fn replace_unchecked(members: &Members, peer: PeerPlace) {
+    let change = Change::ReplacePeer {
+        actor: "provider".to_owned(),
+        peer,
+    };
+    let proposal = GovernanceProposal {
+        changes: vec![ProposedChange::of(members.config(), change)],
+        expires_at: 100,
+        note: String::new(),
+    };
+    let call = Call {
+        chaincode: GOVERNANCE.to_owned(),
+        function: function::PROPOSE.to_owned(),
+        argument: Proposing {
+            proposal,
+            components: Vec::new(),
+        }
+        .encode(),
+    };
+    let admin = members.identity("provider", Role::Admin, "admin").unwrap();
+    let request = Envelope::Request(SignedRequest::sign(members.digest(), [0; 16], 100, call, &*admin));
+    members
+        .only(&admin, "provider")
+        .unwrap()
+        .submit(request.encode().into())
+        .await
+        .unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_peer_with_blocks_and_an_empty_raft_log_is_elected() {
     let mut network = Network::start(1);
     network.decide(&["proposal", "create", "vote", "developer", "no"]);
     let id = proposed(
@@ -67,11 +82,14 @@ fn the_only_voter_replaces_its_peer() {
         &["proposal", "create", "vote", "user", "no"],
     );
     approved(&network, &["user"], &id);
-    let address = Members::of(&network).unwrap().address("provider").unwrap();
-    network.run(
+    let members = Members::of(&network).unwrap();
+    let (name, address) = ("peer-2".to_owned(), members.address("provider").unwrap());
+    let refused = said(&network.e2l(
         "provider",
-        &["peer", "replace", "--name", "peer-2", "--address", &address],
-    );
+        &["peer", "replace", "--name", &name, "--address", &address],
+    ));
+    assert!(refused.contains("only voter"), "{refused}");
+    replace_unchecked(&members, PeerPlace { name, address }).await;
     wait_until("the old peer ends", PATIENCE, || {
         (!network.is_running("provider")).then_some(())
     });
@@ -81,4 +99,17 @@ fn the_only_voter_replaces_its_peer() {
         "provider",
         &["--timeout", "60s", "proposal", "create", "labels", "team"],
     );
+}
+
+#[test]
+fn one_of_two_voters_rejoins_although_nobody_leads() {
+    let mut network = Network::start(1);
+    network.decide(&["proposal", "create", "vote", "developer", "no"]);
+    for actor in ["provider", "user"] {
+        network.stop_peer(actor);
+    }
+    std::fs::remove_dir_all(network.root().join("actors/user/peer/data")).unwrap();
+    network.start_peer("provider");
+    network.try_start_peer("user", &["--rejoin"]).unwrap();
+    network.run("provider", &["proposal", "create", "labels", "team"]);
 }

@@ -17,6 +17,12 @@ use std::io::Write;
 /// The new peer could not start under that name or at that address, or the proposal fails.
 pub(super) async fn run(session: &Session, peer: PeerPlace, life: &Lifetime) -> CliResult<()> {
     let (actor, client) = (own_actor(session), session.current_client().await?);
+    if session.config().voters().all(|(voter, _)| voter.name == actor) {
+        return Err(CliError::usage(
+            format!("{actor} is the only voter, so a new peer would have nobody to fetch the ledger from"),
+            "keep the peer's name and data directory: `e2l peer move` changes its address, and `e2l cert renew` its key",
+        ));
+    }
     check_peer_name(session, &Member::peer(&actor, &peer.name))?;
     if client
         .peers()
