@@ -57,6 +57,17 @@ pub struct Renewal {
     reason: Reason,
     /// When it is tried.
     due: Instant,
+    /// Set by the first attempt. After a failed attempt the spool no longer shows it.
+    loss: Option<Loss>,
+}
+
+/// What the gap of a renewal reports.
+#[derive(Debug, Clone, Copy)]
+struct Loss {
+    /// Events that the ledger has refused, in batches that the spool is about to forget.
+    refused: u64,
+    /// How far the spool had read its source, in nanoseconds since the Unix epoch.
+    read_nano: i64,
 }
 
 impl Renewal {
@@ -66,6 +77,7 @@ impl Renewal {
             head,
             reason,
             due: Instant::now(),
+            loss: None,
         }
     }
 
@@ -75,15 +87,16 @@ impl Renewal {
     /// # Errors
     /// As for [`Spool::reopen`]. The old spool is still there then.
     pub fn renew(
-        &self,
+        &mut self,
         spool: &mut Spool,
         (recorder, most): (&mut Recorder, usize),
         stats: &SharedStats,
     ) -> Result<(), SpoolError> {
         let (sender, old) = (spool.sender().clone(), spool.incarnation());
-        // Of batches whose outcome is forgotten here.
-        let refused = self.head.failed.saturating_sub(spool.failed());
-        let read_nano = spool.recorded().read_nano().unwrap_or(spool.opened_nano());
+        let Loss { refused, read_nano } = *self.loss.get_or_insert_with(|| Loss {
+            refused: self.head.failed.saturating_sub(spool.failed()),
+            read_nano: spool.recorded().read_nano().unwrap_or(spool.opened_nano()),
+        });
         let (forgets_before, above) = match self.reason {
             Reason::NotTaken => (None, 0),
             Reason::OlderCopy { since_nano, above } => (Some(since_nano), above),
@@ -94,7 +107,7 @@ impl Renewal {
             forgets_before,
             above,
         };
-        let mut asked = 0_usize;
+        let (mut asked, mut failures, mut counts) = (0_usize, 0, (0, 0));
         let anew = |event: &mut Event| {
             if asked.is_multiple_of(1024) {
                 recorder.begin_round();
@@ -104,10 +117,9 @@ impl Renewal {
                 Recorded::Taken => {}
                 Recorded::LeftOut => {
                     strip(event);
-                    stats.change(|stats| stats.left_out += 1);
                     return false;
                 }
-                Recorded::Bare { .. } => stats.change(|stats| stats.component_failures += 1),
+                Recorded::Bare { .. } => failures += 1,
             }
             // The limits may be others, too.
             if !fit(event, most) {
@@ -116,10 +128,7 @@ impl Renewal {
             true
         };
         let statement = |recorded, left_out| {
-            stats.change(|stats| {
-                stats.recorded_anew += recorded;
-                stats.gaps += 1;
-            });
+            counts = (recorded, left_out);
             match self.reason {
                 Reason::NotTaken => {
                     tracing::error!(
@@ -144,7 +153,15 @@ impl Renewal {
                 }
             }
         };
-        spool.reopen(&reopening, anew, statement)
+        spool.reopen(&reopening, anew, statement)?;
+        let (recorded, left_out) = counts;
+        stats.change(|stats| {
+            stats.recorded_anew += recorded;
+            stats.left_out += left_out;
+            stats.component_failures += failures;
+            stats.gaps += 1;
+        });
+        Ok(())
     }
 }
 
@@ -168,7 +185,7 @@ impl Pipeline {
 
     /// Begins another incarnation, if the ledger takes no more of this one.
     pub(crate) fn renew(&mut self) -> Result<(), CollectorError> {
-        let Some(renewal) = self.renewal.take_if(|renewal| renewal.due <= Instant::now()) else {
+        let Some(mut renewal) = self.renewal.take_if(|renewal| renewal.due <= Instant::now()) else {
             return Ok(());
         };
         // What is cut is in the old spool, once it is durable.

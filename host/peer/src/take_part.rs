@@ -204,9 +204,10 @@ async fn follow_until_whole(node: &Node, raft: &RaftNode, links: &Links) -> Resu
 /// The winner still has every committed entry that a remaining voter holds, because each of them voted for it.
 fn needs_every_vote(node: &Node, answers: &[Standing]) -> bool {
     let left_out = node.left_out_voters();
-    // One or two voters always need every vote. But a ledger that lags may not know the present voters.
+    // Two voters always need both votes. But a ledger that lags may not know the present voters, so the other one must confirm its height.
     let height = node.newest().header.height;
-    let is_current = height > 0 && answers.iter().all(|answer| answer.final_height <= height);
+    let is_current =
+        !answers.is_empty() && height > 0 && answers.iter().all(|answer| answer.final_height <= height);
     (left_out > 0 || is_current) && node.config().voters().count() - left_out == majority_of_others(node) + 1
 }
 
