@@ -208,6 +208,18 @@ fn write_configurations(network: &NetworkDir, actor: &str, address: &str, is_dem
         &format!("{actor}'s peer: e2l-peer --config peer.toml"),
         &peer,
     )?;
+    if network
+        .genesis()
+        .genesis
+        .config
+        .voters()
+        .all(|(voter, _)| voter.name == actor)
+    {
+        let data = home.join("peer").join(peer.data_dir);
+        let marked = std::fs::create_dir(&data)
+            .and_then(|()| std::fs::write(data.join(e2l_identity::NEW_NETWORK_FILE), ""));
+        marked.map_err(|error| CliError::file("write", &data, &error))?;
+    }
     for role in [Role::Client, Role::Admin] {
         let joined = network.joined_peer(actor)?;
         write_profile(&home.join(role.as_str()), actor, role, joined)?;

@@ -36,3 +36,6 @@ pub use source::{IdentityOrigin, IdentitySource};
 pub use tls::{URGENT_ALPN, client_config, introduction_config, server_config};
 pub use trust::{ExpectedPeer, StaticTrust, Trust};
 pub use workload::{Wanted, WorkloadApi, WorkloadOptions};
+
+/// An empty file in the data directory of a network's only founder. It says that the network has never run. The first start deletes it.
+pub const NEW_NETWORK_FILE: &str = "new-network";

@@ -94,7 +94,12 @@ impl Network {
         Self::laid_out_on(component(), addresses, collectors, arguments)
     }
 
-    fn laid_out_on(contract: &Path, addresses: &[String; 3], collectors: usize, arguments: &[&str]) -> Self {
+    /// Makes a network that the provider founds alone; starts nothing.
+    pub fn of_provider_alone() -> Self {
+        Self::laid_out_on(component(), &free_addresses()[..1], 1, &[])
+    }
+
+    fn laid_out_on(contract: &Path, addresses: &[String], collectors: usize, arguments: &[&str]) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let network = Self {
             directory,
@@ -104,7 +109,7 @@ impl Network {
         let made = Command::new(binary("e2l"))
             .args(["network", "init"])
             .arg(&root)
-            .args(["--actors", &ACTORS.join(",")])
+            .args(["--actors", &ACTORS[..addresses.len()].join(",")])
             .args(["--addresses", &addresses.join(",")])
             .args(["--collectors", &format!("provider={collectors}")])
             .arg("--chaincode")

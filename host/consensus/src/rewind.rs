@@ -61,15 +61,10 @@ pub(crate) fn holds(
 /// The order of the writes lets a node start after a crash between any two of them: see [`finish_rewind`].
 pub(crate) async fn rewind(log: &RaftLog, application: &dyn Application) -> Result<(), ConsensusError> {
     // The node takes back what it has confirmed in this term, so it leaves the term.
-    // A fetched block can be of a later term, and new entries must come after it.
-    let block = application.newest_block();
-    let term = vote_of(log)?
-        .leader_id
-        .term
-        .saturating_add(1)
-        .max(block.ordered.term);
+    let term = vote_of(log)?.leader_id.term.saturating_add(1);
     log.save_vote(&encode(&Vote::new(term, NOBODY))?)?;
 
+    let block = application.newest_block();
     let last = log_id(&block.ordered);
     let has_block = holds(log, &block.ordered, |bytes| {
         application.is_proposal_of(block.height, bytes)

@@ -3,9 +3,6 @@
 //! A peer with an empty ledger knows only the founders, and they may all be gone. The operator then names a later actor's peer in `moved`.
 //! That peer is trusted once it has proven the changes that admit it.
 
-use crate::chain::ChainError;
-use crate::chain_thread::ChainThread;
-use crate::join::fetch_new;
 use crate::links::Links;
 use crate::node::Node;
 use crate::off_workers::off_workers;
@@ -48,31 +45,4 @@ async fn learn_from(node: Arc<Node>, links: Arc<Links>, tls: Arc<ClientConfig>, 
         );
         tokio::time::sleep(PAUSE).await;
     }
-}
-
-/// Fetches blocks while this peer's ledger has no other voter, and `moved` shows that this is outdated. A sole founder with an empty disk
-/// would otherwise elect itself, and begin a second chain.
-///
-/// # Errors
-/// This peer's store or engine fails.
-pub async fn catch_up_if_alone(
-    node: &Arc<Node>,
-    links: &Links,
-    chain: &ChainThread,
-) -> Result<(), ChainError> {
-    let is_alone = || {
-        node.config()
-            .voters()
-            .all(|(actor, _)| actor.name == node.me.member().actor)
-    };
-    let is_behind =
-        || !links.unknown_peers().is_empty() || node.anchor.newest_from() > node.newest().header.height + 1;
-    while is_alone() && is_behind() {
-        tracing::warn!("this peer waits for the blocks of the peers that `moved` names");
-        links.follow_configuration();
-        fetch_new(node, links, chain).await?;
-        tokio::time::sleep(PAUSE).await;
-    }
-    links.follow_configuration();
-    Ok(())
 }

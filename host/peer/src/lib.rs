@@ -104,6 +104,7 @@ mod short_proofs;
 mod signed_tip;
 mod silence;
 mod situation;
+mod sole_founder;
 mod soundness;
 mod stale;
 mod standing;

@@ -9,7 +9,7 @@ use crate::components::ComponentDirectory;
 use crate::divergence::report_divergence;
 use crate::forwarder::forward;
 use crate::join::join;
-use crate::later_actors::{catch_up_if_alone, link_later_actors};
+use crate::later_actors::link_later_actors;
 use crate::links::Links;
 use crate::lone_dispute::end_lone_disputes;
 use crate::lookout::look_out;
@@ -29,6 +29,7 @@ use crate::rotation::{get_introduced, rotate, tell_expiry};
 use crate::scrubber::scrub;
 use crate::short_proofs::shorten_proofs;
 use crate::silence::watch_silence;
+use crate::sole_founder::{catch_up_if_alone, check_not_wiped, note_founded};
 use crate::stale::drop_expired;
 use crate::unfinal_changes::finalize_changes;
 use crate::votes_in::now_nano;
@@ -141,6 +142,7 @@ impl Peer {
             node.me.take_part_as(raft_id);
         }
         catch_up_if_alone(&node, &links, &chain).await?;
+        check_not_wiped(&node, &log, &options.data_dir)?;
         if let Some(why) = restoring {
             restore(&node, &links, &chain, &log, why).await?;
         }
@@ -169,6 +171,7 @@ impl Peer {
         )
         .await?;
         let raft = Arc::new(raft);
+        note_founded(&options.data_dir)?;
 
         let listener = TcpListener::bind(&options.listen).await.with_context(|| {
             format!(

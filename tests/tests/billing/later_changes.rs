@@ -32,6 +32,11 @@ fn a_label_is_dropped_only_on_purpose_and_its_statements_stay_valid() {
         network.run(actor, &[command, &["--drop-label", "tenant"]].concat())
     };
     let id = on_purpose("user", &["proposal", "create", "labels", "team"]);
+    assert!(
+        office
+            .does("user", &["proposal", "show", id.trim()])
+            .contains("never select by tenant")
+    );
     for actor in ["provider", "developer"] {
         on_purpose(actor, &["proposal", "approve", id.trim()]);
     }

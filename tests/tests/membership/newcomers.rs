@@ -13,6 +13,46 @@ fn wait_for_vote(network: &Network) {
     });
 }
 
+/// Tells the provider's peer where the newcomer's is.
+fn name_in_moved(network: &Network, newcomer: &Newcomer, height: &serde_json::Value) {
+    let actor: NewActor = serde_json::from_slice(&std::fs::read(newcomer.file()).unwrap()).unwrap();
+    let address = actor.peer.unwrap().address;
+    let moved = format!(
+        r#"moved = [{{ actor = "fourth", name = "peer", address = "{address}", until_height = {height} }}]"#
+    );
+    network.configure_peer("provider", |text| format!("{moved}\n{text}"));
+}
+
+#[test]
+fn a_sole_founder_with_an_empty_disk_begins_no_second_ledger() {
+    let mut network = Network::of_provider_alone();
+    network.start_peer("provider");
+    // A restart before the first block is no loss of data.
+    network.stop_peer("provider");
+    network.start_peer("provider");
+    let mut newcomer = Newcomer::of(&network, "fourth", &[]);
+    network.run("provider", &["peer", "join", &newcomer.file()]);
+    newcomer.start_peer();
+    wait_for_vote(&network);
+    network.run("provider", &["proposal", "create", "labels", "team"]);
+    let height = &status(&network, "provider")["final_height"];
+    network.stop_peer("provider");
+    std::fs::remove_dir_all(network.root().join("actors/provider/peer/data")).unwrap();
+    for _ in 0..2 {
+        assert!(
+            network
+                .try_start_peer("provider", &[])
+                .unwrap_err()
+                .contains("second ledger")
+        );
+    }
+
+    name_in_moved(&network, &newcomer, height);
+    network.start_peer("provider");
+    network.run("provider", &["proposal", "create", "labels", "project"]);
+    assert!(status(&network, "provider")["final_height"].as_u64() > height.as_u64());
+}
+
 #[test]
 fn the_last_founder_restores_its_ledger_from_an_actor_that_joined_later() {
     let mut network = Network::start(1);
@@ -32,12 +72,7 @@ fn the_last_founder_restores_its_ledger_from_an_actor_that_joined_later() {
     network.stop_peer("provider");
     network.set_ledger_aside("provider");
 
-    let actor: NewActor = serde_json::from_slice(&std::fs::read(newcomer.file()).unwrap()).unwrap();
-    let address = actor.peer.unwrap().address;
-    let moved = format!(
-        r#"moved = [{{ actor = "fourth", name = "peer", address = "{address}", until_height = {height} }}]"#
-    );
-    network.configure_peer("provider", |text| format!("{moved}\n{text}"));
+    name_in_moved(&network, &newcomer, height);
     network.start_peer("provider");
     network.run("provider", &["proposal", "create", "labels", "project"]);
 }

@@ -55,7 +55,7 @@ fn note_moved(session: &Session, client: &LedgerClient) -> CliResult<()> {
     let moved = Vec::from_iter(moved).join(",\n  ");
     if !moved.is_empty() {
         session.note(
-            "some peers are not where the genesis says. Put this at the top of the new peer's peer.toml:",
+            "some peers are not where the genesis says. Put this at the top of the new peer's peer.toml, in place of any earlier `moved`:",
         );
         // A note would be wrapped, and TOML allows no line break inside braces.
         writeln!(std::io::stderr(), "moved = [\n  {moved},\n]")?;

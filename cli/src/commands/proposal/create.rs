@@ -199,6 +199,7 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
         CreateCommand::Labels { keys, dropped, life } => {
             let change = Change::Labels(keys.iter().cloned().collect());
             dropped.check(session, &change).await?;
+            session.note(&change.to_string());
             (change, life)
         }
         CreateCommand::RemoveChaincode { name, life } => (Change::RemoveChaincode(name.clone()), life),

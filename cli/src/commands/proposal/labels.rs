@@ -21,15 +21,13 @@ impl DroppedLabels {
     /// # Errors
     /// It drops one, or no peer answers.
     pub(super) async fn check(&self, session: &Session, change: &Change) -> CliResult<()> {
-        let Change::Labels(kept) = change else {
-            return Ok(());
-        };
-        let (config, epochs) = (session.current_config().await?, session.anchor().epochs());
-        let mut dropped = config
-            .labels
-            .difference(kept)
-            .filter(|key| !self.drop_label.contains(key));
-        match dropped.find(|key| epochs.iter().all(|epoch| epoch.config.labels.contains(*key))) {
+        if matches!(change, Change::Labels(_)) {
+            session.current_config().await?;
+        }
+        match lost_labels(session, change)
+            .iter()
+            .find(|key| !self.drop_label.contains(key))
+        {
             None => Ok(()),
             Some(key) => Err(CliError::refused(
                 format!(
@@ -41,4 +39,17 @@ impl DroppedLabels {
             )),
         }
     }
+}
+
+/// The labels that a change drops, and by which tariffs could select until now.
+pub(super) fn lost_labels(session: &Session, change: &Change) -> Vec<String> {
+    let Change::Labels(kept) = change else {
+        return Vec::new();
+    };
+    let (config, epochs) = (session.config(), session.anchor().epochs());
+    let dropped = config.labels.difference(kept);
+    dropped
+        .filter(|key| epochs.iter().all(|epoch| epoch.config.labels.contains(*key)))
+        .cloned()
+        .collect()
 }

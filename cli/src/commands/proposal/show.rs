@@ -97,6 +97,16 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     }
     if let Some(actors) = awaited(session, &record, height) {
         writeln!(out, "waits for     {actors}")?;
+        for key in record
+            .proposal
+            .changes
+            .iter()
+            .flat_map(|proposed| super::labels::lost_labels(session, &proposed.change))
+        {
+            let warning =
+                format!("tariffs can never select by {key} again. To agree, add --drop-label {key}");
+            writeln!(out, "warning       {}", indented(&warning))?;
+        }
         writeln!(out, "to approve    e2l proposal approve \\\n              {id}")?;
     }
     if matches!(record.outcome, ProposalStatus::Preparing { .. }) {
