@@ -42,7 +42,7 @@ pub async fn join(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Resul
                 peer = %node.me.member(),
                 height = node.newest().header.height,
                 "this peer's ledger does not admit it yet: it fetches blocks until `e2l peer join` or `e2l peer replace` is in force. \
-                 If no peer is where the genesis says, name one with `moved` in peer.toml"
+                 If it makes no progress after that, name a present peer with `moved` in peer.toml"
             );
         }
         links.follow_configuration();

@@ -3,27 +3,47 @@
 //! A peer with an empty ledger knows only the founders, and they may all be gone. The operator then names a later actor's peer in `moved`.
 //! That peer is trusted once it has proven the changes that admit it.
 
+use crate::chain::ChainError;
+use crate::chain_thread::ChainThread;
+use crate::join::fetch_new;
 use crate::links::Links;
 use crate::node::Node;
 use crate::off_workers::off_workers;
 use crate::options::MovedPeer;
 use e2l_client::{Target, introduce};
-use futures::future::join_all;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::ClientConfig;
 
-/// How long the start of this peer waits for such peers. A mistyped setting must not keep it from starting.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// Pause before one is asked again.
-const PAUSE: Duration = Duration::from_secs(5);
+/// Pause before a peer is asked again.
+const PAUSE: Duration = Duration::from_secs(2);
 
-/// Links to the later actors that `moved` names. Those that do not answer soon are asked in the background.
-pub async fn link_later_actors(node: &Arc<Node>, links: &Arc<Links>, tls: &Arc<ClientConfig>) {
-    let ask = |peer: &MovedPeer| node.run(learn_from(node.clone(), links.clone(), tls.clone(), peer.clone()));
-    let asked = join_all(links.unknown_peers().into_iter().map(ask));
-    let _ = tokio::time::timeout(PATIENCE, asked).await;
+/// If `moved` names later actors, waits until one of them is proven, and executes the blocks up to the newest known change. Until then this
+/// peer must not vote: alone, or with a founder that was removed, it could begin a second chain.
+///
+/// # Errors
+/// This peer's store or engine fails.
+pub async fn catch_up_with_later_actors(
+    node: &Arc<Node>,
+    links: &Arc<Links>,
+    chain: &ChainThread,
+    tls: &Arc<ClientConfig>,
+) -> Result<(), ChainError> {
+    let named = links.unknown_peers();
+    if named.is_empty() {
+        return Ok(());
+    }
+    for &peer in &named {
+        node.run(learn_from(node.clone(), links.clone(), tls.clone(), peer.clone()));
+    }
+    while links.unknown_peers() == named || node.anchor.newest_from() > node.newest().header.height + 1 {
+        tracing::warn!("this peer waits for the blocks of the peers that `moved` names");
+        tokio::time::sleep(PAUSE).await;
+        links.follow_configuration();
+        fetch_new(node, links, chain).await?;
+    }
     links.follow_configuration();
+    Ok(())
 }
 
 /// Asks a peer for changes of the configuration until its actor is a known voter, or its setting has lapsed.

@@ -9,7 +9,7 @@ use crate::components::ComponentDirectory;
 use crate::divergence::report_divergence;
 use crate::forwarder::forward;
 use crate::join::join;
-use crate::later_actors::link_later_actors;
+use crate::later_actors::catch_up_with_later_actors;
 use crate::links::Links;
 use crate::lone_dispute::end_lone_disputes;
 use crate::lookout::look_out;
@@ -29,7 +29,7 @@ use crate::rotation::{get_introduced, rotate, tell_expiry};
 use crate::scrubber::scrub;
 use crate::short_proofs::shorten_proofs;
 use crate::silence::watch_silence;
-use crate::sole_founder::{catch_up_if_alone, check_not_wiped, note_founded};
+use crate::sole_founder::{check_not_wiped, note_founded};
 use crate::stale::drop_expired;
 use crate::unfinal_changes::finalize_changes;
 use crate::votes_in::now_nano;
@@ -133,15 +133,14 @@ impl Peer {
         let tls = client_config(&identity, trust.clone(), ExpectedPeer::Any)?;
         let links = Links::new(&node, &tls, &options.moved);
         let introduction = introduction_config(&identity, identity.network())?;
-        link_later_actors(&node, &links, &introduction).await;
-        node.run(get_introduced(node.clone(), links.clone(), introduction));
+        node.run(get_introduced(node.clone(), links.clone(), introduction.clone()));
         // A restore or a join can outlast the certificate.
         node.run(rotate(node.clone(), links.clone(), source));
         // What is restored is endorsed again.
         if let Some(raft_id) = node.seat() {
             node.me.take_part_as(raft_id);
         }
-        catch_up_if_alone(&node, &links, &chain).await?;
+        catch_up_with_later_actors(&node, &links, &chain, &introduction).await?;
         check_not_wiped(&node, &log, &options.data_dir)?;
         if let Some(why) = restoring {
             restore(&node, &links, &chain, &log, why).await?;

@@ -2,45 +2,16 @@
 //!
 //! With an empty disk that peer knows no other actor, and is a majority by itself. Nobody could tell it that the network has a history.
 
-use crate::chain::ChainError;
-use crate::chain_thread::ChainThread;
-use crate::join::fetch_new;
-use crate::links::Links;
 use crate::node::Node;
 use anyhow::{Context, Result, bail};
 use e2l_consensus::LogStanding;
 use e2l_identity::NEW_NETWORK_FILE;
 use std::path::Path;
-use std::sync::Arc;
-use std::time::Duration;
-
-/// Pause before the peers in `moved` are asked for blocks again.
-const PAUSE: Duration = Duration::from_secs(2);
 
 /// Whether this peer is the only voter that its ledger knows.
 fn is_alone(node: &Node) -> bool {
     let config = node.config();
     config.voters().count() == 1 && node.me.votes_under(&config)
-}
-
-/// Fetches blocks while this peer's ledger has no other voter, and `moved` shows that this is outdated.
-///
-/// # Errors
-/// This peer's store or engine fails.
-pub async fn catch_up_if_alone(
-    node: &Arc<Node>,
-    links: &Links,
-    chain: &ChainThread,
-) -> Result<(), ChainError> {
-    let is_behind =
-        || !links.unknown_peers().is_empty() || node.anchor.newest_from() > node.newest().header.height + 1;
-    while is_alone(node) && is_behind() {
-        tracing::warn!("this peer waits for the blocks of the peers that `moved` names");
-        fetch_new(node, links, chain).await?;
-        tokio::time::sleep(PAUSE).await;
-        links.follow_configuration();
-    }
-    Ok(())
 }
 
 /// Checks that a sole founder has data, or that its network is new.

@@ -5,7 +5,7 @@ use e2l_ledger::governance::{
     Change, GOVERNANCE, GovernanceProposal, NewActor, ProposedChange, Proposing, function,
 };
 use e2l_ledger::{Call, Canonical, Envelope, PeerPlace, Role, SignedRequest};
-use e2l_tests::{Members, Network, Newcomer, PATIENCE, said, wait_until};
+use e2l_tests::{Members, Network, Newcomer, PATIENCE, free_addresses, said, wait_until};
 
 fn wait_for_vote(network: &Network) {
     wait_until("the newcomer has its vote", PATIENCE, || {
@@ -147,4 +147,29 @@ fn one_of_two_voters_rejoins_although_nobody_leads() {
     network.start_peer("provider");
     network.try_start_peer("user", &["--rejoin"]).unwrap();
     network.run("provider", &["proposal", "create", "labels", "team"]);
+}
+
+/// The other founders may have been removed long ago, and pretend that the network is new.
+#[test]
+fn a_peer_does_not_serve_before_it_has_heard_the_later_actor_that_moved_names() {
+    let mut network = Network::laid_out(&free_addresses(), 1, &[]);
+    name_in_moved(&network, &Newcomer::of(&network, "fourth", &[]), &1.into());
+    for actor in ["developer", "user"] {
+        network.start_peer(actor);
+    }
+    // The setting lapses with the first block. That comes only after the peer has waited for 14 s.
+    let mut first_block = network.e2l_command("user", &["proposal", "create", "labels", "team"]);
+    let log = network.root().join("actors/provider/peer/log");
+    let rounds = move || {
+        std::fs::read_to_string(&log)
+            .unwrap_or_default()
+            .matches("waits for the blocks")
+            .count()
+    };
+    std::thread::spawn(move || {
+        wait_until("the peer waits", PATIENCE, || (rounds() > 7).then_some(()));
+        first_block.output().unwrap();
+    });
+    network.start_peer("provider");
+    assert_eq!(status(&network, "provider")["applied_height"], 1);
 }
