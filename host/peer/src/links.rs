@@ -160,10 +160,12 @@ impl Links {
         moves.map(|moved| (moved.actor.clone(), moved)).collect()
     }
 
-    /// The peers that the operator has named, and whose actors are not known to vote.
+    /// The peers that the operator has named, and whose actors vote in no known configuration.
     pub fn unknown_peers(&self) -> Vec<&MovedPeer> {
-        let (mut named, proven) = (self.unexecuted_moves(), self.node.anchor.newest());
-        named.retain(|name, _| proven.voters().all(|(actor, _)| actor.name != *name));
+        let (mut named, epochs) = (self.unexecuted_moves(), self.node.anchor.epochs());
+        for (actor, _) in epochs.iter().flat_map(|epoch| epoch.config.voters()) {
+            named.remove(&actor.name);
+        }
         named.into_values().collect()
     }
 

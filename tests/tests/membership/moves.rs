@@ -20,7 +20,7 @@ fn move_peer(network: &mut Network, actor: &str, address: &str) {
 }
 
 /// Adds a `moved` setting for the user's peer to the provider's `peer.toml`.
-fn tell_provider_where_user_is(network: &Network, address: &str, until_height: &Value) {
+pub fn tell_provider_where_user_is(network: &Network, address: &str, until_height: &Value) {
     let moved = format!(
         r#"moved = [{{ actor = "user", name = "peer", address = "{address}", until_height = {until_height} }}]"#
     );

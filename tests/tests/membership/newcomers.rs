@@ -157,19 +157,22 @@ fn a_peer_does_not_serve_before_it_has_heard_the_later_actor_that_moved_names() 
     for actor in ["developer", "user"] {
         network.start_peer(actor);
     }
-    // The setting lapses with the first block. That comes only after the peer has waited for 14 s.
+    // The setting lapses with the first block. A peer that gave up waiting would serve before that.
     let mut first_block = network.e2l_command("user", &["proposal", "create", "labels", "team"]);
-    let log = network.root().join("actors/provider/peer/log");
-    let rounds = move || {
-        std::fs::read_to_string(&log)
-            .unwrap_or_default()
-            .matches("waits for the blocks")
-            .count()
-    };
     std::thread::spawn(move || {
-        wait_until("the peer waits", PATIENCE, || (rounds() > 7).then_some(()));
+        std::thread::sleep(std::time::Duration::from_secs(14));
         first_block.output().unwrap();
     });
     network.start_peer("provider");
     assert_eq!(status(&network, "provider")["applied_height"], 1);
+}
+
+#[test]
+fn a_removed_actor_in_moved_does_not_keep_a_peer_from_starting() {
+    let mut network = Network::start(1);
+    let id = proposed(&network, "developer", &["peer", "remove", "user"]);
+    approved(&network, &["provider"], &id);
+    network.stop_peer("provider");
+    super::moves::tell_provider_where_user_is(&network, "127.0.0.1:9", &100_000.into());
+    network.start_peer("provider");
 }
