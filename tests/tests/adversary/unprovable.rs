@@ -546,7 +546,7 @@ async fn a_lower_limit_of_unfinal_blocks_counts_against_a_leader_only_when_it_is
     stage.liar.sign_no_votes();
     let mut limits = stage.members.config().limits.clone();
     limits.max_unfinal_blocks = 1;
-    let mut story = decide_as(&mut stage, ACTOR, vec![Change::Limits(limits)], &HONEST).await;
+    let mut story = decide_as(&stage, ACTOR, vec![Change::Limits(limits)], &HONEST).await;
     let blocks = FULL_PILE - story.height;
     stage.order(&mut story, blocks).await;
 }
