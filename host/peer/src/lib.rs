@@ -63,7 +63,6 @@ mod inquiry;
 #[doc(hidden)]
 pub mod inside;
 mod join;
-mod later_actors;
 mod left_out;
 mod link;
 mod links;
@@ -77,6 +76,7 @@ mod membership;
 mod mend_log;
 mod metrics;
 mod missed_proofs;
+mod moved_peers;
 mod node;
 mod off_workers;
 pub mod offline;

@@ -169,6 +169,17 @@ impl Links {
         named.into_values().collect()
     }
 
+    /// The other actors whose peers the operator has named, except those that are known to have lost their vote.
+    pub fn named_actors(&self) -> Vec<String> {
+        let (unknown, proven) = (self.unknown_peers(), self.node.anchor.newest());
+        let mut named = self.unexecuted_moves();
+        named.retain(|name, peer| {
+            unknown.contains(peer) || proven.voters().any(|(actor, _)| actor.name == *name)
+        });
+        named.retain(|name, _| *name != self.node.me.member().actor && !self.node.is_left_out(name));
+        named.into_keys().collect()
+    }
+
     /// Whether a link goes where the operator has said. A later block ends that.
     pub fn follows_operator(&self) -> bool {
         !self.peers.read().moved.is_empty()

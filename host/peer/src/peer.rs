@@ -9,7 +9,6 @@ use crate::components::ComponentDirectory;
 use crate::divergence::report_divergence;
 use crate::forwarder::forward;
 use crate::join::join;
-use crate::later_actors::catch_up_with_later_actors;
 use crate::links::Links;
 use crate::lone_dispute::end_lone_disputes;
 use crate::lookout::look_out;
@@ -17,6 +16,7 @@ use crate::membership::{follow_voters, keep_company, keep_up, leave_when_removed
 use crate::mend_log::mend_log;
 use crate::metrics::Watched;
 use crate::missed_proofs::prove_missed;
+use crate::moved_peers::catch_up_with_moved;
 use crate::node::Node;
 use crate::open_ledger::{OpenLedger, Opening};
 use crate::options::PeerOptions;
@@ -140,7 +140,7 @@ impl Peer {
         if let Some(raft_id) = node.seat() {
             node.me.take_part_as(raft_id);
         }
-        catch_up_with_later_actors(&node, &links, &chain, &introduction).await?;
+        catch_up_with_moved(&node, &links, &chain, &introduction, &log).await?;
         check_not_wiped(&node, &log, &options.data_dir)?;
         if let Some(why) = restoring {
             restore(&node, &links, &chain, &log, why).await?;

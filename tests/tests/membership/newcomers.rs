@@ -149,11 +149,22 @@ fn one_of_two_voters_rejoins_although_nobody_leads() {
     network.run("provider", &["proposal", "create", "labels", "team"]);
 }
 
-/// The other founders may have been removed long ago, and pretend that the network is new.
 #[test]
-fn a_peer_does_not_serve_before_it_has_heard_the_later_actor_that_moved_names() {
-    let mut network = Network::laid_out(&free_addresses(), 1, &[]);
+fn an_empty_peer_waits_for_a_later_actor_that_moved_names() {
+    let network = Network::laid_out(&free_addresses(), 1, &[]);
     name_in_moved(&network, &Newcomer::of(&network, "fourth", &[]), &1.into());
+    provider_waits_for_block_one(network);
+}
+
+#[test]
+fn an_empty_peer_waits_for_a_known_voter_that_moved_names() {
+    let network = Network::laid_out(&free_addresses(), 1, &[]);
+    super::moves::tell_provider_where_user_is(&network, "127.0.0.1:9", &1.into());
+    provider_waits_for_block_one(network);
+}
+
+/// The named peer does not answer. Those that do may only pretend that the network is new.
+fn provider_waits_for_block_one(mut network: Network) {
     for actor in ["developer", "user"] {
         network.start_peer(actor);
     }

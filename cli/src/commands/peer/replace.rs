@@ -42,7 +42,8 @@ fn note_moved(session: &Session, client: &LedgerClient) -> CliResult<()> {
         own_actor(session),
         PeerAddress::voters(&session.anchor().config_at(0), None),
     );
-    let height = session.anchor().newest_from();
+    // The block of the newest change is final. The next one may need the new peer.
+    let height = session.anchor().newest_from().saturating_sub(1);
     let moved = client
         .peers()
         .filter(|peer| peer.actor != own && !founders.contains(peer))
