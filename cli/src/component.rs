@@ -63,10 +63,10 @@ impl Component {
         ))
     }
 
-    /// Checks that collectors could use it under this name. Another contract in the place of one of theirs would lose events.
+    /// Checks that this contract may be deployed under `name`. Events would be lost if an unrelated contract replaced `eventdb` or `collector`.
     ///
     /// # Errors
-    /// It has another name itself, and lacks the function that collectors call.
+    /// The contract's own name differs, and it lacks the function that collectors call.
     pub fn check_deployed_as(&self, name: &str) -> CliResult<()> {
         let needed = match name {
             EVENTS_CONTRACT => "createEvent",

@@ -15,13 +15,13 @@ use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Longest wait for a block of which nothing arrives. If it arrives slowly, another peer is asked too after this time.
+/// A fetch fails if no data arrives for this long. If a block takes longer than this, another peer is asked too.
 pub(crate) const BLOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A block with its proof, from whichever of these peers has it here first.
+/// Fetches a block with its proof. The first valid answer from these peers is used.
 ///
 /// # Errors
-/// What each of them said.
+/// No peer sends it. The message lists each peer's error.
 pub(crate) async fn fetch_block(
     node: &Node,
     links: Vec<Arc<Link>>,
@@ -119,7 +119,7 @@ fn verify(node: &Node, proof: &FinalHeaderProof) -> Result<FinalHeaderProof, Pro
 /// The block in a reply, with its verified proof.
 ///
 /// # Errors
-/// As [`checked_proof`], or the block is not the one that was endorsed.
+/// The proof is invalid, or the block does not match it.
 pub(crate) async fn checked_block(
     node: &Node,
     link: &Link,

@@ -66,7 +66,7 @@ impl Links {
         let configs = self.node.deciding();
         let proven = self.node.anchor.newest();
         let voters = || configs.iter().flat_map(|config| config.voters());
-        // All voters that this peer's ledger knows may be gone. The operator then names one that has joined later, which proves the rest.
+        // While `moved` applies, also link to voters that joined after this peer's newest block. The earlier voters may all have left.
         let later = proven
             .voters()
             .filter(|(actor, _)| !moves.is_empty() && voters().all(|(known, _)| known.name != actor.name));

@@ -7,7 +7,7 @@ use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::wire::{CrossCheckRequest, StatusReply};
 use e2l_client::{Target, connect_lazy};
 use e2l_consensus::{MessageKind, forge};
-use e2l_ledger::{Block, Canonical, Envelope, PackedProposal, Role, Signer};
+use e2l_ledger::{Block, Canonical, Envelope, PackedProposal, Role};
 use e2l_tests::{PATIENCE, event, eventually, wait_until};
 use std::time::Duration;
 
@@ -417,9 +417,7 @@ async fn a_block_is_fetched_from_a_peer_that_cannot_be_called() {
     // After 5 s without calls that peer cannot lead, so it cannot spread the block through Raft.
     tokio::time::sleep(Duration::from_secs(6)).await;
     // This block needs several parts.
-    let collector = &mut stage.collectors[0];
-    let batch = Envelope::Batch(collector.batch(vec![event("web", "start"); 500]));
-    let batch = (batch, collector.identity.certificate().der().to_vec());
+    let batch = stage.batch_of(0, vec![event("web", "start"); 500]);
     let block = stage
         .liar
         .continue_story(&mut stage.liar.beginning.clone(), batch);

@@ -128,8 +128,13 @@ impl Stage {
 
     /// The next batch of a collector, and its certificate: what a collector has given to the leader.
     pub fn batch(&mut self, collector: usize) -> (Envelope, Vec<u8>) {
+        self.batch_of(collector, vec![event("web", "start")])
+    }
+
+    /// Like [`batch`](Self::batch), but with these events.
+    pub fn batch_of(&mut self, collector: usize, events: Vec<e2l_event::Event>) -> (Envelope, Vec<u8>) {
         let collector = &mut self.collectors[collector];
-        let batch = collector.batch(vec![event("web", "start")]);
+        let batch = collector.batch(events);
         (
             Envelope::Batch(batch),
             collector.identity.certificate().der().to_vec(),

@@ -8,7 +8,7 @@ use e2l_client::wire::{FetchBlocksRequest, GetBlockReply, StatusReply};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::governance::Change;
 use e2l_ledger::proof::FinalHeaderProof;
-use e2l_ledger::{Canonical, Digest, Endorsement, Envelope, PackedProposal, SignedVote, Signer, Vote};
+use e2l_ledger::{Canonical, Digest, Endorsement, PackedProposal, SignedVote, Vote};
 use e2l_tests::{PATIENCE, event, eventually, wait_until};
 use time::{Duration, OffsetDateTime};
 
@@ -261,9 +261,7 @@ async fn long_proofs_from_a_liar_are_replaced_by_short_ones() {
     for height in 1..=BLOCKS {
         // Peers ask for the proof of every 32nd block.
         let events = vec![large.clone(); if height % 32 == 0 { 300 } else { 1 }];
-        let collector = &mut stage.collectors[0];
-        let batch = Envelope::Batch(collector.batch(events));
-        let batch = (batch, collector.identity.certificate().der().to_vec());
+        let batch = stage.batch_of(0, events);
         stage
             .liar
             .propose(stage.liar.continue_story(&mut story, batch), None);

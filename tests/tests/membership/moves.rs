@@ -19,10 +19,10 @@ fn move_peer(network: &mut Network, actor: &str, address: &str) {
     network.start_peer(actor);
 }
 
-/// Adds a `moved` setting for the user's peer to the provider's `peer.toml`.
-pub fn tell_provider_where_user_is(network: &Network, address: &str, until_height: &Value) {
+/// Adds a `moved` setting for an actor's peer to the provider's `peer.toml`.
+pub fn tell_provider_where(network: &Network, actor: &str, address: &str, until_height: &Value) {
     let moved = format!(
-        r#"moved = [{{ actor = "user", name = "peer", address = "{address}", until_height = {until_height} }}]"#
+        r#"moved = [{{ actor = "{actor}", name = "peer", address = "{address}", until_height = {until_height} }}]"#
     );
     network.configure_peer("provider", |text| format!("{moved}\n{text}"));
 }
@@ -113,7 +113,7 @@ fn a_peer_that_has_missed_a_move_is_told_the_new_address() {
     let height = &status(&network, "user")["final_height"];
     // The only other peer that is still at its first address goes.
     network.stop_peer("developer");
-    tell_provider_where_user_is(&network, &address, height);
+    tell_provider_where(&network, "user", &address, height);
     network.start_peer("provider");
     collect(&network, 1);
 
@@ -131,7 +131,7 @@ fn a_mistyped_address_of_a_moved_peer_lapses() {
     network.wait_for_leader();
     collect(&network, 1);
     let height = &status(&network, "user")["final_height"];
-    tell_provider_where_user_is(&network, &nowhere, height);
+    tell_provider_where(&network, "user", &nowhere, height);
     network.start_peer("provider");
     wait_until("the provider's peer reaches the user's", PATIENCE, || {
         (other(&network, "provider", "user")?["reachable"] == true).then_some(())

@@ -1,5 +1,6 @@
 //! Peers that start with empty files after the voters have changed.
 
+use super::moves::tell_provider_where;
 use super::{approved, other, proposed, status};
 use e2l_ledger::governance::{
     Change, GOVERNANCE, GovernanceProposal, NewActor, ProposedChange, Proposing, function,
@@ -16,11 +17,7 @@ fn wait_for_vote(network: &Network) {
 /// Tells the provider's peer where the newcomer's is.
 fn name_in_moved(network: &Network, newcomer: &Newcomer, height: &serde_json::Value) {
     let actor: NewActor = serde_json::from_slice(&std::fs::read(newcomer.file()).unwrap()).unwrap();
-    let address = actor.peer.unwrap().address;
-    let moved = format!(
-        r#"moved = [{{ actor = "fourth", name = "peer", address = "{address}", until_height = {height} }}]"#
-    );
-    network.configure_peer("provider", |text| format!("{moved}\n{text}"));
+    tell_provider_where(network, &actor.name, &actor.peer.unwrap().address, height);
 }
 
 #[test]
@@ -159,7 +156,7 @@ fn an_empty_peer_waits_for_a_later_actor_that_moved_names() {
 #[test]
 fn an_empty_peer_waits_for_a_known_voter_that_moved_names() {
     let network = Network::laid_out(&free_addresses(), 1, &[]);
-    super::moves::tell_provider_where_user_is(&network, "127.0.0.1:9", &1.into());
+    tell_provider_where(&network, "user", "127.0.0.1:9", &1.into());
     provider_waits_for_block_one(network);
 }
 
@@ -184,6 +181,6 @@ fn a_removed_actor_in_moved_does_not_keep_a_peer_from_starting() {
     let id = proposed(&network, "developer", &["peer", "remove", "user"]);
     approved(&network, &["provider"], &id);
     network.stop_peer("provider");
-    super::moves::tell_provider_where_user_is(&network, "127.0.0.1:9", &100_000.into());
+    tell_provider_where(&network, "user", "127.0.0.1:9", &100_000.into());
     network.start_peer("provider");
 }

@@ -33,8 +33,8 @@ pub fn old_pages() -> Lie {
     })
 }
 
-/// Checks that an update fails, and leaves the export as it was.
-fn update_fails(scene: &Scene, export: &Path, why: &str) {
+/// Checks that an update fails, and leaves the export as it was. Returns the exit code.
+fn update_fails(scene: &Scene, export: &Path, why: &str) -> Option<i32> {
     let before = manifest(export);
     let (what, out) = (
         before["rows_of"].as_str().unwrap(),
@@ -51,6 +51,7 @@ fn update_fails(scene: &Scene, export: &Path, why: &str) {
     );
     assert_eq!(manifest(export)["as_of"], before["as_of"]);
     verify(&scene.network, export, 0, "the ledger gives exactly these rows");
+    updated.status.code()
 }
 
 #[test]
@@ -66,7 +67,10 @@ fn a_peer_that_hides_changes_does_not_spoil_an_export() {
             bytes.clear();
         }
     }));
-    update_fails(&scene, &export, "does not show all changes");
+    assert_eq!(
+        update_fails(&scene, &export, "does not show all changes"),
+        Some(3)
+    );
 }
 
 #[test]
