@@ -124,16 +124,21 @@ impl BlockRun<'_> {
             Ok(next) => next,
             Err(refused) => return Ok(Err(refused)),
         };
-        if let Err(refused) = self.try_contracts(approved, before, &next)? {
-            return Ok(Err(refused));
-        }
+        let trials = self.plan_trials(approved, before, &next)?;
+        let mut outcome = self.try_contracts(approved, &trials.before_migrations, &next)?;
         for definition in proposal.definitions() {
-            let from = before.chaincode(&definition.name);
-            let from = from.map_or("", |replaced| replaced.version.as_str());
-            if let Err(refused) = self.migrate(approved, definition, from, &next.limits)? {
-                self.overlay().reset_call();
-                return Ok(Err(refused));
+            if outcome.is_ok() {
+                let from = before.chaincode(&definition.name);
+                let from = from.map_or("", |replaced| replaced.version.as_str());
+                outcome = self.migrate(approved, definition, from, &next.limits)?;
             }
+        }
+        if outcome.is_ok() {
+            outcome = self.try_contracts(approved, &trials.after_migrations, &next)?;
+        }
+        if let Err(refused) = outcome {
+            self.overlay().reset_call();
+            return Ok(Err(refused));
         }
         self.migrated = self.overlay().written_by_call().plus(self.migrated);
         self.note_former_actors(before, &next);

@@ -1,5 +1,6 @@
 //! What a block writes, on top of the state below it, with a savepoint per call.
 
+mod savepoint;
 mod value;
 
 pub use value::{SharedArgument, Value};
@@ -66,6 +67,7 @@ pub struct Overlay {
     places: HashMap<StateKey, usize, lru::DefaultHasher>,
     logs: Vec<BlockLog>,
     call: CallWrites,
+    savepoint: Option<savepoint::Savepoint>,
 }
 
 /// What the current call has written so far.
@@ -106,6 +108,7 @@ impl Overlay {
             places: HashMap::default(),
             logs: Vec::new(),
             call: CallWrites::default(),
+            savepoint: None,
         }
     }
 
@@ -169,6 +172,10 @@ impl Overlay {
     /// Writes or removes a value in the current call.
     pub fn set(&mut self, key: StateKey, value: Option<Vec<u8>>) {
         self.caches.keys.update(&key, value.is_some());
+        if let Some(savepoint) = &mut self.savepoint {
+            let earlier = self.call.written.remove(&key);
+            savepoint.replaced.entry(key.clone()).or_insert(earlier);
+        }
         self.call.written.insert(key, value);
     }
 
@@ -350,8 +357,12 @@ impl Overlay {
         }
     }
 
-    /// Drops what the current call has written.
+    /// Drops what the current call has written, back to the savepoint if one is set.
     pub fn reset_call(&mut self) {
+        if self.savepoint.is_some() {
+            self.roll_back();
+            return self.set_savepoint();
+        }
         for key in std::mem::take(&mut self.call.written).into_keys() {
             if self.caches.keys.tracks(&key) {
                 let exists = self.has(&key);

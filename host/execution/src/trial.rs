@@ -75,43 +75,83 @@ struct Lacking {
     detail: String,
 }
 
+/// A contract that is to be tried, with the margin that it must keep.
+pub(crate) struct Trial<'a> {
+    definition: &'a ChaincodeDefinition,
+    margin: Margin,
+}
+
+/// The trials of a change.
+#[derive(Default)]
+pub(crate) struct Trials<'a> {
+    /// Contracts that can run on the present state.
+    pub before_migrations: Vec<Trial<'a>>,
+    /// New contracts that migrate. They may not understand the state before their migration.
+    pub after_migrations: Vec<Trial<'a>>,
+}
+
 impl BlockRun<'_> {
-    /// Tries the contracts of a configuration that is to follow `before`. Refused where one fails for want of a limit, unless it
-    /// or the one in its place does so already.
-    pub(crate) fn try_contracts(
+    /// Says which contracts of `next` must be tried. None has to do better than the contract of its name does under `before`,
+    /// so a limit that is too low already holds up no change.
+    pub(crate) fn plan_trials<'a>(
         &mut self,
         approved: &Approved,
         before: &InForce,
-        next: &InForce,
-    ) -> Result<Result<(), Refused>, ExecutionError> {
-        let same = before.limits == next.limits
+        next: &'a InForce,
+    ) -> Result<Trials<'a>, ExecutionError> {
+        let mut trials = Trials::default();
+        if before.limits == next.limits
             && before.chaincodes == next.chaincodes
-            && before.labels == next.labels;
-        if same {
-            return Ok(Ok(()));
+            && before.labels == next.labels
+        {
+            return Ok(trials);
         }
         for definition in &next.chaincodes {
             let known = before.chaincode(&definition.name);
-            // A migration runs under the new limits too, and a new version may not know the state before it.
-            if known != Some(definition) && self.component_of(definition)?.migrates() {
+            let margin = match known {
+                Some(known) => self.margin_of(approved, known, before)?,
+                None => Some(Margin::Quarter),
+            };
+            let trial = margin.map(|margin| Trial { definition, margin });
+            match known != Some(definition) && self.component_of(definition)?.migrates() {
+                true => trials.after_migrations.extend(trial),
+                false => trials.before_migrations.extend(trial),
+            }
+        }
+        Ok(trials)
+    }
+
+    /// The widest margin that a contract keeps under a configuration. `None` if a limit is too low for it.
+    fn margin_of(
+        &mut self,
+        approved: &Approved,
+        definition: &ChaincodeDefinition,
+        config: &InForce,
+    ) -> Result<Option<Margin>, ExecutionError> {
+        for margin in [Margin::Quarter, Margin::None] {
+            if self.lacks(approved, definition, config, margin)?.is_none() {
+                return Ok(Some(margin));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Runs trials under a configuration. Refuses it if a limit is too low for a contract.
+    pub(crate) fn try_contracts(
+        &mut self,
+        approved: &Approved,
+        trials: &[Trial<'_>],
+        next: &InForce,
+    ) -> Result<Result<(), Refused>, ExecutionError> {
+        for &Trial { definition, margin } in trials {
+            let Some(lacking) = self.lacks(approved, definition, next, margin)? else {
                 continue;
-            }
-            // The usual case. A contract that passes with the margin also passes without it.
-            if self.lacks(approved, definition, next, Margin::Quarter)?.is_none() {
-                continue;
-            }
-            for margin in [Margin::None, Margin::Quarter] {
-                let Some(lacking) = self.lacks(approved, definition, next, margin)? else {
-                    continue;
-                };
-                if let Some(known) = known
-                    && self.lacks(approved, known, before, margin)?.is_some()
-                {
-                    break;
-                }
-                let reason = margin.reason(&definition.name, lacking);
-                return Ok(Err(refuse(ValidationCode::BadConfiguration, reason)));
-            }
+            };
+            let reason = match self.lacks(approved, definition, next, Margin::None)? {
+                Some(lacking) => Margin::None.reason(&definition.name, lacking),
+                None => margin.reason(&definition.name, lacking),
+            };
+            return Ok(Err(refuse(ValidationCode::BadConfiguration, reason)));
         }
         Ok(Ok(()))
     }
@@ -148,6 +188,7 @@ impl BlockRun<'_> {
         let Some(mut overlay) = self.overlay.take() else {
             return Ok(None);
         };
+        overlay.set_savepoint();
         let labels = std::mem::replace(&mut overlay.label_keys, label_keys(config));
         let name: Arc<str> = definition.name.as_str().into();
         // What it appends of its argument is not looked at.
@@ -155,7 +196,7 @@ impl BlockRun<'_> {
         let host = CallHost::new(overlay, name, caller.clone(), whole);
         let (outcome, host) = session.invoke(host, &context(caller), FUNCTION, &event.encode())?;
         let mut overlay = host.into_overlay();
-        overlay.reset_call();
+        overlay.roll_back();
         overlay.label_keys = labels;
         self.overlay = Some(overlay);
         Ok(lacking(outcome))

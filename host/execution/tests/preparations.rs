@@ -462,6 +462,21 @@ fn a_version_that_only_migrates_is_active_at_once_with_all_that_it_has_written()
 }
 
 #[test]
+fn a_version_that_exceeds_a_limit_after_its_migration_is_refused() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        tell(&mut stage, &["migrate=greedy"]);
+        let id = replaced_by_one_that_migrates(&mut stage);
+        let (code, why) = code(&stage, &id);
+        assert_eq!(code, ValidationCode::BadConfiguration, "{why}");
+        assert!(why.contains("`fuel_per_call` is too low"), "{why}");
+        assert_eq!(kept(&stage, "m n"), "migrate=greedy\n");
+        assert_replays(&stage);
+    });
+}
+
+#[test]
 fn a_migration_that_fails_without_a_preparation_leaves_the_old_version_active() {
     deep(|| {
         for (order, expected, said) in [

@@ -16,6 +16,18 @@ fn reject(message: impl Into<String>) -> Rejection {
     }
 }
 
+/// Overwrites what the migration has written, so that tests see whether a trial leaves traces. After the order `greedy` it never ends.
+fn create_event() -> Result<Vec<u8>, Rejection> {
+    state::get(b"migrated").ok_or_else(|| reject("it has not migrated"))?;
+    state::put(b"migrated", b"overwritten");
+    state::delete(b"migrated");
+    state::delete(b"counted");
+    logs::append(b"log", b"of the trial");
+    logs::append(b"other", b"of the trial");
+    while state::get(b"migrate").as_deref() == Some(b"greedy") {}
+    Err(reject("it takes no events"))
+}
+
 impl Guest for Migrates {
     fn describe() -> Description {
         Description {
@@ -26,7 +38,10 @@ impl Guest for Migrates {
     }
 
     /// What the migration has written.
-    fn invoke(_context: CallContext, _function: String, _argument: Vec<u8>) -> Result<Vec<u8>, Rejection> {
+    fn invoke(_context: CallContext, function: String, _argument: Vec<u8>) -> Result<Vec<u8>, Rejection> {
+        if function == "createEvent" {
+            return create_event();
+        }
         state::get(b"migrated").ok_or_else(|| reject("it has not migrated"))
     }
 
