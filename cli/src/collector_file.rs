@@ -1,6 +1,7 @@
 //! `collector.toml`, as this crate writes it. The collector's own crate reads it and refuses what it does not
 //! know. Paths start at the directory of the file.
 
+use e2l_client::PeerAddress;
 use serde::Serialize;
 use std::time::Duration;
 
@@ -21,6 +22,9 @@ pub struct CollectorFile {
     source: &'static str,
     /// Actors whose peers are asked first.
     peers: Vec<String>,
+    /// Addresses of peers that the genesis does not have.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    contacts: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     heartbeat_every_s: Option<u64>,
     /// Where it writes its measurements when its source ends.
@@ -84,12 +88,19 @@ impl CollectorFile {
             spool_dir: "spool",
             source: "docker",
             peers: vec![actor.to_owned()],
+            contacts: Vec::new(),
             heartbeat_every_s: None,
             stats_file: None,
             batch: None,
             metrics: None,
             synthetic: None,
         }
+    }
+
+    /// Adds the address of the actor's own peer, if that has joined or moved after the genesis.
+    pub(crate) fn with_contact(mut self, peer: Option<&PeerAddress>) -> Self {
+        self.contacts.extend(peer.map(|peer| peer.address.clone()));
+        self
     }
 
     /// For one of the demo, which may be told to invent events.

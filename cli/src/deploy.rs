@@ -9,7 +9,8 @@ use crate::network_dir::{NEW_ACTOR_FILE, NetworkDir, NetworkFile, write_toml};
 use crate::profile::{JoinedPeer, Profile};
 use e2l_client::PeerAddress;
 use e2l_identity::{
-    ActorPlan, ChaincodePlan, IdentityError, JoinPlan, NetworkPlan, create_network, prepare_actor,
+    ActorPlan, ChaincodePlan, IdentityError, JoinPlan, NetworkPlan, create_network, mark_new_peer,
+    prepare_actor, unix_now,
 };
 use e2l_ledger::governance::NewActor;
 use e2l_ledger::{ChaincodeDefinition, Domain, GenesisFile, Limits, Policy, Role};
@@ -17,6 +18,9 @@ use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use time::OffsetDateTime;
+
+/// A peer's data directory, relative to its `peer.toml`.
+const DATA_DIR: &str = "data";
 
 /// A network to be.
 #[derive(Debug, Clone)]
@@ -199,7 +203,7 @@ fn write_configurations(network: &NetworkDir, actor: &str, address: &str, is_dem
         certificate: "peer.pem",
         key: "peer.key",
         chaincode_dir: "chaincode",
-        data_dir: "data",
+        data_dir: DATA_DIR,
         listen: address,
         log: "info,openraft=warn",
     };
@@ -208,30 +212,35 @@ fn write_configurations(network: &NetworkDir, actor: &str, address: &str, is_dem
         &format!("{actor}'s peer: e2l-peer --config peer.toml"),
         &peer,
     )?;
-    if network
-        .genesis()
-        .genesis
-        .config
-        .voters()
-        .all(|(voter, _)| voter.name == actor)
-    {
-        let data = home.join("peer").join(peer.data_dir);
-        let marked = std::fs::create_dir(&data)
-            .and_then(|()| std::fs::write(data.join(e2l_identity::NEW_NETWORK_FILE), ""));
-        marked.map_err(|error| CliError::file("write", &data, &error))?;
-    }
+    write_new_peer_mark(&home.join("peer"))?;
+    let joined = network.joined_peer(actor, Role::Admin)?;
     for role in [Role::Client, Role::Admin] {
-        let joined = network.joined_peer(actor)?;
-        write_profile(&home.join(role.as_str()), actor, role, joined)?;
+        write_profile(&home.join(role.as_str()), actor, role, joined.clone())?;
     }
     for directory in network.collector_dirs(actor)? {
         let file = match is_demo {
             true => CollectorFile::of_demo(actor),
             false => CollectorFile::new(actor),
         };
-        write_collector_file(&directory.join("collector.toml"), actor, &file)?;
+        write_collector_file(
+            &directory.join("collector.toml"),
+            actor,
+            &file.with_contact(joined.as_ref()),
+        )?;
     }
     Ok(())
+}
+
+/// Notes in a peer's directory that the peer has never run, unless it has a data directory already.
+///
+/// # Errors
+/// The file cannot be written.
+pub(crate) fn write_new_peer_mark(directory: &Path) -> CliResult<()> {
+    let data = directory.join(DATA_DIR);
+    if data.exists() {
+        return Ok(());
+    }
+    mark_new_peer(&data, unix_now()).map_err(|error| CliError::file("write", &data, &error))
 }
 
 /// Writes a collector's configuration beside its identity.

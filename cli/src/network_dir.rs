@@ -2,6 +2,7 @@
 
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
+use crate::profile::Profile;
 use crate::strict_json;
 use e2l_client::PeerAddress;
 use e2l_ledger::governance::NewActor;
@@ -146,11 +147,17 @@ impl NetworkDir {
         self.path.join("actors").join(actor)
     }
 
-    /// The peer of an actor that joins, or has joined, after the genesis; `None` for one that is in it.
+    /// An actor's peer, if it has joined or moved after the genesis. The profile of `role` has the newest address.
     ///
     /// # Errors
     /// The file that says so cannot be read.
-    pub fn joined_peer(&self, actor: &str) -> CliResult<Option<PeerAddress>> {
+    pub fn joined_peer(&self, actor: &str, role: Role) -> CliResult<Option<PeerAddress>> {
+        let profile = self.actor_dir(actor).join(role.as_str()).join("profile.toml");
+        if profile.exists()
+            && let Some(peer) = Profile::load(&profile)?.joined
+        {
+            return Ok(Some(peer.into()));
+        }
         let path = self.actor_dir(actor).join(NEW_ACTOR_FILE);
         if !path.exists() {
             return Ok(None);

@@ -4,7 +4,6 @@ use crate::checkpoint_file;
 use crate::error::{CliError, CliResult};
 use crate::network_dir::read_genesis;
 use crate::output::{Format, Style, Terminal, sanitise_message, wrapped};
-use crate::profile::Profile;
 use crate::say;
 use crate::settings::{Place, Settings};
 use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events, wire};
@@ -302,17 +301,12 @@ impl Material {
             Place::Network(network) => {
                 let actor = network.actor(settings.actor.as_deref())?;
                 let (certificate, key) = network.identity_files(actor, role);
-                let profile = certificate.with_file_name("profile.toml");
-                let moved = match profile.exists() {
-                    true => Profile::load(&profile)?.joined.map(PeerAddress::from),
-                    false => None,
-                };
                 Self {
                     genesis: Arc::clone(network.genesis()),
                     certificate,
                     key,
                     prefer: vec![actor.to_owned()],
-                    joined: moved.or(network.joined_peer(actor)?),
+                    joined: network.joined_peer(actor, role)?,
                 }
             }
             Place::Profile(profile) => Self {

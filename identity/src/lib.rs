@@ -13,6 +13,7 @@ mod identity;
 mod identity_files;
 mod log_limit;
 mod network;
+mod new_peer;
 mod presented;
 mod refusal;
 mod source;
@@ -30,12 +31,10 @@ pub use identity::{Identity, read_certificate};
 pub use identity_files::IdentityFiles;
 pub use log_limit::LogLimit;
 pub use network::{ActorPlan, ChaincodePlan, JoinPlan, NetworkPlan, create_network, prepare_actor};
+pub use new_peer::{NEW_PEER_FILE, is_new_peer, mark_new_peer};
 pub use presented::Presented;
 pub use refusal::CertificateRefused;
 pub use source::{IdentityOrigin, IdentitySource};
 pub use tls::{URGENT_ALPN, client_config, introduction_config, server_config};
 pub use trust::{ExpectedPeer, StaticTrust, Trust};
 pub use workload::{Wanted, WorkloadApi, WorkloadOptions};
-
-/// An empty file in the data directory of a network's only founder. It says that the network has never run. The first start deletes it.
-pub const NEW_NETWORK_FILE: &str = "new-network";

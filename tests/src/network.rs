@@ -256,6 +256,18 @@ impl Network {
         );
     }
 
+    /// Deletes a stopped peer's data directory. Returns its path.
+    pub fn lose_data(&self, actor: &str) -> PathBuf {
+        let data = self.root().join("actors").join(actor).join("peer/data");
+        std::fs::remove_dir_all(&data).expect("it can be removed");
+        data
+    }
+
+    /// Deletes a stopped peer's data, and tells the peer that it has never run.
+    pub fn make_new(&self, actor: &str) {
+        e2l_identity::mark_new_peer(&self.lose_data(actor), e2l_identity::unix_now()).expect("a file");
+    }
+
     /// Sets a stopped peer's ledger aside, as docs/operations/recovery.md says. The peer restores it at its next start.
     pub fn set_ledger_aside(&self, actor: &str) {
         let data = self.root().join("actors").join(actor).join("peer/data");

@@ -38,8 +38,7 @@ impl Reader<'_> {
 fn begin_anew(network: &mut Network) {
     for actor in Network::actors() {
         network.stop_peer(actor);
-        let data = network.root().join("actors").join(actor).join("peer/data");
-        std::fs::remove_dir_all(data).unwrap();
+        network.make_new(actor);
     }
     for actor in Network::actors() {
         network.start_peer(actor);

@@ -1,6 +1,7 @@
 //! Actors and their peers come and go while events flow, with the command line.
 
 mod five_voters;
+mod lost_data;
 mod moves;
 mod newcomers;
 

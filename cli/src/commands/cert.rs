@@ -7,7 +7,7 @@ pub use renew::RenewArgs;
 
 use crate::collector_file::CollectorFile;
 use crate::commands::proposal::Lifetime;
-use crate::deploy::{write_collector_file, write_profile};
+use crate::deploy::{write_collector_file, write_new_peer_mark, write_profile};
 use crate::error::{CliError, CliResult};
 use crate::network_dir::{NetworkDir, read_genesis};
 use crate::output::{Cell, Column, Format, Listing, Style, Table};
@@ -225,7 +225,7 @@ fn issue(args: &IssueArgs, settings: &Settings) -> CliResult<()> {
     let issued = issued.map_err(refused)?;
     issuer::check(&issued, &authority, &home.actor)?;
     issued.write(&args.out, stem).map_err(refused)?;
-    add_context(&args.out, &home, role)?;
+    add_context(&args.out, &home, &member)?;
     let mut table = MadeTable::default();
     let file = |ending: &str| args.out.join(format!("{stem}.{ending}"));
     table.push(&member, file("pem"), file("key"), args.days);
@@ -253,7 +253,7 @@ impl Home {
                     actor: actor.to_owned(),
                     genesis: network.path().join("genesis.json"),
                     network: network.genesis().genesis.config.network.clone(),
-                    joined: network.joined_peer(actor)?,
+                    joined: network.joined_peer(actor, Role::Admin)?,
                 })
             }
             Place::Profile(profile) => {
@@ -283,14 +283,26 @@ fn refuse(error: IdentityError, out: &Path) -> CliError {
 }
 
 /// What the holder needs besides: the genesis, and a configuration for a collector or a profile for people.
-fn add_context(out: &Path, home: &Home, role: Role) -> CliResult<()> {
+fn add_context(out: &Path, home: &Home, member: &Member) -> CliResult<()> {
+    let role = member.role;
     let genesis = out.join("genesis.json");
     if !genesis.exists() {
         std::fs::copy(&home.genesis, &genesis).map_err(|error| CliError::file("write", &genesis, &error))?;
     }
     // A new peer takes over the peer.toml of the one that it replaces.
     if role == Role::Peer {
-        return Ok(());
+        // A name that is in use means that this peer has run before, and has lost its key.
+        let is_founder = read_genesis(&home.genesis)?
+            .genesis
+            .config
+            .peer_of(member)
+            .is_some();
+        let has_joined = home.joined.as_ref().is_some_and(|peer| peer.name == member.name);
+        return if is_founder || has_joined {
+            Ok(())
+        } else {
+            write_new_peer_mark(out)
+        };
     }
     if role != Role::Collector {
         return write_profile(out, &home.actor, role, home.joined.clone()).map(|_: Profile| ());
@@ -299,5 +311,9 @@ fn add_context(out: &Path, home: &Home, role: Role) -> CliResult<()> {
     if file.exists() {
         return Ok(());
     }
-    write_collector_file(&file, &home.actor, &CollectorFile::new(&home.actor))
+    write_collector_file(
+        &file,
+        &home.actor,
+        &CollectorFile::new(&home.actor).with_contact(home.joined.as_ref()),
+    )
 }

@@ -413,7 +413,7 @@ impl Chain {
     /// The store failed.
     pub fn endorse_tip(&self) -> Result<(), ChainError> {
         let (height, header) = (self.tip.height, self.tip.digest());
-        if !self.node.me.votes_under(&self.node.anchor.config_at(height)) {
+        if height == 0 || !self.node.me.votes_under(&self.node.anchor.config_at(height)) {
             return Ok(());
         }
         if let Some(vote) = self.endorse(height, header)? {

@@ -86,6 +86,24 @@ impl Opening<'_> {
         self.try_open()?.prepared()
     }
 
+    /// Whether no file shows what this peer has signed. With `rejoin`, the Raft log is about to be given up.
+    ///
+    /// # Errors
+    /// The data directory cannot be read.
+    pub fn has_no_data(&self, rejoin: bool) -> Result<bool, StoreError> {
+        let has = |name| is_database(&self.options.data_dir.join(name));
+        if has("ledger")? {
+            return Ok(false);
+        }
+        Ok(!has("raft")? || (rejoin && self.ledgers_aside()?.is_empty()))
+    }
+
+    fn ledgers_aside(&self) -> Result<Vec<PathBuf>, StoreError> {
+        let mut dirs = what_is_aside(&aside(self.options))?;
+        dirs.retain(|dir| dir.to_string_lossy().ends_with(LEDGER_ASIDE));
+        Ok(dirs)
+    }
+
     /// What can be said before anything is opened.
     fn lost(&self, dir: &Path) -> Result<Option<String>, StoreError> {
         if let Some(why) = condemned(dir)? {
@@ -110,11 +128,9 @@ impl Opening<'_> {
 
     /// A ledger that was begun anew takes over what this peer has signed and found before.
     fn carry_over(&self, store: &LedgerStore) -> Result<(), StoreError> {
-        for dir in what_is_aside(&aside(self.options))? {
-            if dir.to_string_lossy().ends_with(LEDGER_ASIDE) {
-                let records = store.carry_over(&dir)?;
-                tracing::info!(from = %dir.display(), records, "what was signed and found before is taken over");
-            }
+        for dir in self.ledgers_aside()? {
+            let records = store.carry_over(&dir)?;
+            tracing::info!(from = %dir.display(), records, "what was signed and found before is taken over");
         }
         Ok(())
     }

@@ -12,6 +12,7 @@ use crate::join::join;
 use crate::links::Links;
 use crate::lone_dispute::end_lone_disputes;
 use crate::lookout::look_out;
+use crate::lost_data::{Marks, confirm_ledger};
 use crate::membership::{follow_voters, keep_company, keep_up, leave_when_removed, serve_in_role};
 use crate::mend_log::mend_log;
 use crate::metrics::Watched;
@@ -29,7 +30,6 @@ use crate::rotation::{get_introduced, rotate, tell_expiry};
 use crate::scrubber::scrub;
 use crate::short_proofs::shorten_proofs;
 use crate::silence::watch_silence;
-use crate::sole_founder::{check_not_wiped, note_founded};
 use crate::stale::drop_expired;
 use crate::unfinal_changes::finalize_changes;
 use crate::votes_in::now_nano;
@@ -102,16 +102,23 @@ impl Peer {
             runtime: Arc::new(Runtime::new()?),
             components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),
         };
+        let marks = Marks {
+            data_dir: &options.data_dir,
+        };
+        if opening.has_no_data(decisions.rejoin)? {
+            marks.note_empty()?;
+        }
         let mut ledger = opening.open()?;
+        let is_unconfirmed = marks.needs_confirmation()?;
         ledger
             .node
-            .leave_out(decisions.without, ledger.restoring.is_some())?;
+            .leave_out(decisions.without, ledger.restoring.is_some() || is_unconfirmed)?;
         if let Some(nano) = decisions.accept_time_nano {
             ledger.node.clocks.accept_until(nano);
             let until = e2l_reader::rfc3339(nano);
             tracing::warn!(until, "the operator has accepted block times ahead of the clock");
         }
-        let log = ledger.compare_log(options, decisions.rejoin)?;
+        let mut log = ledger.compare_log(options, decisions.rejoin)?;
         if let Some(height) = decisions.accept_dispute {
             ledger.node.accept_dispute(height)?;
             tracing::warn!(
@@ -137,11 +144,11 @@ impl Peer {
         // A restore or a join can outlast the certificate.
         node.run(rotate(node.clone(), links.clone(), source));
         // What is restored is endorsed again.
-        if let Some(raft_id) = node.seat() {
+        if let Some(raft_id) = node.seat().filter(|_| !is_unconfirmed) {
             node.me.take_part_as(raft_id);
         }
         catch_up_with_moved(&node, &links, &chain, &introduction, &log).await?;
-        check_not_wiped(&node, &log, &options.data_dir)?;
+        confirm_ledger(&node, &links, &chain, options, &mut log).await?;
         if let Some(why) = restoring {
             restore(&node, &links, &chain, &log, why).await?;
         }
@@ -170,7 +177,6 @@ impl Peer {
         )
         .await?;
         let raft = Arc::new(raft);
-        note_founded(&options.data_dir)?;
 
         let listener = TcpListener::bind(&options.listen).await.with_context(|| {
             format!(

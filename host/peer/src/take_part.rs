@@ -59,7 +59,7 @@ fn compare(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Result<bool, C
         node.store.remember_signed(vote)?;
     }
     if let Some(why) = &lost {
-        note(node, why)?;
+        note_loss(node, why)?;
     }
     Ok(lost.is_some())
 }
@@ -141,7 +141,11 @@ fn what_is_lost(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Option<St
     None
 }
 
-fn note(node: &Node, why: &str) -> Result<(), ConsensusError> {
+/// Raises the alarm and records the incident that this peer has lost promises.
+///
+/// # Errors
+/// The store cannot be written.
+pub fn note_loss(node: &Node, why: &str) -> Result<(), ConsensusError> {
     let now = now_nano();
     node.alarms.tell(
         NOT_VOTING,
@@ -206,8 +210,15 @@ fn needs_every_vote(node: &Node, answers: &[Standing]) -> bool {
     let left_out = node.left_out_voters();
     // Two voters always need both votes. But a ledger that lags may not know the present voters, so the other one must confirm its height.
     let height = node.newest().header.height;
-    let is_current =
-        !answers.is_empty() && height > 0 && answers.iter().all(|answer| answer.final_height <= height);
+    // An only voter has nobody to ask. Its ledger must reach as far as it has signed.
+    let has_all_signed = node
+        .store
+        .signed()
+        .endorsement
+        .is_some_and(|(signed, _)| signed <= height);
+    let is_current = (!answers.is_empty() || has_all_signed)
+        && height > 0
+        && answers.iter().all(|answer| answer.final_height <= height);
     (left_out > 0 || is_current) && node.config().voters().count() - left_out == majority_of_others(node) + 1
 }
 

@@ -12,7 +12,7 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 /// Moves an actor's peer to another address, in the order that also works while another peer is down.
-fn move_peer(network: &mut Network, actor: &str, address: &str) {
+pub fn move_peer(network: &mut Network, actor: &str, address: &str) {
     proposed(network, actor, &["peer", "move", "--force", address]);
     network.stop_peer(actor);
     network.listen_at(actor, address);

@@ -34,7 +34,7 @@ fn a_sole_founder_with_an_empty_disk_begins_no_second_ledger() {
     network.run("provider", &["proposal", "create", "labels", "team"]);
     let height = &status(&network, "provider")["final_height"];
     network.stop_peer("provider");
-    std::fs::remove_dir_all(network.root().join("actors/provider/peer/data")).unwrap();
+    network.lose_data("provider");
     for _ in 0..2 {
         assert!(
             network
@@ -140,7 +140,7 @@ fn one_of_two_voters_rejoins_although_nobody_leads() {
     for actor in ["provider", "user"] {
         network.stop_peer(actor);
     }
-    std::fs::remove_dir_all(network.root().join("actors/user/peer/data")).unwrap();
+    std::fs::remove_dir_all(network.root().join("actors/user/peer/data/raft")).unwrap();
     network.start_peer("provider");
     network.try_start_peer("user", &["--rejoin"]).unwrap();
     network.run("provider", &["proposal", "create", "labels", "team"]);

@@ -1,0 +1,157 @@
+//! A peer that has lost its data signs nothing until most other voters have confirmed its ledger.
+//!
+//! A liar could otherwise show it only a part of the history, and the two would be a majority for a second chain
+//! (docs/decisions/0013-rejoin.md).
+
+mod marks;
+
+pub use marks::Marks;
+
+use crate::chain_thread::ChainThread;
+use crate::join::fetch_new;
+use crate::links::Links;
+use crate::node::Node;
+use crate::options::PeerOptions;
+use crate::retired_keys::drop_retired;
+use crate::standing::{Standing, ask_all};
+use crate::take_part::note_loss;
+use anyhow::{Result, bail};
+use e2l_consensus::{LogStanding, begin_rejoining};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Pause before the others are asked again.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Fetches final blocks until enough other voters say that they have no more. Returns at once if this peer has lost nothing.
+/// Call it before this peer takes its Raft id, so that it signs nothing meanwhile. If it has signed before, `log` becomes a rejoining one.
+///
+/// # Errors
+/// There are too few other voters, and the operator has not set `moved`. This peer's files or engine fail.
+pub async fn confirm_ledger(
+    node: &Arc<Node>,
+    links: &Links,
+    chain: &ChainThread,
+    options: &PeerOptions,
+    log: &mut LogStanding,
+) -> Result<()> {
+    let marks = Marks {
+        data_dir: &options.data_dir,
+    };
+    let if_new = format!(
+        "If this peer has never run, create the empty file {}",
+        marks.new_peer_file().display()
+    );
+    while marks.needs_confirmation()? {
+        let Some(mut answers) = ask_and_fetch(node, links, chain).await? else {
+            continue;
+        };
+        let witnesses = Witnesses::of(node, &answers);
+        let height = node.newest().header.height;
+        if !witnesses.are_enough() {
+            tracing::warn!(
+                missing = ?witnesses.missing,
+                height,
+                "this peer may have lost data, and waits until most other voters confirm its ledger. Start their peers, or name those \
+                 that have moved with `moved` in peer.toml (docs/operations/recovery.md). {if_new}"
+            );
+            tokio::time::sleep(PAUSE).await;
+            continue;
+        }
+        if witnesses.count() < 2 && (options.moved.is_empty() || height == 0) {
+            bail!(
+                "this peer may have lost data, and knows fewer than two other voters, so it could begin a second ledger. Name a present \
+                 peer and the final height with `moved` in peer.toml (docs/operations/recovery.md). {if_new}"
+            );
+        }
+        drop_retired(node, links, &mut answers).await;
+        learn_own_votes(node, &answers, options, log)?;
+        marks.note_confirmed()?;
+    }
+    Ok(())
+}
+
+/// Asks the other voters for their heights, and fetches their blocks. Returns `None` if the blocks change the configuration.
+async fn ask_and_fetch(
+    node: &Arc<Node>,
+    links: &Links,
+    chain: &ChainThread,
+) -> Result<Option<Vec<Standing>>> {
+    let config = node.config();
+    links.follow_configuration();
+    let answers = ask_all(node, links).await;
+    fetch_new(node, links, chain).await?;
+    node.count_stored_votes();
+    Ok((*config == *node.config()).then_some(answers))
+}
+
+/// Remembers the votes of this peer that others show. If it has cast one under its present Raft id, it must rejoin.
+fn learn_own_votes(
+    node: &Node,
+    answers: &[Standing],
+    options: &PeerOptions,
+    log: &mut LogStanding,
+) -> Result<()> {
+    for answer in answers {
+        for (vote, _) in &answer.own_votes {
+            let raft_id = node.me.raft_id_in(&node.anchor.config_at(vote.height()));
+            if raft_id == node.seat() && !log.rejoining {
+                begin_rejoining(&options.data_dir.join("raft"))?;
+                log.rejoining = true;
+                note_loss(
+                    node,
+                    &format!(
+                        "the peer of {} has this peer's signature for height {}",
+                        answer.actor,
+                        vote.height()
+                    ),
+                )?;
+            }
+            node.store.remember_signed(vote)?;
+        }
+    }
+    Ok(())
+}
+
+/// The other voters, by what they say about this peer's ledger.
+#[derive(Default)]
+struct Witnesses {
+    /// How many have no final block that this peer lacks.
+    confirming: usize,
+    /// How many the operator has left out with `--without`.
+    left_out: usize,
+    /// The actors that are silent, or claim more blocks.
+    missing: Vec<String>,
+}
+
+impl Witnesses {
+    fn of(node: &Node, answers: &[Standing]) -> Self {
+        let (mut witnesses, height) = (Self::default(), node.newest().header.height);
+        // A proven change above this height shows that blocks are missing, whatever the voters say.
+        let may_be_current = node.anchor.newest_from() <= height + 1;
+        for (actor, _) in node
+            .config()
+            .voters()
+            .filter(|(actor, _)| actor.name != node.me.member().actor)
+        {
+            let confirms = |answer: &Standing| answer.actor == actor.name && answer.final_height <= height;
+            if node.is_left_out(&actor.name) {
+                witnesses.left_out += 1;
+            } else if may_be_current && answers.iter().any(confirms) {
+                witnesses.confirming += 1;
+            } else {
+                witnesses.missing.push(actor.name.clone());
+            }
+        }
+        witnesses
+    }
+
+    fn count(&self) -> usize {
+        self.confirming + self.left_out + self.missing.len()
+    }
+
+    /// Whether more than half of those that are not left out confirm. One of them is then honest, if most voters are.
+    fn are_enough(&self) -> bool {
+        self.confirming > self.missing.len() || self.count() == 0
+    }
+}

@@ -1,0 +1,69 @@
+//! The files that tell a peer which has lost its data from a new one, also across restarts.
+
+use anyhow::{Context, Result};
+use e2l_identity::{NEW_PEER_FILE, is_new_peer, unix_now};
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// An empty file that exists until other voters have confirmed this peer's ledger. An operator creates it after restoring a backup.
+const UNCONFIRMED_FILE: &str = "unconfirmed";
+
+/// The marks in a data directory. Each method fails if that cannot be read or written.
+pub struct Marks<'a> {
+    /// The peer's data directory.
+    pub data_dir: &'a Path,
+}
+
+impl Marks<'_> {
+    /// Notes that the ledger needs confirmation. Call it before an empty database is created.
+    pub fn note_empty(&self) -> Result<()> {
+        self.durably(|| {
+            std::fs::create_dir_all(self.data_dir)?;
+            File::create(self.data_dir.join(UNCONFIRMED_FILE))?.sync_all()
+        })
+    }
+
+    /// Whether the ledger needs confirmation. A valid [`NEW_PEER_FILE`] ends that need. That file is deleted, so call this when the ledger exists.
+    pub fn needs_confirmation(&self) -> Result<bool> {
+        let unreadable = || format!("cannot read the files in {}", self.data_dir.display());
+        if self.new_peer_file().exists() {
+            if is_new_peer(self.data_dir, unix_now()).with_context(unreadable)? {
+                self.note_confirmed()?;
+            }
+            self.remove(NEW_PEER_FILE)?;
+        }
+        self.data_dir
+            .join(UNCONFIRMED_FILE)
+            .try_exists()
+            .with_context(unreadable)
+    }
+
+    /// Notes that this peer may take part.
+    pub fn note_confirmed(&self) -> Result<()> {
+        self.remove(UNCONFIRMED_FILE)
+    }
+
+    /// The file with which an operator says that this peer has never run.
+    pub fn new_peer_file(&self) -> PathBuf {
+        self.data_dir.join(NEW_PEER_FILE)
+    }
+
+    fn remove(&self, name: &str) -> Result<()> {
+        self.durably(|| match std::fs::remove_file(self.data_dir.join(name)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => removed,
+        })
+    }
+
+    fn durably(&self, change: impl FnOnce() -> io::Result<()>) -> Result<()> {
+        change()
+            .and_then(|()| File::open(self.data_dir)?.sync_all())
+            .with_context(|| {
+                format!(
+                    "cannot write to {}: check its owner and the free space",
+                    self.data_dir.display()
+                )
+            })
+    }
+}

@@ -1,0 +1,101 @@
+//! A peer that has lost data must not begin a second ledger with a liar.
+
+use super::moves::{move_peer, tell_provider_where};
+use super::status;
+use e2l_tests::{Network, PATIENCE, binary, free_addresses, wait_until};
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+
+/// Starts the provider's peer, expects it to wait for the user's, and ends it.
+fn provider_waits_for_user(network: &Network) {
+    let mut peer = Command::new("timeout")
+        .arg(PATIENCE.as_secs().to_string())
+        .arg(binary("e2l-peer"))
+        .arg("--exit-with-parent")
+        .current_dir(network.root().join("actors/provider/peer"))
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut log = BufReader::new(peer.stderr.take().unwrap()).lines();
+    let waits = log.any(|line| line.unwrap().contains(r#"missing=["user"]"#));
+    let served = peer.wait_with_output().unwrap().stdout;
+    assert!(waits && served.is_empty(), "it has not waited");
+}
+
+fn change_label(network: &Network, label: &str) {
+    network.run(
+        "provider",
+        &["--timeout", "60s", "proposal", "create", "labels", label],
+    );
+}
+
+#[test]
+fn a_founder_with_an_empty_disk_does_not_believe_one_peer_that_the_network_is_new() {
+    let mut network = Network::start(1);
+    let address = &free_addresses()[0];
+    move_peer(&mut network, "user", address);
+    let height = &status(&network, "provider")["final_height"];
+    wait_until("the moved peer has its move", PATIENCE, || {
+        (status(&network, "user")["final_height"] == *height).then_some(())
+    });
+    network.stop_peer("provider");
+    network.lose_data("provider");
+    network.stop_peer("developer");
+    network.make_new("developer");
+    network.start_peer("developer");
+    // The second start finds the databases of the first.
+    for _ in 0..2 {
+        provider_waits_for_user(&network);
+    }
+
+    network.stop_peer("developer");
+    tell_provider_where(&network, "user", address, height);
+    network
+        .try_start_peer("provider", &["--without", "developer"])
+        .unwrap();
+    change_label(&network, "team");
+    assert!(status(&network, "provider")["final_height"].as_u64() > height.as_u64());
+}
+
+#[test]
+fn a_restored_backup_waits_for_confirmation_if_the_operator_marks_it() {
+    let mut network = Network::start(1);
+    change_label(&network, "team");
+    network.stop_peer("provider");
+    network.stop_peer("user");
+    std::fs::write(network.root().join("actors/provider/peer/data/unconfirmed"), "").unwrap();
+    provider_waits_for_user(&network);
+    network.start_peer("user");
+    network.start_peer("provider");
+    change_label(&network, "project");
+}
+
+#[test]
+fn one_of_two_voters_needs_the_operators_word_after_the_loss_of_its_disk() {
+    let mut network = Network::start(1);
+    network.decide(&["proposal", "create", "vote", "developer", "no"]);
+    change_label(&network, "team");
+    let height = &status(&network, "provider")["final_height"];
+    network.stop_peer("provider");
+    network.lose_data("provider");
+    let refused = network.try_start_peer("provider", &[]).unwrap_err();
+    assert!(refused.contains("fewer than two other voters"), "{refused}");
+
+    let address = e2l_tests::Members::of(&network).unwrap().address("user").unwrap();
+    tell_provider_where(&network, "user", &address, height);
+    network.start_peer("provider");
+    change_label(&network, "project");
+}
+
+#[test]
+fn the_only_voter_rejoins_after_the_loss_of_its_raft_log() {
+    let mut network = Network::of_provider_alone();
+    network.start_peer("provider");
+    change_label(&network, "team");
+    network.stop_peer("provider");
+    std::fs::remove_dir_all(network.root().join("actors/provider/peer/data/raft")).unwrap();
+    network.try_start_peer("provider", &["--rejoin"]).unwrap();
+    change_label(&network, "project");
+}
