@@ -20,7 +20,7 @@ use std::path::Path;
 use time::OffsetDateTime;
 
 /// A peer's data directory, relative to its `peer.toml`.
-const DATA_DIR: &str = "data";
+pub(crate) const DATA_DIR: &str = "data";
 
 /// A network to be.
 #[derive(Debug, Clone)]
@@ -231,15 +231,12 @@ fn write_configurations(network: &NetworkDir, actor: &str, address: &str, is_dem
     Ok(())
 }
 
-/// Notes in a peer's directory that the peer has never run, unless it has a data directory already.
+/// Notes in a peer's directory that the peer has never run.
 ///
 /// # Errors
 /// The file cannot be written.
 pub(crate) fn write_new_peer_mark(directory: &Path) -> CliResult<()> {
     let data = directory.join(DATA_DIR);
-    if data.exists() {
-        return Ok(());
-    }
     mark_new_peer(&data, unix_now()).map_err(|error| CliError::file("write", &data, &error))
 }
 

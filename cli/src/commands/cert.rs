@@ -7,14 +7,15 @@ pub use renew::RenewArgs;
 
 use crate::collector_file::CollectorFile;
 use crate::commands::proposal::Lifetime;
-use crate::deploy::{write_collector_file, write_new_peer_mark, write_profile};
+use crate::deploy::{DATA_DIR, write_collector_file, write_new_peer_mark, write_profile};
 use crate::error::{CliError, CliResult};
 use crate::network_dir::{NetworkDir, read_genesis};
 use crate::output::{Cell, Column, Format, Listing, Style, Table};
 use crate::profile::Profile;
+use crate::session::say_wrapped;
 use crate::settings::{Place, Settings};
 use e2l_client::PeerAddress;
-use e2l_identity::{Authority, IdentityError, Validity};
+use e2l_identity::{Authority, IdentityError, NEW_PEER_FILE, Validity};
 use e2l_ledger::{Member, Role, validate_name};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -298,11 +299,17 @@ fn add_context(out: &Path, home: &Home, member: &Member) -> CliResult<()> {
             .peer_of(member)
             .is_some();
         let has_joined = home.joined.as_ref().is_some_and(|peer| peer.name == member.name);
-        return if is_founder || has_joined {
-            Ok(())
-        } else {
-            write_new_peer_mark(out)
-        };
+        if is_founder || has_joined || out.join(DATA_DIR).exists() {
+            return Ok(());
+        }
+        let name = &member.name;
+        say_wrapped(
+            Style::Dim,
+            &format!(
+                "if a peer named `{name}` has run before, delete {DATA_DIR}/{NEW_PEER_FILE} before you start this one"
+            ),
+        );
+        return write_new_peer_mark(out);
     }
     if role != Role::Collector {
         return write_profile(out, &home.actor, role, home.joined.clone()).map(|_: Profile| ());

@@ -12,10 +12,10 @@ impl Node {
     ///
     /// # Errors
     /// One is this peer's own actor, or was never an actor. A new ledger, or one that is being restored, does not know all actors yet.
-    pub fn leave_out(&self, actors: BTreeSet<String>, is_restoring: bool) -> Result<()> {
+    pub fn leave_out(&self, actors: BTreeSet<String>, is_incomplete: bool) -> Result<()> {
         for actor in &actors {
             let is_known =
-                is_restoring || self.seat().is_none() || e2l_reader::actors_of(&self.anchor).contains(actor);
+                is_incomplete || self.seat().is_none() || e2l_reader::actors_of(&self.anchor).contains(actor);
             ensure!(
                 is_known && *actor != self.me.member().actor,
                 "--without: `{actor}` is not another actor of this network; `e2l peer status --all` lists them"

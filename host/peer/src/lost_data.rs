@@ -48,17 +48,19 @@ pub async fn confirm_ledger(
         };
         let witnesses = Witnesses::of(node, &answers);
         let height = node.newest().header.height;
-        if !witnesses.are_enough() {
+        let needed_height = needed_height(node, options);
+        if !witnesses.are_enough() || height < needed_height {
             tracing::warn!(
                 missing = ?witnesses.missing,
                 height,
-                "this peer may have lost data, and waits until most other voters confirm its ledger. Start their peers, or name those \
-                 that have moved with `moved` in peer.toml (docs/operations/recovery.md). {if_new}"
+                needed_height,
+                "this peer may have lost data, and waits until most other voters confirm its ledger. Start their peers, and check `moved` \
+                 and its heights in peer.toml (docs/operations/recovery.md). {if_new}"
             );
             tokio::time::sleep(PAUSE).await;
             continue;
         }
-        if witnesses.count() < 2 && (options.moved.is_empty() || height == 0) {
+        if witnesses.need_operator() && (options.moved.is_empty() || height == 0) {
             bail!(
                 "this peer may have lost data, and knows fewer than two other voters, so it could begin a second ledger. Name a present \
                  peer and the final height with `moved` in peer.toml (docs/operations/recovery.md). {if_new}"
@@ -69,6 +71,12 @@ pub async fn confirm_ledger(
         marks.note_confirmed()?;
     }
     Ok(())
+}
+
+/// A height that the ledger has reached, whatever the voters say: by the operator's word, or by the proof of a change.
+fn needed_height(node: &Node, options: &PeerOptions) -> u64 {
+    let named = options.moved.iter().map(|peer| peer.until_height);
+    named.fold(node.anchor.newest_from().saturating_sub(1), u64::max)
 }
 
 /// Asks the other voters for their heights, and fetches their blocks. Returns `None` if the blocks change the configuration.
@@ -98,14 +106,13 @@ fn learn_own_votes(
             if raft_id == node.seat() && !log.rejoining {
                 begin_rejoining(&options.data_dir.join("raft"))?;
                 log.rejoining = true;
-                note_loss(
-                    node,
-                    &format!(
-                        "the peer of {} has this peer's signature for height {}",
-                        answer.actor,
-                        vote.height()
-                    ),
-                )?;
+                if node.config().is_voting_peer(node.me.member()) {
+                    let (actor, height) = (&answer.actor, vote.height());
+                    note_loss(
+                        node,
+                        &format!("the peer of {actor} has this peer's signature for height {height}"),
+                    )?;
+                }
             }
             node.store.remember_signed(vote)?;
         }
@@ -127,8 +134,6 @@ struct Witnesses {
 impl Witnesses {
     fn of(node: &Node, answers: &[Standing]) -> Self {
         let (mut witnesses, height) = (Self::default(), node.newest().header.height);
-        // A proven change above this height shows that blocks are missing, whatever the voters say.
-        let may_be_current = node.anchor.newest_from() <= height + 1;
         for (actor, _) in node
             .config()
             .voters()
@@ -137,7 +142,7 @@ impl Witnesses {
             let confirms = |answer: &Standing| answer.actor == actor.name && answer.final_height <= height;
             if node.is_left_out(&actor.name) {
                 witnesses.left_out += 1;
-            } else if may_be_current && answers.iter().any(confirms) {
+            } else if answers.iter().any(confirms) {
                 witnesses.confirming += 1;
             } else {
                 witnesses.missing.push(actor.name.clone());
@@ -146,12 +151,13 @@ impl Witnesses {
         witnesses
     }
 
-    fn count(&self) -> usize {
-        self.confirming + self.left_out + self.missing.len()
+    /// Whether one liar could have deceived this peer, and the operator has not chosen to trust that voter.
+    fn need_operator(&self) -> bool {
+        self.confirming == 0 || self.confirming + self.left_out < 2
     }
 
     /// Whether more than half of those that are not left out confirm. One of them is then honest, if most voters are.
     fn are_enough(&self) -> bool {
-        self.confirming > self.missing.len() || self.count() == 0
+        self.confirming > self.missing.len() || self.missing.is_empty()
     }
 }

@@ -86,24 +86,6 @@ impl Opening<'_> {
         self.try_open()?.prepared()
     }
 
-    /// Whether no file shows what this peer has signed. With `rejoin`, the Raft log is about to be given up.
-    ///
-    /// # Errors
-    /// The data directory cannot be read.
-    pub fn has_no_data(&self, rejoin: bool) -> Result<bool, StoreError> {
-        let has = |name| is_database(&self.options.data_dir.join(name));
-        if has("ledger")? {
-            return Ok(false);
-        }
-        Ok(!has("raft")? || (rejoin && self.ledgers_aside()?.is_empty()))
-    }
-
-    fn ledgers_aside(&self) -> Result<Vec<PathBuf>, StoreError> {
-        let mut dirs = what_is_aside(&aside(self.options))?;
-        dirs.retain(|dir| dir.to_string_lossy().ends_with(LEDGER_ASIDE));
-        Ok(dirs)
-    }
-
     /// What can be said before anything is opened.
     fn lost(&self, dir: &Path) -> Result<Option<String>, StoreError> {
         if let Some(why) = condemned(dir)? {
@@ -128,9 +110,11 @@ impl Opening<'_> {
 
     /// A ledger that was begun anew takes over what this peer has signed and found before.
     fn carry_over(&self, store: &LedgerStore) -> Result<(), StoreError> {
-        for dir in self.ledgers_aside()? {
-            let records = store.carry_over(&dir)?;
-            tracing::info!(from = %dir.display(), records, "what was signed and found before is taken over");
+        for dir in what_is_aside(&aside(self.options))? {
+            if dir.to_string_lossy().ends_with(LEDGER_ASIDE) {
+                let records = store.carry_over(&dir)?;
+                tracing::info!(from = %dir.display(), records, "what was signed and found before is taken over");
+            }
         }
         Ok(())
     }
@@ -169,6 +153,11 @@ impl OpenLedger {
         Ok(self)
     }
 
+    /// Whether the ledger is being restored, and neither it nor the Raft log shows what this peer has signed.
+    pub fn has_lost_everything(&self, log: &LogStanding) -> bool {
+        self.restoring.is_some() && log.reach.is_none() && self.node.store.signed().endorsement.is_none()
+    }
+
     /// Compares the ledger with the Raft log, and reads where that stands. With `rejoin` the log is set aside and a
     /// new one begun.
     ///
@@ -198,8 +187,8 @@ impl OpenLedger {
         if reach < applied && !log.rejoining && self.restoring.is_none() {
             bail!(
                 "the Raft log in {} ends at entry {reach}, the ledger has applied entry {applied}: the log was lost or \
-                 replaced by an older one, and with it what this peer has promised; start it once with --rejoin \
-                 (docs/operations/recovery.md)",
+                 replaced by an older one, and with it what this peer has promised; start it once with --rejoin. If the \
+                 ledger is from a backup, first create the empty file `unconfirmed` in the data directory (docs/operations/recovery.md)",
                 dir.display()
             );
         }

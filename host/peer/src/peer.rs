@@ -105,20 +105,19 @@ impl Peer {
         let marks = Marks {
             data_dir: &options.data_dir,
         };
-        if opening.has_no_data(decisions.rejoin)? {
-            marks.note_empty()?;
-        }
+        marks.note_if_empty()?;
         let mut ledger = opening.open()?;
-        let is_unconfirmed = marks.needs_confirmation()?;
-        ledger
-            .node
-            .leave_out(decisions.without, ledger.restoring.is_some() || is_unconfirmed)?;
+        let is_incomplete = marks.needs_confirmation()? || ledger.restoring.is_some();
+        ledger.node.leave_out(decisions.without, is_incomplete)?;
         if let Some(nano) = decisions.accept_time_nano {
             ledger.node.clocks.accept_until(nano);
             let until = e2l_reader::rfc3339(nano);
             tracing::warn!(until, "the operator has accepted block times ahead of the clock");
         }
         let mut log = ledger.compare_log(options, decisions.rejoin)?;
+        if ledger.has_lost_everything(&log) {
+            marks.note_unconfirmed()?;
+        }
         if let Some(height) = decisions.accept_dispute {
             ledger.node.accept_dispute(height)?;
             tracing::warn!(
@@ -144,7 +143,9 @@ impl Peer {
         // A restore or a join can outlast the certificate.
         node.run(rotate(node.clone(), links.clone(), source));
         // What is restored is endorsed again.
-        if let Some(raft_id) = node.seat().filter(|_| !is_unconfirmed) {
+        if let Some(raft_id) = node.seat()
+            && !marks.needs_confirmation()?
+        {
             node.me.take_part_as(raft_id);
         }
         catch_up_with_moved(&node, &links, &chain, &introduction, &log).await?;

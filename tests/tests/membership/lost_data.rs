@@ -6,8 +6,10 @@ use e2l_tests::{Network, PATIENCE, binary, free_addresses, wait_until};
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
-/// Starts the provider's peer, expects it to wait for the user's, and ends it.
-fn provider_waits_for_user(network: &Network) {
+const FOR_USER: &str = r#"missing=["user"]"#;
+
+/// Starts the provider's peer, expects it to log a reason for waiting, and ends it.
+fn provider_waits(network: &Network, reason: &str) {
     let mut peer = Command::new("timeout")
         .arg(PATIENCE.as_secs().to_string())
         .arg(binary("e2l-peer"))
@@ -19,7 +21,7 @@ fn provider_waits_for_user(network: &Network) {
         .spawn()
         .unwrap();
     let mut log = BufReader::new(peer.stderr.take().unwrap()).lines();
-    let waits = log.any(|line| line.unwrap().contains(r#"missing=["user"]"#));
+    let waits = log.any(|line| line.unwrap().contains(reason));
     let served = peer.wait_with_output().unwrap().stdout;
     assert!(waits && served.is_empty(), "it has not waited");
 }
@@ -47,7 +49,7 @@ fn a_founder_with_an_empty_disk_does_not_believe_one_peer_that_the_network_is_ne
     network.start_peer("developer");
     // The second start finds the databases of the first.
     for _ in 0..2 {
-        provider_waits_for_user(&network);
+        provider_waits(&network, FOR_USER);
     }
 
     network.stop_peer("developer");
@@ -66,10 +68,24 @@ fn a_restored_backup_waits_for_confirmation_if_the_operator_marks_it() {
     network.stop_peer("provider");
     network.stop_peer("user");
     std::fs::write(network.root().join("actors/provider/peer/data/unconfirmed"), "").unwrap();
-    provider_waits_for_user(&network);
+    provider_waits(&network, FOR_USER);
     network.start_peer("user");
     network.start_peer("provider");
     change_label(&network, "project");
+}
+
+#[test]
+fn a_condemned_ledger_without_a_raft_log_counts_as_an_empty_disk() {
+    let mut network = Network::start(1);
+    change_label(&network, "team");
+    network.stop_peer("provider");
+    network.stop_peer("user");
+    let ledger = network.lose_data("provider").join("ledger");
+    std::fs::create_dir_all(&ledger).unwrap();
+    for file in ["CURRENT", "condemned"] {
+        std::fs::write(ledger.join(file), "unreadable").unwrap();
+    }
+    provider_waits(&network, FOR_USER);
 }
 
 #[test]
@@ -84,7 +100,10 @@ fn one_of_two_voters_needs_the_operators_word_after_the_loss_of_its_disk() {
     assert!(refused.contains("fewer than two other voters"), "{refused}");
 
     let address = e2l_tests::Members::of(&network).unwrap().address("user").unwrap();
-    tell_provider_where(&network, "user", &address, height);
+    tell_provider_where(&network, "user", &address, &999.into());
+    // The other voter has fewer blocks than the operator knows of, so it may be hiding some.
+    provider_waits(&network, "needed_height=999");
+    network.configure_peer("provider", |text| text.replace("= 999 ", &format!("= {height} ")));
     network.start_peer("provider");
     change_label(&network, "project");
 }

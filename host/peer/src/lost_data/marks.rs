@@ -2,6 +2,7 @@
 
 use anyhow::{Context, Result};
 use e2l_identity::{NEW_PEER_FILE, is_new_peer, unix_now};
+use e2l_store::is_database;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,19 +17,29 @@ pub struct Marks<'a> {
 }
 
 impl Marks<'_> {
-    /// Notes that the ledger needs confirmation. Call it before an empty database is created.
-    pub fn note_empty(&self) -> Result<()> {
+    /// Demands confirmation if there is no database, and the peer is not new. Call it before a database is created.
+    pub fn note_if_empty(&self) -> Result<()> {
+        let has = |name| is_database(&self.data_dir.join(name));
+        let is_new = || is_new_peer(self.data_dir, unix_now()).with_context(|| self.unreadable());
+        if has("ledger")? || has("raft")? || is_new()? {
+            return Ok(());
+        }
+        self.note_unconfirmed()
+    }
+
+    /// Notes that the ledger needs confirmation.
+    pub fn note_unconfirmed(&self) -> Result<()> {
         self.durably(|| {
             std::fs::create_dir_all(self.data_dir)?;
             File::create(self.data_dir.join(UNCONFIRMED_FILE))?.sync_all()
         })
     }
 
-    /// Whether the ledger needs confirmation. A valid [`NEW_PEER_FILE`] ends that need. That file is deleted, so call this when the ledger exists.
+    /// Whether the ledger needs confirmation. This deletes the [`NEW_PEER_FILE`], so call it only when the ledger exists.
     pub fn needs_confirmation(&self) -> Result<bool> {
-        let unreadable = || format!("cannot read the files in {}", self.data_dir.display());
-        if self.new_peer_file().exists() {
-            if is_new_peer(self.data_dir, unix_now()).with_context(unreadable)? {
+        if let Ok(file) = self.new_peer_file().metadata() {
+            // An empty file is the operator's decision. A generated one may have been copied by mistake.
+            if file.len() == 0 {
                 self.note_confirmed()?;
             }
             self.remove(NEW_PEER_FILE)?;
@@ -36,7 +47,7 @@ impl Marks<'_> {
         self.data_dir
             .join(UNCONFIRMED_FILE)
             .try_exists()
-            .with_context(unreadable)
+            .with_context(|| self.unreadable())
     }
 
     /// Notes that this peer may take part.
@@ -47,6 +58,13 @@ impl Marks<'_> {
     /// The file with which an operator says that this peer has never run.
     pub fn new_peer_file(&self) -> PathBuf {
         self.data_dir.join(NEW_PEER_FILE)
+    }
+
+    fn unreadable(&self) -> String {
+        format!(
+            "cannot read the files in {}: check their owner",
+            self.data_dir.display()
+        )
     }
 
     fn remove(&self, name: &str) -> Result<()> {
