@@ -70,7 +70,13 @@ impl Links {
         let later = proven
             .voters()
             .filter(|(actor, _)| !moves.is_empty() && voters().all(|(known, _)| known.name != actor.name));
-        for (actor, peer) in voters().chain(later) {
+        // A named actor may have had no vote at this peer's height. Until this peer takes part, it fetches blocks from that one too.
+        let named = proven
+            .actors
+            .iter()
+            .filter(|actor| self.node.me.raft_id().is_none() && moves.contains_key(&actor.name))
+            .filter_map(|actor| Some((actor, actor.peer.as_ref()?)));
+        for (actor, peer) in named.chain(voters()).chain(later) {
             if actor.name == self.node.me.member().actor || self.node.is_left_out(&actor.name) {
                 continue;
             }

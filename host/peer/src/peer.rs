@@ -158,6 +158,7 @@ impl Peer {
             node.me.take_part_as(my_raft_id);
             chain.run(|chain| chain.endorse_tip()).await??;
         }
+        links.follow_configuration();
         spawn_finality_work(&node, &links);
         let raft_dir = options.data_dir.join("raft");
         let application = LedgerApplication::new(node.clone(), chain.clone(), links.clone());
