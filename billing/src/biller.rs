@@ -10,8 +10,8 @@ use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement, d
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued, logs};
 use e2l_reader::{
-    Budget, Container, Dating, Gathered, Gatherer, Interval, Question, ReadLimit, Source, Unproven, Verifier,
-    actor_of, actors_of, rfc3339,
+    Budget, Container, Dating, Filter, Gathered, Gatherer, Interval, Key, Question, ReadLimit, Source,
+    Unproven, Verifier, actor_of, actors_of, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -33,7 +33,7 @@ pub enum Until {
 pub struct Draft {
     /// Until when it bills. It begins where the one before ends.
     pub until: Until,
-    /// It is computed from the ledger as of this height.
+    /// It is computed from the ledger as of this height, or as of the last one that had the tariff's labels.
     pub height: u64,
     /// Amounts that are not computed from the ledger.
     pub extras: Vec<Extra>,
@@ -123,11 +123,16 @@ impl<'a, S: Source> Biller<'a, S> {
         let number = u32::try_from(record.exchange.statements.len() + 1).unwrap_or(u32::MAX);
         let versions = self.versions(record, number)?;
         let since = begin(record, number, &versions).ok_or_else(|| self.nobody_agreed(record))?;
+        let height = self.billable_height(&versions, draft.height);
         let until = match draft.until {
             Until::Moment(until) => until,
-            Until::Reported => self.reported(&versions, draft.height).await?,
+            Until::Reported => self.reported(&versions, height).await?,
         };
         if until <= since {
+            // If the tariff has lost its label, that is the better explanation.
+            versions
+                .iter()
+                .try_for_each(|terms| self.can_bill_up_to(terms, draft.height))?;
             return Err(BillingError::Question(format!(
                 "nothing is left to bill before {}",
                 rfc3339(since)
@@ -135,12 +140,24 @@ impl<'a, S: Source> Biller<'a, S> {
         }
         let billed = Billed {
             time: Interval::new(since, until),
-            height: draft.height,
+            height,
             rules,
             dating: dating_of(rules),
         };
         self.checked_statement(record, number, billed, &draft.extras)
             .await
+    }
+
+    /// `height`, or the last height before the actors dropped a label of the tariff. Usage up to there can still be billed.
+    fn billable_height(&self, versions: &[Terms], height: u64) -> u64 {
+        let epochs = self.verifier.anchor().epochs();
+        let can_bill = |height| {
+            versions
+                .iter()
+                .all(|terms| self.can_bill_up_to(terms, height).is_ok())
+        };
+        let first_without = epochs.get(epochs.partition_point(|epoch| can_bill(epoch.from)));
+        first_without.map_or(height, |epoch| height.min(epoch.from.saturating_sub(1)))
     }
 
     /// Computes a statement that was issued again from the ledger. If its issuer was honest, the result is the same.
@@ -297,6 +314,13 @@ impl<'a, S: Source> Biller<'a, S> {
     /// # Errors
     /// Says why not. Nobody should agree to such a version.
     pub fn can_bill(&self, terms: &Terms) -> Result<(), BillingError<S::Error>> {
+        let has_namespace = |filter: &&Filter| filter.key == Key::Container && filter.value.contains('/');
+        if let Some(filter) = terms.containers.iter().find(has_namespace) {
+            return Err(BillingError::Tariff(format!(
+                "tariff {}: `{filter}` would bill nothing, because no list has ids with a namespace: select by a label",
+                self.name
+            )));
+        }
         self.can_bill_up_to(terms, u64::MAX)
     }
 

@@ -24,7 +24,7 @@ use e2l_ledger::Role;
 use e2l_reader::EVENTS_CONTRACT;
 use issue::{DraftArgs, draft, reader, write};
 use list::list;
-use state::{answered_lines, computed, is_as_issued, state, state_of};
+use state::{answered_lines, check_earlier, computed, is_as_issued, state, state_of};
 use std::path::PathBuf;
 use std::str::FromStr;
 
@@ -183,6 +183,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
         Deed::Accept { .. } => {
             let computed = computed(session, name).await?;
             is_as_issued(name, &computed)?;
+            check_earlier(session, name, &computed.0).await?;
             said = Some(amounts(&computed.1));
             for line in answered_lines(&computed.0, name.number) {
                 let statement = name.number;

@@ -7,6 +7,7 @@ use crate::session::Session;
 use e2l_billing::contract::{Deed, Tariff};
 use e2l_billing::{Record, TariffName, Terms, unit_name};
 use e2l_ledger::Role;
+use e2l_reader::Filter;
 use e2l_reader::actor_of;
 use serde_json::{Value, json};
 use std::io::Write;
@@ -90,7 +91,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
         name: terms.tariff.name.clone(),
     };
     biller(session)?.of(&name).can_bill(&terms)?;
-    warn_of_overlap(session, &name, &terms.tariff).await?;
+    warn_of_overlap(session, &name, &terms).await?;
     let (version, customer) = (terms.tariff.version, terms.tariff.customer.clone());
     say(session, &name, Deed::Propose(Box::new(terms.tariff))).await?;
     let which = if version > 1 {
@@ -133,7 +134,7 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
         )
     })?;
     live.of(&name).can_bill(&terms)?;
-    warn_of_overlap(session, &name, tariff).await?;
+    warn_of_overlap(session, &name, &terms).await?;
     say(session, &name, Deed::Agree { version }).await?;
     session.note(&format!(
         "agreed to version {version} of {name}: {}",
@@ -157,20 +158,24 @@ fn prices(terms: &Terms) -> String {
 }
 
 /// Says which other tariffs between the same two bill the same containers: each is a bill of its own.
-async fn warn_of_overlap(session: &Session, name: &TariffName, tariff: &Tariff) -> CliResult<()> {
+async fn warn_of_overlap(session: &Session, name: &TariffName, terms: &Terms) -> CliResult<()> {
     let names = tariff_names(session, Whose { all: false }).await?;
     for other in names
         .iter()
         .filter(|other| *other != name && other.issuer == name.issuer)
     {
         let record = biller(session)?.of(other).record().await?;
-        let is_agreed = record.exchange.agreed_version().is_some();
-        let known = newest(&record).filter(|known| is_agreed && known.customer == tariff.customer);
-        let both = known.into_iter().flat_map(|known| &known.containers);
-        for both in both.filter(|both| tariff.containers.contains(both)) {
+        // An agreed version may start in the future, so the earlier ones count too. A version that is only proposed does not.
+        let agreed = record.agreed(u32::MAX).unwrap_or_default();
+        let bills = |selector: &&Filter| {
+            agreed.iter().any(|known| {
+                known.tariff.customer == terms.tariff.customer && known.containers.contains(selector)
+            })
+        };
+        for both in terms.containers.iter().filter(bills) {
             session.note(&format!(
-                "{other} bills `{}` as well: who agrees to both pays for these containers twice",
-                sanitise(both)
+                "{other} bills `{}` as well, in an agreed version: while both apply, these containers are paid for twice",
+                sanitise(&both.to_string())
             ));
         }
     }

@@ -25,7 +25,9 @@ fn billed_by_label() -> Office {
 
 #[test]
 fn a_label_is_dropped_only_on_purpose_and_its_statements_stay_valid() {
-    let office = billed_by_label();
+    let mut office = billed_by_label();
+    office.0.now = e2l_tests::now_nano();
+    office.record(Vec::new());
     let network = &office.0.network;
     let on_purpose = |actor, command: &[&str]| {
         office.is_refused(actor, command, "--drop-label");
@@ -44,6 +46,9 @@ fn a_label_is_dropped_only_on_purpose_and_its_statements_stay_valid() {
     let [out, genesis] =
         ["statement.json", "genesis.json"].map(|name| network.root().join(name).display().to_string());
     office.does("user", &[&SHOW[..], &["--out", &out]].concat());
+    office.does("user", &["verify", &out, "--genesis", &genesis]);
+    // The time before the drop is not lost.
+    office.does("provider", &["statement", "issue", "--out", &out]);
     office.does("user", &["verify", &out, "--genesis", &genesis]);
     office.is_refused("user", &["statement", "draft"], "label");
 }

@@ -104,8 +104,8 @@ fn an_issuers_statements_share_one_read_limit_in_a_list() {
     );
 }
 
-#[test]
-fn a_line_that_the_issuer_has_not_counted_can_be_disputed() {
+/// The provider has issued a false first statement, which claims one line.
+fn false_statement() -> Office {
     let office = agreed_tariff();
     let (network, now) = (&office.0.network, office.0.now);
     let members = Members::of(network).unwrap();
@@ -120,6 +120,60 @@ fn a_line_that_the_issuer_has_not_counted_can_be_disputed() {
         let client = members.client(&admin, "user").unwrap();
         assert!(say(&client, (members.digest(), &admin), 1, deed).await);
     });
+    office
+}
+
+#[test]
+fn a_true_statement_is_not_accepted_on_top_of_a_false_one() {
+    let mut office = false_statement();
+    office.0.now = e2l_tests::now_nano();
+    office.record(Vec::new());
+    office.does("provider", &["statement", "issue"]);
+    office.is_refused(
+        "user",
+        &["statement", "accept", "provider/shop/2"],
+        "provider/shop/1 is NOT",
+    );
+}
+
+#[test]
+fn a_proposed_version_does_not_hide_that_two_tariffs_bill_the_same() {
+    let office = agreed_tariff();
+    let other = TARIFF
+        .replace("version = 1", "version = 2")
+        .replace("2026-01", "2036-01")
+        .replace("project=shop", "project=other");
+    for text in [other, TARIFF.replace(r#""shop""#, r#""twice""#)] {
+        office.does(
+            "provider",
+            &[
+                "tariff",
+                "propose",
+                office.file("next.toml", &text).to_str().unwrap(),
+            ],
+        );
+    }
+    let said = office.does("user", &["tariff", "agree", "provider/twice"]);
+    assert!(said.contains("as well"), "{said}");
+}
+
+#[test]
+fn a_tariff_that_could_never_find_its_container_is_refused() {
+    let office = Office::set(&[], Scene::set());
+    let file = office.file(
+        "tariff.toml",
+        &TARIFF.replace("project=shop", "container=default/web"),
+    );
+    office.is_refused(
+        "provider",
+        &["tariff", "propose", file.to_str().unwrap()],
+        "would bill nothing",
+    );
+}
+
+#[test]
+fn a_line_that_the_issuer_has_not_counted_can_be_disputed() {
+    let office = false_statement();
     let dispute = |line| {
         [
             "statement",

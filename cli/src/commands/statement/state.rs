@@ -69,6 +69,26 @@ pub(super) async fn computed(session: &Session, name: &StatementName) -> CliResu
     Ok((record, statement))
 }
 
+/// Checks the statements between the last accepted one and this one. Accepting this one makes them permanent, and a false one may have dropped a credit.
+pub(super) async fn check_earlier(session: &Session, name: &StatementName, record: &Record) -> CliResult<()> {
+    let is_open = |number: &u32| record.state(*number).is_some_and(|state| !state.is_accepted);
+    for number in record.valid_before(name.number).rev().take_while(is_open) {
+        let earlier = StatementName {
+            number,
+            ..name.clone()
+        };
+        is_as_issued(&earlier, &computed(session, &earlier).await?).map_err(|error| {
+            error.and_next(&format!(
+                "{name} builds on it and was not accepted; statements are cancelled newest first"
+            ))
+        })?;
+        session.note(&format!(
+            "{earlier} is not accepted yet, and cannot be cancelled once {name} is"
+        ));
+    }
+    Ok(())
+}
+
 /// Compares a statement that the ledger gives with what its issuer has put there.
 pub(super) fn is_as_issued(name: &StatementName, (record, statement): &(Record, Statement)) -> CliResult<()> {
     if let Some(awaited) = statement.awaited().next() {
