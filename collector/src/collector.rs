@@ -12,6 +12,7 @@ use crate::pipeline::{Clocks, Drained, Pace, Pipeline, PipelineOptions, Signing,
 use crate::recording::{CodeFollower, CodeStore, CurrentCode, Recorder, code_name, executable_digest};
 use crate::renewal::{Reason, Renewal};
 use crate::saved_changes::SavedChanges;
+use crate::shortening::keep_first;
 use crate::source::{
     Alive, ContainerdSource, DockerSource, EngineOptions, Given, ReplaySource, Resume, Source, SourceError,
     SourceSpec, SyntheticSource,
@@ -84,6 +85,7 @@ impl Collector {
         let network = genesis.genesis.digest();
         let anchor = Arc::new(Anchor::checked(&genesis.genesis));
         let config = genesis.genesis.config;
+        keep_first(&config.labels);
         let member = identity.member().clone();
         if member.role != Role::Collector || identity.network() != config.network {
             return Err(CollectorError::NotACollector {

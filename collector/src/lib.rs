@@ -26,7 +26,6 @@ mod recent;
 pub mod reconcile;
 pub mod recording;
 mod renewal;
-mod reserved;
 mod saved_changes;
 mod shortening;
 pub mod source;

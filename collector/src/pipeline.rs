@@ -341,6 +341,8 @@ impl Pipeline {
         let mut line = 0;
         self.recorder.begin_round();
         for given in taken.drain(..) {
+            // One round of large events can fill the disk.
+            self.watch_bound();
             if let Some(full) = &mut self.full
                 && full.drops(&given)
             {

@@ -1,11 +1,12 @@
 //! Labels that are longer than a ledger takes. Whoever starts a container sets them, and must not be able to hide it that way: the
 //! event is recorded with all that the engine says of it, its labels are shortened, and it says so itself.
 
-use crate::reserved::RESERVED;
 use e2l_ledger::attributes::SHORTENED;
 use e2l_ledger::event::{Event, Resources};
-use std::collections::BTreeMap;
+use e2l_record::RESERVED;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::OnceLock;
 
 /// Most bytes of attributes that are kept of an event before the network's own limit is looked at: many events may wait in memory.
 pub const MOST: usize = 256 << 10;
@@ -32,6 +33,14 @@ const FIRST: [&str; 14] = [
     "com.docker.compose.project",
     "com.docker.compose.service",
 ];
+
+/// The labels of the genesis, by which tariffs can select. A process serves one network, and every source's parser needs them.
+static BILLED_LABELS: OnceLock<BTreeSet<String>> = OnceLock::new();
+
+/// Keeps these labels before all others from now on. Only the first call in a process counts.
+pub fn keep_first(labels: &BTreeSet<String>) {
+    BILLED_LABELS.get_or_init(|| labels.clone());
+}
 
 /// How many attributes were shortened, and how many were left out.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -82,7 +91,7 @@ pub fn shorten(attributes: &mut BTreeMap<String, String>, most: usize) -> Shorte
         return shortened;
     }
     let mut all: Vec<(String, String)> = std::mem::take(attributes).into_iter().collect();
-    all.sort_by_key(|(name, _)| (rank(name), name.len()));
+    all.sort_by_cached_key(|(name, value)| rank(name, value));
     let (mut room, mut kept) = (most, Vec::new());
     for (name, value) in all {
         let least = AROUND + name.len() + value.len().min(beginning(&name));
@@ -162,16 +171,18 @@ pub fn size(attributes: &BTreeMap<String, String>) -> usize {
     sizes.sum()
 }
 
-/// Whether an attribute says whom an event is about, or what became of it.
+/// Whether an attribute says whom an event is about, what became of it, or who pays for it.
 pub fn is_kept_first(name: &str) -> bool {
-    FIRST.contains(&name)
+    FIRST.contains(&name) || BILLED_LABELS.get().is_some_and(|labels| labels.contains(name))
 }
 
-fn rank(name: &str) -> usize {
-    FIRST
-        .iter()
-        .position(|first| *first == name)
-        .unwrap_or(FIRST.len())
+/// The order in which attributes get room. A workload can set most of the preferred names, so short values come first among those.
+fn rank(name: &str, value: &str) -> (u8, usize) {
+    match name {
+        "name" | "image" => (0, name.len()),
+        _ if is_kept_first(name) => (1, value.len()),
+        _ => (2, name.len()),
+    }
 }
 
 /// So much of a value is kept if there is room for it at all, bytes.

@@ -347,3 +347,51 @@ fn no_event_is_lost_if_a_given_up_batch_is_ordered_later_and_a_call_fails() {
         ["a b c d e f gap gap", "a b c d e f gap gap gap"]
     );
 }
+
+/// A spool after a restart. Only its reserve says that its one batch is final. Also returns that batch's place.
+fn ended_on_a_full_disk(collector: &Collector) -> (Spool, SenderHead) {
+    let mut spool = collector.begin();
+    take(&mut spool, &["a"]);
+    let batch = spool.cut(&limits(3), &collector.signer, 10).unwrap().unwrap();
+    spool.commit().unwrap();
+    spool.finalize(1, 0);
+    spool.record_full_disk(7).unwrap();
+    drop(spool);
+    let head = SenderHead {
+        incarnation: 1,
+        sequence: 1,
+        digest: batch.digest,
+        failed: 0,
+    };
+    (collector.open().unwrap(), head)
+}
+
+#[test]
+fn a_spool_that_ended_on_a_full_disk_can_begin_a_new_incarnation() {
+    let collector = Collector::new();
+    let (mut spool, head) = ended_on_a_full_disk(&collector);
+    let reopening = Reopening {
+        head: &head,
+        component: NEW,
+        forgets_before: None,
+        above: 0,
+    };
+    spool.reopen(&reopening, |_| true, |_, _| event("gap")).unwrap();
+    assert_eq!(
+        spool.full_disk().unwrap().since_nano,
+        7,
+        "its gap is still to be recorded"
+    );
+    assert_eq!(ids(&all(&mut spool, &collector)), ["gap"]);
+}
+
+#[test]
+fn a_batch_that_became_final_on_a_full_disk_stays_final_when_the_reserve_is_cleared() {
+    let collector = Collector::new();
+    let (mut spool, _) = ended_on_a_full_disk(&collector);
+    take(&mut spool, &["gap"]);
+    spool.commit().unwrap();
+    spool.forget_full_disk().unwrap();
+    drop(spool);
+    assert_eq!(collector.open().unwrap().in_flight(), 0);
+}

@@ -90,7 +90,7 @@ impl Network {
     }
 
     /// Makes a network whose genesis names these addresses, with `collectors` of the provider; starts nothing.
-    pub fn laid_out(addresses: &[String; 3], collectors: usize, arguments: &[&str]) -> Self {
+    pub fn laid_out(addresses: &[String], collectors: usize, arguments: &[&str]) -> Self {
         Self::laid_out_on(component(), addresses, collectors, arguments)
     }
 
@@ -352,6 +352,27 @@ impl Network {
         for actor in &ACTORS[1..] {
             self.run(actor, &["proposal", "approve", &id]);
         }
+    }
+
+    /// Puts a broken contract in force. Checks that the proposer and each approver are warned, and must skip the trial.
+    pub fn deploy_broken(&self, component: &Path, name: &str) {
+        let insist = |actor, arguments: &[&str]| {
+            let refused = crate::said(&self.e2l(actor, arguments));
+            assert!(refused.contains("fails on an ordinary"), "{refused}");
+            self.run(actor, &[arguments, &["--skip-trial"]].concat())
+        };
+        let id = insist(
+            ACTORS[0],
+            &[
+                "chaincode",
+                "propose",
+                &component.to_string_lossy(),
+                "--name",
+                name,
+            ],
+        );
+        insist(ACTORS[1], &["chaincode", "approve", &id]);
+        insist(ACTORS[2], &["proposal", "approve", &id]);
     }
 
     /// What an actor's own peer says; `None` if it does not answer.

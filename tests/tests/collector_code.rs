@@ -192,7 +192,10 @@ fn what_was_signed_before_and_arrives_after_the_grace_is_recorded_anew_and_nothi
 fn an_event_that_the_component_fails_on_is_recorded_bare_and_marked() {
     const EVENTS: u64 = 800;
     let stage = Stage::set(1);
-    let failing = stage.deploy(failing_collector_component());
+    stage
+        .network
+        .deploy_broken(failing_collector_component(), "collector");
+    let failing = Stage::digest(failing_collector_component());
     let mut collector = stage.invents(200.0, EVENTS);
     let done = collector.wait().unwrap();
     assert!(done.success(), "{}", stage.network.collector_log(1));

@@ -5,6 +5,7 @@
 //! `E2L_ROUNDS` (default 8; `make test-long` makes more) sets how many, `E2L_SEED` which. Needs root; see `PrivateEngine`.
 
 mod check;
+mod crowding;
 mod fault;
 mod stage;
 mod truth;

@@ -18,7 +18,7 @@ pub use developer::DeveloperCommand;
 pub use diff::{DiffArgs, diff_proposal};
 
 use crate::commands::argument::{ArgumentArgs, Encoding};
-use crate::commands::proposal::{self, DecideArgs, Lifetime, ShowArgs};
+use crate::commands::proposal::{self, DecideArgs, Lifetime, LocalTrial, ShowArgs};
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use e2l_client::wire;
@@ -106,6 +106,8 @@ pub struct ProposeArgs {
     pub name: Option<String>,
     #[command(flatten)]
     pub(crate) life: Lifetime,
+    #[command(flatten)]
+    pub(crate) trial: LocalTrial,
 }
 
 /// Which proposal is approved, and how it is checked before.
@@ -116,6 +118,8 @@ pub struct ApproveArgs {
     /// Build this source first, and approve only if it gives the proposed component
     #[arg(long, value_name = "SOURCE_DIR")]
     pub rebuild: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) trial: LocalTrial,
 }
 
 impl ChaincodeCommand {

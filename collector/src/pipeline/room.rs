@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Said while it is so.
-const SPOOL_FULL: &str = "the spool is full: events are lost; see spool_max_bytes";
+const SPOOL_FULL: &str = "the spool is full: events are lost; see spool_max_bytes and the free space";
 /// The same.
 const DISK_FULL: &str = "the spool's disk is full: events wait in memory";
 /// Between two attempts to write to a disk that is full.
@@ -132,7 +132,7 @@ impl Pipeline {
     }
 
     pub(super) fn is_over_bound(&self) -> bool {
-        self.spool.bytes() >= self.options.max_bytes
+        self.spool.bytes() >= self.options.max_bytes || self.spool.fills_disk()
     }
 
     /// Records a gap when the bound is reached, so that a crash does not hide it, and one when there is room again; says
@@ -168,7 +168,7 @@ impl Pipeline {
             Some(_) => tracing::error!(
                 alarm = true,
                 bytes = self.spool.bytes(),
-                "the spool is full: events are lost until the ledger takes what is in it; see `spool_max_bytes`"
+                "the spool is full: events are lost until the ledger takes what is in it; see `spool_max_bytes` and the free space"
             ),
             None => tracing::warn!("the spool has room again: a gap is recorded"),
         }

@@ -35,7 +35,13 @@ impl Pipeline {
             now_nano,
         };
         let plan = reconcile::plan(self.spool.recorded(), &inventory, &context);
+        let mut last_id = String::new();
         for event in plan.events {
+            // The next comparison infers the remaining containers.
+            if event.actor_id != last_id && self.spool.fills_disk() {
+                return;
+            }
+            last_id.clone_from(&event.actor_id);
             tracing::warn!(
                 kind = %event.kind, action = %event.action, id = %event.actor_id, observed = %event.observation,
                 "the engine's state differs from what its events said: what is missing is inferred"

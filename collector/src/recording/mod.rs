@@ -4,7 +4,6 @@
 mod compiler;
 mod component;
 mod current;
-mod exchange;
 mod executable;
 mod follow;
 mod recorder;
@@ -15,7 +14,7 @@ mod store;
 pub use compiler::compile_into;
 pub use component::Component;
 pub use current::CurrentCode;
-pub use exchange::verb;
+pub use e2l_record::verb;
 pub use executable::executable_digest;
 pub use follow::{CodeFollower, NewCode};
 pub use recorder::{Recorded, Recorder, strip};

@@ -1,12 +1,11 @@
 //! Decides how each event is recorded.
 
 use super::component::{Component, NoAnswer};
-use super::exchange::{apply, argument};
 use super::rules::redact_action;
-use crate::reserved::RESERVED;
 use crate::shortening::{encoded_len, fit};
 use e2l_ledger::Digest;
 use e2l_ledger::event::{Event, EventKind};
+use e2l_record::{RESERVED, apply, argument};
 
 /// Attribute of an event that the component gave no answer about: why.
 const FAILED: &str = "event2ledger.component";

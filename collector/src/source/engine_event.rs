@@ -1,8 +1,8 @@
 //! An event as an engine writes it in JSON, and as the ledger records it.
 
-use crate::reserved::RESERVED;
 use crate::shortening::{MOST, Shortened, shorten};
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
+use e2l_record::RESERVED;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 

@@ -1,6 +1,7 @@
 //! Where events come from.
 
 mod containerd;
+mod cpuset;
 mod docker;
 mod engine_event;
 mod identity;

@@ -21,6 +21,12 @@ const TRIES: u32 = 20;
 const BETWEEN_TRIES: Duration = Duration::from_millis(50);
 
 impl Directory {
+    /// Free bytes of its disk. `None` if the file system does not say.
+    pub(super) fn free_bytes(&self) -> Option<u64> {
+        let disk = nix::sys::statvfs::statvfs(self.path()).ok()?;
+        (disk.blocks() > 0).then(|| disk.blocks_available().saturating_mul(disk.fragment_size()))
+    }
+
     /// Makes it if it is not there, and locks it.
     ///
     /// # Errors

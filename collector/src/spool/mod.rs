@@ -40,6 +40,8 @@ use stored::{StoredBatch, StoredEvent};
 
 /// A segment that has reached this size is followed by another, bytes.
 const SEGMENT_BYTES: u64 = 8 << 20;
+/// Bytes of the disk that a backlog leaves free. Its batches must be written before they can be sent.
+const HEADROOM: u64 = 4 << 20;
 /// Most bytes of events kept in memory; beyond, they are read from disk when they are sent.
 const MEMORY_BYTES: usize = 64 << 20;
 
@@ -178,6 +180,17 @@ impl Spool {
     /// Bytes of its files.
     pub fn bytes(&self) -> u64 {
         self.segments.iter().map(|segment| segment.size).sum()
+    }
+
+    /// Whether a backlog has nearly filled the disk. With more events, there would be no room to sign the batches that drain it.
+    pub fn fills_disk(&self) -> bool {
+        let unwritten = self.buffer.len() as u64;
+        // A smaller spool has no segment that it could free.
+        self.bytes() + unwritten >= SEGMENT_BYTES + frame::HEADER as u64
+            && self
+                .directory
+                .free_bytes()
+                .is_some_and(|free| free < unwritten + HEADROOM)
     }
 
     /// The events that were taken last, where the source can repeat; oldest first.

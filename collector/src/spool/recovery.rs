@@ -32,10 +32,8 @@ pub fn open(directory: Directory, owner: &Owner) -> Result<Result<Spool, Directo
         (Some(mut spool), _) => {
             check_owner(&spool, owner)?;
             // With the disk full, what is final could not be noted where it belongs, and segments were deleted all the same.
-            if let Some(full) = spool.was_full
-                && full.final_batch > spool.head.final_batch
-            {
-                spool.note_final(full.final_batch, full.failed);
+            if let Some(full) = spool.was_full {
+                spool.finalize(full.final_batch, full.failed);
             }
             check_complete(&spool)?;
             Ok(Ok(spool))

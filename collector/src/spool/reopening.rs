@@ -7,7 +7,7 @@
 use super::directory::Directory;
 use super::error::SpoolError;
 use super::record::{Checkpoint, Record};
-use super::reserve::Reserve;
+use super::reserve::{FullDisk, Reserve};
 use super::{Owner, Spool, segment};
 use crate::reconcile::Known;
 use e2l_ledger::event::Event;
@@ -52,6 +52,13 @@ impl Spool {
         self.doubt_delivery(reopening.head);
         self.finalize(self.reached_by(reopening.head), reopening.head.failed);
         self.commit()?;
+        // The segments now say what is final. The reserve's batch number would be wrong for the new incarnation.
+        if let Some(full) = self.was_full {
+            self.reserve.record(FullDisk {
+                final_batch: 0,
+                ..full
+            })?;
+        }
         let path = self.directory.path().to_owned();
         let first = match self.write_anew(reopening, &mut anew, statement) {
             Err(error) if error.is_lack_of_room() => {

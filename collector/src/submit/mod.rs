@@ -12,6 +12,7 @@ mod peers;
 mod place;
 mod proving;
 mod standing;
+mod upload;
 
 pub use error::SubmitError;
 pub use head::{THE_REST, newest_place, settled_place, voting_actors};
@@ -113,6 +114,7 @@ pub struct Submitter {
     progress: mpsc::UnboundedSender<Progress>,
     unfinal: VecDeque<Unfinal>,
     proving: Proving,
+    upload: upload::Upload,
     /// The peer that has called final what is not proven.
     word_of: Option<usize>,
     identity: watch::Receiver<Arc<Identity>>,
@@ -153,6 +155,7 @@ impl Submitter {
             progress,
             unfinal: VecDeque::new(),
             proving: Proving::new(identity.member().clone(), Arc::clone(&anchor), window * 8, failed),
+            upload: upload::Upload::new(),
             word_of: None,
             identity: identity.watch(),
             shown: identity.get(),
@@ -199,6 +202,7 @@ impl Submitter {
                 Ended::NextPeer(why, least) => {
                     tracing::warn!(peer = self.peers.actor(peer), %why, "going on at another peer");
                     self.peers.failed(peer, least);
+                    self.upload.is_cautious = true;
                     self.asks = Asks::One;
                 }
                 Ended::Gap(why) => self.resolve_gap(peer, &why).await,
@@ -326,6 +330,7 @@ impl Submitter {
         }
         self.note_head(&proven.head);
         self.peers.worked(peer);
+        self.upload.proven(self.waiting_since.elapsed());
         self.waiting_since = Instant::now();
         self.hidden.clear();
         // Nobody listens only when the collector stops.
@@ -395,14 +400,16 @@ impl Submitter {
             unfinal = self.unfinal.len(),
             "submitting"
         );
-        for unfinal in self.unfinal.iter().filter(|unfinal| !unfinal.settled) {
-            if let Err(ended) = send(&stream, &unfinal.batch, &self.stats).await {
+        self.begin_upload();
+        let back = self.peers.return_at(peer);
+        let (mut has_proven, mut is_closed) = (false, false);
+        while !(is_closed && self.is_idle()) {
+            if let Err(ended) = self.upload(&stream).await {
                 return ended;
             }
-        }
-        let back = self.peers.return_at(peer);
-        let (mut heard, mut is_closed) = (Instant::now(), false);
-        while !(is_closed && self.is_idle()) {
+            let due = self.answer_due();
+            // Leaving earlier would cancel a slow upload again and again.
+            let may_return = has_proven || self.is_idle();
             let has_room = self.unfinal.len() < self.window && !self.proving.is_full();
             tokio::select! {
                 reply = stream.recv() => {
@@ -423,12 +430,13 @@ impl Submitter {
                     }
                     // Other answers are no sign of life, or a peer could keep this collector with them.
                     if self.unfinal.len() < unanswered {
-                        heard = Instant::now();
+                        self.upload.heard = Instant::now();
                     }
                 }
                 proven = self.proving.next(self.peers.client(peer)) => match proven {
-                    Ok(proven) => if let Some(ended) = self.proven(peer, proven).await {
-                        return ended;
+                    Ok(proven) => match self.proven(peer, proven).await {
+                        Some(ended) => return ended,
+                        None => has_proven = true,
                     },
                     Err(owing) => return Self::owing(owing),
                 },
@@ -436,25 +444,18 @@ impl Submitter {
                     Some(batch) if batch.incarnation <= self.given_up => {}
                     Some(mut batch) => {
                         Self::sign(&mut batch, &self.shown);
-                        if self.unfinal.is_empty() {
-                            heard = Instant::now();
-                        }
                         if self.is_idle() {
                             self.waiting_since = Instant::now();
                         }
-                        let sent = send(&stream, &batch, &self.stats).await;
                         self.unfinal.push_back(Unfinal::new(batch));
-                        if let Err(ended) = sent {
-                            return ended;
-                        }
                     }
                     None => is_closed = true,
                 },
-                () = sleep_until(heard + SILENCE), if !self.unfinal.is_empty() => {
-                    let why = format!("no answer for {} s", SILENCE.as_secs());
+                () = until(due) => {
+                    let why = format!("no answer for {} s", self.upload.heard.elapsed().as_secs());
                     return Ended::NextPeer(why, None);
                 }
-                () = until(back) => return Ended::Return,
+                () = until(back), if may_return => return Ended::Return,
                 Ok(()) = self.identity.changed() => return Ended::NewIdentity,
             }
         }

@@ -245,3 +245,35 @@ fn a_peer_without_a_vote_passes_events_on() {
         .block_on(collector.submit(vec![event("web", "start")]))
         .unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_collectors_largest_batches_arrive_over_200_kbit_a_second() {
+    let behind = &free_addresses()[0];
+    let line = Relay::to(
+        behind.clone(),
+        Line {
+            rate: 25_000,
+            ..Line::SHORT
+        },
+    )
+    .await;
+    let mut network = Network::laid_out(std::slice::from_ref(&line.address), 1, &[]);
+    network.listen_at("provider", behind);
+    network.start_peer("provider");
+    let events = (1..=80).map(|number| {
+        let noise = String::from_iter((0..20_000).map(|_| fastrand::alphanumeric()));
+        let actor = serde_json::json!({"ID": format!("{number:064}"), "Attributes": {"noise": noise}});
+        format!(r#"{{"Type":"container","Action":"create","Actor":{actor},"scope":"local","time":{number}}}"#)
+            + "\n"
+    });
+    let file = network.root().join("events.jsonl");
+    std::fs::write(&file, String::from_iter(events)).unwrap();
+    // The events gather into full batches, as in a backlog.
+    network.configure_collector(1, |text| text + "[batch]\ngather_ms = 1000\n");
+    let mut collector = network.collector(1, &["--source", &format!("replay:{}", file.display())]);
+    let ended = wait_until("everything is final", Duration::from_secs(240), || {
+        collector.try_wait().unwrap()
+    });
+    assert!(ended.success(), "{}", network.collector_log(1));
+    assert_eq!(network.view("provider").unwrap().transactions, 80);
+}

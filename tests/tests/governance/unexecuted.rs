@@ -80,7 +80,7 @@ fn events_that_a_broken_contract_has_rejected_are_all_named_in_gaps() {
     }
     let file = network.root().join("broken.wasm");
     std::fs::write(&file, broken).unwrap();
-    network.decide(&["chaincode", "propose", text(&file)]);
+    network.deploy_broken(&file, "eventdb");
     let mut collector = start_collector_of(&network, 2);
     wait_until("a gap is rejected", PATIENCE, || {
         (network

@@ -13,7 +13,7 @@ pub(super) async fn propose(session: &Session, args: &ProposeArgs) -> CliResult<
     let (component, _) = load_contract(&args.component)?;
     component.fits(&session.current_config().await?.limits)?;
     let name = args.name.as_ref().unwrap_or(&component.name).clone();
-    component.check_deployed_as(&name)?;
+    args.trial.check(session, &component, &name)?;
     let definition = ChaincodeDefinition {
         name,
         version: component.version,
@@ -32,7 +32,7 @@ pub(super) async fn approve(session: &Session, args: &ApproveArgs) -> CliResult<
     if let Some(source) = &args.rebuild {
         rebuild(session, &id, source).await?;
     }
-    proposal::approve(session, &id, &[], &proposal::DroppedLabels::default()).await
+    proposal::approve(session, &id, &[], &proposal::DroppedLabels::default(), args.trial).await
 }
 
 /// Builds the source, which must give the one component that the proposal deploys.

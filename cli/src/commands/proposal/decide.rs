@@ -3,7 +3,7 @@
 use super::read::{Seen, arrived, listed, seen};
 use super::readable::{only_removes, sole_change};
 use super::show::awaited;
-use super::{DroppedLabels, authorities, executable};
+use super::{DroppedLabels, LocalTrial, authorities, executable};
 use crate::error::{CliError, CliResult, Exit};
 use crate::request::request;
 use crate::session::Session;
@@ -39,6 +39,7 @@ pub(crate) async fn approve(
     id: &Digest,
     own_authorities: &[PathBuf],
     dropped: &DroppedLabels,
+    trial: LocalTrial,
 ) -> CliResult<()> {
     let named = own_authorities
         .iter()
@@ -51,7 +52,7 @@ pub(crate) async fn approve(
         authorities::check_cost(session, change).await?;
         authorities::check_own(session, change, &named).await?;
         dropped.check(session, change).await?;
-        executable::check(session, change).await?;
+        executable::check(session, change, trial).await?;
     }
     conclude(session, id, decision(function::APPROVE, id), ("approved", true)).await
 }

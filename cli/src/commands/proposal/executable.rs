@@ -1,32 +1,37 @@
 //! Before an actor approves a proposal: could its own peer execute the result? A peer stops if it lacks the engine or cannot compile a
 //! component.
 
+use super::LocalTrial;
 use super::read::arrived_component;
 use crate::component::{Component, component_bytes};
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use e2l_ledger::governance::{Change, Engines};
-use e2l_ledger::{Canonical, ChaincodeDefinition, Digest, EngineProfile, Member, StateKey};
+use e2l_ledger::{Canonical, ChaincodeDefinition, EngineProfile, Member, StateKey};
 
 /// Checks that this actor can execute what a change puts in force.
 ///
 /// # Errors
 /// It cannot.
-pub(super) async fn check(session: &Session, change: &Change) -> CliResult<()> {
+pub(super) async fn check(session: &Session, change: &Change, trial: LocalTrial) -> CliResult<()> {
     match change {
         Change::Engine(proposed) => check_engine(session, proposed).await,
-        Change::Chaincode(definition) => check_component(session, definition).await,
+        Change::Chaincode(definition) => check_component(session, definition, trial).await,
         _ => Ok(()),
     }
 }
 
 /// Compiles a proposed component. A leader could show a proposal without its component, and order both after the approvals.
-async fn check_component(session: &Session, definition: &ChaincodeDefinition) -> CliResult<()> {
+async fn check_component(
+    session: &Session,
+    definition: &ChaincodeDefinition,
+    trial: LocalTrial,
+) -> CliResult<()> {
     let digest = &definition.digest;
     let bytes = match component_bytes(session, digest).await? {
         Some(bytes) => Some(bytes),
         // A component of the genesis is on no ledger, and every peer has compiled it.
-        None if is_of_genesis(session, digest) => return Ok(()),
+        None if is_of_genesis(session, definition) => return Ok(()),
         None => arrived_component(session, digest).await,
     };
     let bytes = bytes.ok_or_else(|| {
@@ -37,12 +42,19 @@ async fn check_component(session: &Session, definition: &ChaincodeDefinition) ->
             "approve only a proposal that `e2l proposal show` shows",
         )
     })?;
-    Component::admit(bytes, "the proposed component")?.check_deployed_as(&definition.name)
+    trial.check(
+        session,
+        &Component::admit(bytes, "the proposed component")?,
+        &definition.name,
+    )
 }
 
-fn is_of_genesis(session: &Session, digest: &Digest) -> bool {
+fn is_of_genesis(session: &Session, definition: &ChaincodeDefinition) -> bool {
     let genesis = session.anchor().config_at(0);
-    genesis.chaincodes.iter().any(|known| known.digest == *digest)
+    genesis
+        .chaincodes
+        .iter()
+        .any(|known| known.digest == definition.digest && known.name == definition.name)
 }
 
 /// Whether this actor's own peer could go on: it has said on the ledger which engines are installed beside it.

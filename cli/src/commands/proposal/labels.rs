@@ -31,7 +31,7 @@ impl DroppedLabels {
             None => Ok(()),
             Some(key) => Err(CliError::refused(
                 format!(
-                    "this drops the label {}. Tariffs that select by it could never bill again, even if it comes back; nothing was approved",
+                    "this drops the label {}. Tariffs that select by it could bill no later usage, even if it comes back; nothing was approved",
                     quoted(key)
                 ),
                 "the proposal must list every label that stays. To drop this one, issue the last statements of its tariffs, replace \

@@ -10,6 +10,7 @@ mod list;
 mod read;
 mod readable;
 mod show;
+mod trial;
 mod unfinal;
 
 pub(crate) use authorities::authority_digest;
@@ -20,6 +21,7 @@ pub(crate) use labels::DroppedLabels;
 pub(crate) use read::record;
 pub(crate) use readable::sole_change;
 pub(crate) use show::{changed_limits, show};
+pub(crate) use trial::LocalTrial;
 
 use crate::error::CliResult;
 use crate::session::Session;
@@ -69,6 +71,8 @@ pub struct ApproveArgs {
     authority: Vec<PathBuf>,
     #[command(flatten)]
     dropped: DroppedLabels,
+    #[command(flatten)]
+    trial: LocalTrial,
 }
 
 /// A proposer can make two proposals whose ids start alike, and swap them after one was read. So a decision needs the whole id.
@@ -105,7 +109,14 @@ pub async fn run(session: &Session, command: &ProposalCommand) -> CliResult<()> 
     match command {
         ProposalCommand::Create(command) => create::run(session, command).await,
         ProposalCommand::Approve(args) => {
-            approve(session, &args.proposal.proposal, &args.authority, &args.dropped).await
+            approve(
+                session,
+                &args.proposal.proposal,
+                &args.authority,
+                &args.dropped,
+                args.trial,
+            )
+            .await
         }
         ProposalCommand::Reject(args) => reject(session, &args.proposal).await,
         ProposalCommand::List => list::list(session).await,

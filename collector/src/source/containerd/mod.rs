@@ -43,7 +43,7 @@ use tokio::task::JoinSet;
 
 /// Where it is, unless `CONTAINERD_ADDRESS` says.
 const DEFAULT_SOCKET: &str = "/run/containerd/containerd.sock";
-/// With more than this waiting, containers that are not known are not described.
+/// With more events waiting, a container is described only at its creation. Tariffs need the labels of that event.
 const DESCRIBED_BACKLOG: usize = 4096;
 /// Answers that may wait.
 const ANSWERS: usize = 2;
@@ -147,7 +147,7 @@ async fn pass_on(mut describer: Describer, mut outlet: Outlet, events: mpsc::Sen
         if let Given::Event(sourced) = &mut given
             && sourced.number > 0
         {
-            let may_ask = backlog < DESCRIBED_BACKLOG;
+            let may_ask = backlog < DESCRIBED_BACKLOG || sourced.event.action == "create";
             describer.describe(&mut sourced.event, may_ask).await;
         }
         if events.send(given).await.is_err() {

@@ -156,7 +156,7 @@ impl From<HostConfig> for Resources {
             cpu_quota: asked_for(asked.cpu_quota),
             cpu_period: asked_for(asked.cpu_period),
             cpu_shares: asked_for(asked.cpu_shares),
-            cpuset_cpus: asked.cpuset_cpus.filter(|cpus| !cpus.is_empty()),
+            cpuset_cpus: asked.cpuset_cpus.and_then(crate::source::cpuset::recorded),
             memory: asked_for(asked.memory),
             memory_reservation: asked_for(asked.memory_reservation),
         }

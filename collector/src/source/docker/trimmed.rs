@@ -12,10 +12,14 @@ use bytes::BytesMut;
 pub const KEPT: usize = 1 << 20;
 /// Longest string in a longer text, bytes: more than an event keeps of its attributes, so that it is shortened there, and says so.
 const LONGEST: usize = 512 << 10;
+/// Replaces [`LONGEST`] beyond [`KEPT`], for labels and in lists. There can be many such strings.
+const LONGEST_WHEN_FULL: usize = 1 << 10;
+/// Members of a Swarm task that lie as deep as labels, and are needed.
+const OF_TASK: [&str; 2] = ["ContainerStatus", "Resources"];
 /// Labels are members of an object in an object in an object, or in a list.
 const DEEP: usize = 3;
-/// So much of a member's name is looked at: none that is always kept is as long.
-const NAME: usize = 64;
+/// Bytes of a member's name that are read. Every name that is always kept is shorter.
+const NAME: usize = 256;
 /// Member of the outermost object that has the number of those that were left out. No label is there.
 pub const LEFT_OUT: &str = "event2ledger.left_out";
 
@@ -166,7 +170,7 @@ impl Trimmer {
     /// Behind the name of a member.
     fn decide(&mut self, name: &[u8], kept: &mut BytesMut) {
         self.asks = false;
-        if std::str::from_utf8(name).is_ok_and(is_kept_first) {
+        if std::str::from_utf8(name).is_ok_and(|name| is_kept_first(name) || OF_TASK.contains(&name)) {
             let comma: &[u8] = if self.is_empty { b"" } else { b"," };
             kept.extend_from_slice(&[comma, b"\"", name, b"\""].concat());
             self.is_empty = false;
@@ -232,7 +236,13 @@ impl Trimmer {
             return;
         }
         kept.extend_from_slice(&[byte]);
-        if !ends && kept.len() - self.begins > LONGEST {
+        let is_one_of_many = self.depth >= DEEP || kept.starts_with(b"[");
+        let longest = if self.begins > KEPT && is_one_of_many {
+            LONGEST_WHEN_FULL
+        } else {
+            LONGEST
+        };
+        if !ends && kept.len() - self.begins > longest {
             kept.truncate(self.safe);
             self.is_cut = true;
         }
@@ -338,6 +348,17 @@ mod tests {
         assert_eq!(
             (&found["c"], &found[LEFT_OUT]),
             (&json!({ "d": { "name": "n" } }), &json!(2))
+        );
+    }
+
+    #[test]
+    fn long_entries_neither_bloat_a_list_nor_hide_the_containers_of_later_tasks() {
+        let status = json!({ "ContainerStatus": { "ContainerID": "c1", "PID": 1 } });
+        let long = "x".repeat(400_000);
+        let entry = json!({ "Command": long, "Labels": { "signal": long }, "Status": status });
+        assert_eq!(
+            kept(&json!(vec![entry; 8]).to_string(), 4096)[7]["Status"],
+            status
         );
     }
 

@@ -1,10 +1,13 @@
-//! What a component is given, and what it may answer. What an answer cannot say it cannot change: whom an event is about,
-//! when it was, how it is known.
+//! The argument and the answer of `record`, the function of the collectors' component.
+//!
+//! An answer cannot change an event's subject, its time, or how it was observed.
 
-use crate::reserved::RESERVED;
 use e2l_ledger::event::{Event, Facts};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+
+/// Prefix of the collector's own attributes. No label and no component can set them.
+pub const RESERVED: &str = "event2ledger.";
 
 /// An event, in the engine's words, and what the collector knows.
 #[derive(Serialize)]

@@ -1,0 +1,138 @@
+//! Tries a new `eventdb` or `collector` with ordinary events, before an actor proposes or approves it.
+//!
+//! If such a contract fails, events become gaps or lose their labels, and no later change brings them back. The trial runs on an empty ledger
+//! with default limits, so it finds mistakes, but not malice.
+
+use crate::component::Component;
+use crate::error::{CliError, CliResult};
+use crate::output::quoted;
+use crate::session::Session;
+use e2l_chaincode_tester::{Contract, TestCall, TestError, TestLedger, TestOutcome, on_deep_stack};
+use e2l_ledger::event::{Event, EventKind, Facts, Observation};
+use e2l_ledger::{COLLECTOR, Member, RECORD, Role, ValidationCode};
+use e2l_reader::EVENTS_CONTRACT;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// The life of the container that is tried.
+const ACTIONS: [&str; 4] = ["create", "start", "die", "destroy"];
+
+/// Whether the caller wants the trial.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub struct LocalTrial {
+    /// Do not try a new `eventdb` or `collector` with ordinary events first
+    #[arg(long)]
+    skip_trial: bool,
+}
+
+impl LocalTrial {
+    /// Checks that a component can do its job under `name`.
+    ///
+    /// # Errors
+    /// It is an unrelated contract, it fails on an event, or the trial's ledger cannot be made.
+    pub(crate) fn check(self, session: &Session, component: &Component, name: &str) -> CliResult<()> {
+        component.check_deployed_as(name)?;
+        if self.skip_trial || ![EVENTS_CONTRACT, COLLECTOR].contains(&name) {
+            return Ok(());
+        }
+        let failure = on_deep_stack(|| first_failure(session, component, name))
+            .flatten()
+            .map_err(|error| {
+                CliError::usage(
+                    format!("the new {name} cannot be tried: {error}"),
+                    "correct that, or add --skip-trial",
+                )
+            })?;
+        let Some((action, why)) = failure else {
+            return Ok(());
+        };
+        Err(CliError::refused(
+            format!(
+                "the new {name} fails on an ordinary `{action}` event ({}); nothing was approved",
+                quoted(why)
+            ),
+            "correct the contract. If this is intended, or due to the trial's empty ledger, add --skip-trial",
+        ))
+    }
+}
+
+/// The first action that the component fails on, and why.
+fn first_failure(
+    session: &Session,
+    component: &Component,
+    name: &str,
+) -> Result<Option<(&'static str, String)>, TestError> {
+    let actor = &session.signer().certificate().member().actor;
+    let contract = Contract {
+        name: name.to_owned(),
+        version: component.version.clone(),
+        component: component.bytes.clone(),
+    };
+    let mut ledger = TestLedger::new(contract, &BTreeSet::from([actor.to_owned()]))?;
+    let call = |function: &str, argument| TestCall {
+        caller: Member {
+            actor: actor.to_owned(),
+            role: Role::Collector,
+            name: "collector-1".to_owned(),
+        },
+        function: function.to_owned(),
+        argument,
+    };
+    for (sequence, action) in (1..).zip(ACTIONS) {
+        let mut event = ordinary_event(action, sequence, ledger.time_nano()?);
+        event.attributes.extend(
+            session
+                .config()
+                .labels
+                .iter()
+                .map(|key| (key.clone(), "shop".to_owned())),
+        );
+        let failure = if name == COLLECTOR {
+            let outcome = ledger.query(&call(RECORD, e2l_record::argument(&event)))?;
+            failure_of(&outcome).or_else(|| loss_by(&outcome.output, event))
+        } else {
+            let outcomes = ledger.invoke(&[call("createEvent", event.encode())], Duration::from_secs(1))?;
+            outcomes.iter().find_map(failure_of)
+        };
+        if let Some(why) = failure {
+            return Ok(Some((action, why)));
+        }
+    }
+    Ok(None)
+}
+
+fn failure_of(outcome: &TestOutcome) -> Option<String> {
+    (outcome.code != ValidationCode::Valid)
+        .then(|| format!("{}: {}", outcome.code, String::from_utf8_lossy(&outcome.output)))
+}
+
+/// What an answer of `record` loses of an event whose attributes are all needed for bills.
+fn loss_by(answer: &[u8], mut event: Event) -> Option<String> {
+    let needed = Vec::from_iter(event.attributes.keys().cloned());
+    match e2l_record::apply(answer, &mut event) {
+        Err(why) => Some(why),
+        Ok(false) => Some("it leaves the event out".to_owned()),
+        Ok(true) => needed
+            .iter()
+            .find(|key| !event.attributes.contains_key(*key))
+            .map(|key| format!("it drops `{key}`")),
+    }
+}
+
+fn ordinary_event(action: &str, sequence: u64, time_nano: i64) -> Event {
+    Event {
+        kind: EventKind::Container,
+        action: action.to_owned(),
+        actor_id: "c".repeat(64),
+        attributes: [("name", "web"), ("image", "nginx")]
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .into(),
+        scope: "local".to_owned(),
+        time: time_nano / 1_000_000_000,
+        time_nano,
+        received_nano: time_nano,
+        sequence,
+        observation: Observation::Observed,
+        facts: Some(Facts::default()),
+    }
+}

@@ -1,0 +1,74 @@
+//! A workload tries to crowd out what its bill depends on: with labels, with a padded set of CPUs, or by filling the spool's disk.
+
+use e2l_tests::{CollectorProcess, Network, PATIENCE, PrivateEngine, SmallDisk, free_addresses, wait_until};
+use serde_json::Value;
+
+/// Creates a container with these options, and returns its id.
+fn create(engine: &PrivateEngine, options: &[&str]) -> String {
+    engine.run(&[&["create"], options, &[engine.image(), "/bin/sleep", "1"]].concat())
+}
+
+/// Waits until the ledger has a container's first event.
+fn first_event(network: &Network, id: &str) -> Value {
+    wait_until("the container is recorded", PATIENCE, || {
+        let history = network.e2l("user", &["history", id, "-o", "json"]).stdout;
+        serde_json::from_slice::<Value>(&history).ok()?.get(0).cloned()
+    })
+}
+
+fn wait_for_log(network: &Network, text: &str) {
+    wait_until(text, PATIENCE, || {
+        network.collector_log(1).contains(text).then_some(())
+    });
+}
+
+#[test]
+fn neither_labels_nor_a_padded_set_of_cpus_push_out_a_label_that_tariffs_use() {
+    let Some(engine) = PrivateEngine::start("labels that push out others") else {
+        return;
+    };
+    let mut network = Network::laid_out(&free_addresses(), 1, &["--label", "tenant"]);
+    network.start_peers();
+    let _collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
+    wait_for_log(&network, "submitting");
+    let file = network.root().join("labels");
+    // The second number makes the engine's event longer than the collector keeps while it reads.
+    for count in [30_000, 120_000] {
+        let labels: Vec<String> = (0..count).map(|number| format!("{number:05x}=")).collect();
+        std::fs::write(&file, labels.join("\n")).unwrap();
+        let cpus = format!("--cpuset-cpus={}0", "0,".repeat(30_000));
+        let id = create(
+            &engine,
+            &[
+                "--label=tenant=shop",
+                &cpus,
+                "--label-file",
+                file.to_str().unwrap(),
+            ],
+        );
+        let event = first_event(&network, &id);
+        assert_eq!(event["attributes"]["tenant"], "shop", "{count} labels");
+        assert!(event["facts"].to_string().len() < 1000);
+    }
+}
+
+#[test]
+fn a_backlog_that_is_larger_than_the_disk_drains_when_the_ledger_goes_on() {
+    let Some(engine) = PrivateEngine::start("a backlog that fills the disk") else {
+        return;
+    };
+    let mut network = Network::start(1);
+    let _disk = SmallDisk::mount(&network.collector_home(1).join("spool")).unwrap();
+    let _collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
+    wait_for_log(&network, "submitting");
+    let id = create(&engine, &[&format!("--label=large={}", "x".repeat(100_000))]);
+    first_event(&network, &id);
+    for actor in Network::actors() {
+        network.stop_peer(actor);
+    }
+    engine.rename_again_and_again(&id, 300);
+    wait_for_log(&network, "is full");
+    network.start_peers();
+    wait_for_log(&network, "has room again");
+    first_event(&network, &create(&engine, &[]));
+}
