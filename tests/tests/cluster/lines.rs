@@ -270,7 +270,14 @@ async fn a_collectors_largest_batches_arrive_over_200_kbit_a_second() {
     std::fs::write(&file, String::from_iter(events)).unwrap();
     // The events gather into full batches, as in a backlog.
     network.configure_collector(1, |text| text + "[batch]\ngather_ms = 1000\n");
-    let mut collector = network.collector(1, &["--source", &format!("replay:{}", file.display())]);
+    let mut collector = network.collector(
+        1,
+        &[
+            "--exit-when-done",
+            "--source",
+            &format!("replay:{}", file.display()),
+        ],
+    );
     let ended = wait_until("everything is final", Duration::from_secs(240), || {
         collector.try_wait().unwrap()
     });
