@@ -150,7 +150,12 @@ impl<'a, S: Source> Biller<'a, S> {
 
     /// `height`, or the last height before the actors dropped a label of the tariff. Usage up to there can still be billed.
     fn billable_height(&self, versions: &[Terms], height: u64) -> u64 {
-        let epochs = self.verifier.anchor().epochs();
+        let anchor = self.verifier.anchor();
+        // A change that the source has withheld is no proof that a label was dropped.
+        if anchor.known_from() < anchor.newest_from() {
+            return height;
+        }
+        let epochs = anchor.epochs();
         let can_bill = |height| {
             versions
                 .iter()

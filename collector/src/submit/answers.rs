@@ -21,8 +21,6 @@ pub(super) struct Unfinal {
     pub(super) batch: Prepared,
     /// Its events that were not executed, as the peer has proven.
     pub(super) failures: Vec<Failure>,
-    /// It was sent on the present stream.
-    pub(super) sent: bool,
     /// A peer has called it final.
     pub(super) settled: bool,
     /// One has done so at some time: it is in the statistics.
@@ -35,7 +33,6 @@ impl Unfinal {
         Self {
             batch,
             failures: Vec::new(),
-            sent: false,
             settled: false,
             recorded: false,
         }

@@ -12,7 +12,6 @@ mod peers;
 mod place;
 mod proving;
 mod standing;
-mod upload;
 
 pub use error::SubmitError;
 pub use head::{THE_REST, newest_place, settled_place, voting_actors};
@@ -42,6 +41,10 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 /// A stream on which nothing is answered for so long is given up, though it looks alive.
 const SILENCE: Duration = Duration::from_secs(30);
+/// A batch gets one more second of silence for each so many bytes, for a slow line.
+const SLOWEST_LINE: usize = 16 << 10;
+/// A stream that begins with more bytes than this gets its connection for itself.
+const LARGE_UPLOAD: usize = 128 << 10;
 /// How long a certificate that holds no more is kept to, before the peers are asked again.
 const NEW_IDENTITY: Duration = Duration::from_secs(10);
 /// Pause between two attempts while most peers refuse.
@@ -114,7 +117,6 @@ pub struct Submitter {
     progress: mpsc::UnboundedSender<Progress>,
     unfinal: VecDeque<Unfinal>,
     proving: Proving,
-    upload: upload::Upload,
     /// The peer that has called final what is not proven.
     word_of: Option<usize>,
     identity: watch::Receiver<Arc<Identity>>,
@@ -155,7 +157,6 @@ impl Submitter {
             progress,
             unfinal: VecDeque::new(),
             proving: Proving::new(identity.member().clone(), Arc::clone(&anchor), window * 8, failed),
-            upload: upload::Upload::new(),
             word_of: None,
             identity: identity.watch(),
             shown: identity.get(),
@@ -202,7 +203,6 @@ impl Submitter {
                 Ended::NextPeer(why, least) => {
                     tracing::warn!(peer = self.peers.actor(peer), %why, "going on at another peer");
                     self.peers.failed(peer, least);
-                    self.upload.is_cautious = true;
                     self.asks = Asks::One;
                 }
                 Ended::Gap(why) => self.resolve_gap(peer, &why).await,
@@ -330,7 +330,6 @@ impl Submitter {
         }
         self.note_head(&proven.head);
         self.peers.worked(peer);
-        self.upload.proven(self.waiting_since.elapsed());
         self.waiting_since = Instant::now();
         self.hidden.clear();
         // Nobody listens only when the collector stops.
@@ -392,6 +391,16 @@ impl Submitter {
             Ok(stream) => stream,
             Err(error) => return Self::failed(error),
         };
+        // On a slow line, a request for a proof would time out behind a large upload. So later calls take another connection.
+        if self
+            .unfinal
+            .iter()
+            .map(|unfinal| unfinal.batch.packed.len())
+            .sum::<usize>()
+            > LARGE_UPLOAD
+        {
+            self.peers.client(peer).renew();
+        }
         self.streams += 1;
         let reconnects = self.streams - 1;
         self.stats.change(|stats| stats.reconnects = reconnects);
@@ -400,14 +409,15 @@ impl Submitter {
             unfinal = self.unfinal.len(),
             "submitting"
         );
-        self.begin_upload();
-        let back = self.peers.return_at(peer);
-        let (mut has_proven, mut is_closed) = (false, false);
-        while !(is_closed && self.is_idle()) {
-            if let Err(ended) = self.upload(&stream).await {
+        for unfinal in self.unfinal.iter().filter(|unfinal| !unfinal.settled) {
+            if let Err(ended) = send(&stream, &unfinal.batch, &self.stats).await {
                 return ended;
             }
-            let due = self.answer_due();
+        }
+        let back = self.peers.return_at(peer);
+        let (mut heard, mut is_closed, mut has_proven) = (Instant::now(), false, false);
+        while !(is_closed && self.is_idle()) {
+            let silence = self.allowed_silence();
             // Leaving earlier would cancel a slow upload again and again.
             let may_return = has_proven || self.is_idle();
             let has_room = self.unfinal.len() < self.window && !self.proving.is_full();
@@ -430,7 +440,7 @@ impl Submitter {
                     }
                     // Other answers are no sign of life, or a peer could keep this collector with them.
                     if self.unfinal.len() < unanswered {
-                        self.upload.heard = Instant::now();
+                        heard = Instant::now();
                     }
                 }
                 proven = self.proving.next(self.peers.client(peer)) => match proven {
@@ -444,15 +454,22 @@ impl Submitter {
                     Some(batch) if batch.incarnation <= self.given_up => {}
                     Some(mut batch) => {
                         Self::sign(&mut batch, &self.shown);
+                        if self.unfinal.is_empty() {
+                            heard = Instant::now();
+                        }
                         if self.is_idle() {
                             self.waiting_since = Instant::now();
                         }
+                        let sent = send(&stream, &batch, &self.stats).await;
                         self.unfinal.push_back(Unfinal::new(batch));
+                        if let Err(ended) = sent {
+                            return ended;
+                        }
                     }
                     None => is_closed = true,
                 },
-                () = until(due) => {
-                    let why = format!("no answer for {} s", self.upload.heard.elapsed().as_secs());
+                () = sleep_until(heard + silence), if !self.unfinal.is_empty() => {
+                    let why = format!("no answer for {} s", silence.as_secs());
                     return Ended::NextPeer(why, None);
                 }
                 () = until(back), if may_return => return Ended::Return,
@@ -460,6 +477,12 @@ impl Submitter {
             }
         }
         Ended::Done
+    }
+
+    /// How long a peer may take to answer the oldest batch.
+    fn allowed_silence(&self) -> Duration {
+        let bytes = self.unfinal.front().map_or(0, |oldest| oldest.batch.packed.len());
+        SILENCE + Duration::from_secs((bytes / SLOWEST_LINE) as u64)
     }
 
     fn owing(owing: Owing) -> Ended {

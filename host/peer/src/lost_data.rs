@@ -1,4 +1,4 @@
-//! A peer that has lost its data signs nothing until most other voters have confirmed its ledger.
+//! A peer that has lost its ledger signs nothing until most other voters have confirmed its ledger.
 //!
 //! A liar could otherwise show it only a part of the history, and the two would be a majority for a second chain
 //! (docs/decisions/0013-rejoin.md).
@@ -17,6 +17,7 @@ use crate::standing::{Standing, ask_all};
 use crate::take_part::note_loss;
 use anyhow::{Result, bail};
 use e2l_consensus::{LogStanding, begin_rejoining};
+use e2l_ledger::Digest;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -42,10 +43,20 @@ pub async fn confirm_ledger(
         "If this peer has never run, create the empty file {}",
         marks.new_peer_file().display()
     );
+    let is_restoring = node.store.restoring()?.is_some();
+    let has_kept_log = is_restoring && log.reach.is_some();
+    let last_signed = carried_endorsement(node, log).filter(|_| is_restoring);
     while marks.needs_confirmation()? {
         let Some(mut answers) = ask_and_fetch(node, links, chain).await? else {
             continue;
         };
+        let has_all_signed = last_signed
+            .is_some_and(|(height, header)| node.own_at(height).is_some_and(|own| own.header == header));
+        // A sole founder restores its ledger from its own Raft log.
+        let is_alone = links.count() == 0 && node.config().voters().count() == 1;
+        if has_all_signed || (has_kept_log && is_alone) {
+            return marks.note_confirmed();
+        }
         let witnesses = Witnesses::of(node, &answers);
         let height = node.newest().header.height;
         let needed_height = needed_height(node, options);
@@ -66,11 +77,23 @@ pub async fn confirm_ledger(
                  peer and the final height with `moved` in peer.toml (docs/operations/recovery.md). {if_new}"
             );
         }
-        drop_retired(node, links, &mut answers).await;
-        learn_own_votes(node, &answers, options, log)?;
+        if !has_kept_log {
+            drop_retired(node, links, &mut answers).await;
+            learn_own_votes(node, &answers, options, log)?;
+        }
         marks.note_confirmed()?;
     }
     Ok(())
+}
+
+/// Height and header of the last endorsement in a ledger that was set aside. A peer that has this block again needs no confirmation.
+fn carried_endorsement(node: &Node, log: &LogStanding) -> Option<(u64, Digest)> {
+    // An endorsement below these heights is from an older copy.
+    let is_newest = |height: u64| height > node.newest().header.height && height >= log.height;
+    node.store
+        .signed()
+        .endorsement
+        .filter(|(height, _)| is_newest(*height))
 }
 
 /// A height that the ledger has reached, whatever the voters say: by the operator's word, or by the proof of a change.

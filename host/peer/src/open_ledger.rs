@@ -153,11 +153,6 @@ impl OpenLedger {
         Ok(self)
     }
 
-    /// Whether the ledger is being restored, and neither it nor the Raft log shows what this peer has signed.
-    pub fn has_lost_everything(&self, log: &LogStanding) -> bool {
-        self.restoring.is_some() && log.reach.is_none() && self.node.store.signed().endorsement.is_none()
-    }
-
     /// Compares the ledger with the Raft log, and reads where that stands. With `rejoin` the log is set aside and a
     /// new one begun.
     ///

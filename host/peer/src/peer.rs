@@ -107,17 +107,17 @@ impl Peer {
         };
         marks.note_if_empty()?;
         let mut ledger = opening.open()?;
-        let is_incomplete = marks.needs_confirmation()? || ledger.restoring.is_some();
-        ledger.node.leave_out(decisions.without, is_incomplete)?;
+        if ledger.restoring.is_some() {
+            marks.note_unconfirmed()?;
+        }
+        let is_unconfirmed = marks.needs_confirmation()?;
+        ledger.node.leave_out(decisions.without, is_unconfirmed)?;
         if let Some(nano) = decisions.accept_time_nano {
             ledger.node.clocks.accept_until(nano);
             let until = e2l_reader::rfc3339(nano);
             tracing::warn!(until, "the operator has accepted block times ahead of the clock");
         }
         let mut log = ledger.compare_log(options, decisions.rejoin)?;
-        if ledger.has_lost_everything(&log) {
-            marks.note_unconfirmed()?;
-        }
         if let Some(height) = decisions.accept_dispute {
             ledger.node.accept_dispute(height)?;
             tracing::warn!(
@@ -142,9 +142,9 @@ impl Peer {
         node.run(get_introduced(node.clone(), links.clone(), introduction.clone()));
         // A restore or a join can outlast the certificate.
         node.run(rotate(node.clone(), links.clone(), source));
-        // What is restored is endorsed again.
+        // Without its Raft id, this peer signs nothing.
         if let Some(raft_id) = node.seat()
-            && !marks.needs_confirmation()?
+            && !is_unconfirmed
         {
             node.me.take_part_as(raft_id);
         }

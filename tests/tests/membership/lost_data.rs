@@ -118,3 +118,23 @@ fn the_only_voter_rejoins_after_the_loss_of_its_raft_log() {
     network.try_start_peer("provider", &["--rejoin"]).unwrap();
     change_label(&network, "project");
 }
+
+#[test]
+fn a_restore_does_not_end_below_the_last_signed_block_on_one_peers_word() {
+    let mut network = Network::start(1);
+    change_label(&network, "team");
+    network.stop_peer("developer");
+    change_label(&network, "project");
+    for actor in ["provider", "user"] {
+        network.stop_peer(actor);
+    }
+    network.start_peer("developer");
+    network.set_ledger_aside("provider");
+    provider_waits(&network, FOR_USER);
+
+    // One peer is enough if it has that block.
+    network.stop_peer("developer");
+    network.start_peer("user");
+    network.start_peer("provider");
+    change_label(&network, "tenant");
+}
