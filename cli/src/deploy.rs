@@ -209,7 +209,9 @@ fn write_configurations(network: &NetworkDir, actor: &str, address: &str, is_dem
     };
     write_toml(
         &home.join("peer").join("peer.toml"),
-        &format!("{actor}'s peer: e2l-peer --config peer.toml"),
+        &format!(
+            "{actor}'s peer: e2l-peer --config peer.toml\n# If you change data_dir before the first start, move data/new-peer there."
+        ),
         &peer,
     )?;
     write_new_peer_mark(&home.join("peer"))?;

@@ -164,7 +164,9 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         }
         Command::Peer(command) => {
             let role = command.role();
-            with_session(settings()?, role, async |s| peer::run(s, command).await)
+            let settings = settings()?;
+            command.check_actor_is_named(&settings)?;
+            with_session(settings, role, async |s| peer::run(s, command).await)
         }
         Command::Proposal(command) => {
             let role = command.role();

@@ -11,6 +11,7 @@ use crate::commands::proposal::{Lifetime, authority_digest, propose, propose_rem
 use crate::error::{CliError, CliResult};
 use crate::peer_address::peer_address;
 use crate::session::Session;
+use crate::settings::{Place, Settings};
 use e2l_ledger::governance::{Change, NewActor};
 use e2l_ledger::{PeerPlace, Role};
 use std::path::{Path, PathBuf};
@@ -78,6 +79,22 @@ pub enum PeerCommand {
 }
 
 impl PeerCommand {
+    /// Keeps a replacement, which cannot be undone, from hitting the default actor by mistake.
+    ///
+    /// # Errors
+    /// The network's directory has several actors, and none is named.
+    pub fn check_actor_is_named(&self, settings: &Settings) -> CliResult<()> {
+        match (self, &settings.place, &settings.actor) {
+            (Self::Replace { .. }, Place::Network(network), None) if network.actors().len() > 1 => {
+                Err(CliError::usage(
+                    "a replacement cannot be undone, and it is not clear whose peer is meant",
+                    format!("add --actor with one of: {}", network.actors().join(", ")),
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// The role in which it is run.
     pub fn role(&self) -> Role {
         match self {

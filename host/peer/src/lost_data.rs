@@ -39,11 +39,14 @@ pub async fn confirm_ledger(
     let marks = Marks {
         data_dir: &options.data_dir,
     };
-    let if_new = format!(
-        "If this peer has never run, create the empty file {}",
-        marks.new_peer_file().display()
-    );
     let is_restoring = node.store.restoring()?.is_some();
+    let if_new = match is_restoring {
+        true => String::new(),
+        false => format!(
+            ". If this peer has never run, create the empty file {}",
+            marks.new_peer_file().display()
+        ),
+    };
     let has_kept_log = is_restoring && log.reach.is_some();
     let last_signed = carried_endorsement(node, log).filter(|_| is_restoring);
     while marks.needs_confirmation()? {
@@ -59,22 +62,14 @@ pub async fn confirm_ledger(
         }
         let witnesses = Witnesses::of(node, &answers);
         let height = node.newest().header.height;
-        let needed_height = needed_height(node, options);
-        if !witnesses.are_enough() || height < needed_height {
-            tracing::warn!(
-                missing = ?witnesses.missing,
-                height,
-                needed_height,
-                "this peer may have lost data, and waits until most other voters confirm its ledger. Start their peers, and check `moved` \
-                 and its heights in peer.toml (docs/operations/recovery.md). {if_new}"
-            );
+        if must_wait(&witnesses, height, needed_height(node, options), &if_new) {
             tokio::time::sleep(PAUSE).await;
             continue;
         }
         if witnesses.need_operator() && (options.moved.is_empty() || height == 0) {
             bail!(
                 "this peer may have lost data, and knows fewer than two other voters, so it could begin a second ledger. Name a present \
-                 peer and the final height with `moved` in peer.toml (docs/operations/recovery.md). {if_new}"
+                 peer and the final height with `moved` in peer.toml (docs/operations/recovery.md){if_new}"
             );
         }
         if !has_kept_log {
@@ -84,6 +79,25 @@ pub async fn confirm_ledger(
         marks.note_confirmed()?;
     }
     Ok(())
+}
+
+/// Whether the ledger lacks blocks or confirmations. Logs the reason, and `advice` if voters are missing.
+fn must_wait(witnesses: &Witnesses, height: u64, needed_height: u64, advice: &str) -> bool {
+    if !witnesses.are_enough() {
+        tracing::warn!(
+            missing = ?witnesses.missing,
+            height,
+            "this peer may have lost data, and waits until most other voters confirm its ledger: see \"A lost disk\" in \
+             docs/operations/recovery.md{advice}"
+        );
+    } else if height < needed_height {
+        tracing::warn!(
+            height,
+            needed_height,
+            "this peer waits for blocks that no peer has sent: check `moved` and its `until_height` in peer.toml"
+        );
+    }
+    !witnesses.are_enough() || height < needed_height
 }
 
 /// Height and header of the last endorsement in a ledger that was set aside. A peer that has this block again needs no confirmation.

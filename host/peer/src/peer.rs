@@ -107,7 +107,8 @@ impl Peer {
         };
         marks.note_if_empty()?;
         let mut ledger = opening.open()?;
-        if ledger.restoring.is_some() {
+        if let Some(why) = &ledger.restoring {
+            tracing::error!(%why, "this peer's ledger is restored from the other peers; it serves nothing until then");
             marks.note_unconfirmed()?;
         }
         let is_unconfirmed = marks.needs_confirmation()?;

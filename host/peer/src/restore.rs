@@ -34,7 +34,6 @@ pub async fn restore(
     log: &LogStanding,
     why: String,
 ) -> Result<()> {
-    tracing::error!(%why, "this peer's ledger is restored from the other peers; it serves nothing until then");
     let (found_nano, began) = (now_nano(), Instant::now());
     let actor = loop {
         let majority = ask_until(node, links, PATIENCE.saturating_sub(began.elapsed()));

@@ -92,7 +92,7 @@ async fn a_restore_goes_on_after_a_restart_at_a_block_that_only_a_later_one_prov
         stage
             .network
             .peer_log(victim)
-            .contains("it sent block 1 out of order")
+            .contains("] height=1")
             .then_some(())
     });
     restoring.kill().await.unwrap();

@@ -2,7 +2,7 @@
 
 use super::moves::{move_peer, tell_provider_where};
 use super::status;
-use e2l_tests::{Network, PATIENCE, binary, free_addresses, wait_until};
+use e2l_tests::{Members, Network, PATIENCE, binary, free_addresses, said, wait_until};
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
@@ -99,7 +99,7 @@ fn one_of_two_voters_needs_the_operators_word_after_the_loss_of_its_disk() {
     let refused = network.try_start_peer("provider", &[]).unwrap_err();
     assert!(refused.contains("fewer than two other voters"), "{refused}");
 
-    let address = e2l_tests::Members::of(&network).unwrap().address("user").unwrap();
+    let address = Members::of(&network).unwrap().address("user").unwrap();
     tell_provider_where(&network, "user", &address, &999.into());
     // The other voter has fewer blocks than the operator knows of, so it may be hiding some.
     provider_waits(&network, "needed_height=999");
@@ -137,4 +137,22 @@ fn a_restore_does_not_end_below_the_last_signed_block_on_one_peers_word() {
     network.start_peer("user");
     network.start_peer("provider");
     change_label(&network, "tenant");
+}
+
+#[test]
+fn a_replacement_must_name_its_actor_where_there_are_several() {
+    let network = Network::laid_out(&free_addresses(), 1, &[]);
+    let output = Command::new(binary("e2l"))
+        .args([
+            "peer",
+            "replace",
+            "--name",
+            "peer-2",
+            "--address",
+            "127.0.0.1:9",
+            "--network",
+        ])
+        .arg(network.root())
+        .output();
+    assert!(said(&output.unwrap()).contains("add --actor"));
 }
