@@ -415,7 +415,7 @@ impl LedgerClient {
     ) -> Result<wire::CollectorCodeReply, ClientError> {
         let known = known.map(|digest| digest.0.to_vec().into()).unwrap_or_default();
         self.read_within(
-            Wait::ForProof(self.failover.options.read_timeout),
+            Wait::WhileBytesArrive(self.failover.options.read_timeout),
             "collectors' component",
             wire::CollectorCodeRequest { known },
             |mut stub, request| async move { stub.collector_code(request).await },

@@ -39,17 +39,18 @@ pub async fn confirm_ledger(
     let marks = Marks {
         data_dir: &options.data_dir,
     };
-    let is_restoring = node.store.restoring()?.is_some();
-    let if_new = match is_restoring {
+    // A marked directory may be a backup. Its Raft log and its last endorsement then say nothing.
+    let only_lost_ledger = node.store.restoring()?.is_some() && !marks.needs_confirmation()?;
+    let if_new = match only_lost_ledger {
         true => String::new(),
         false => format!(
             ". If this peer has never run, create the empty file {}",
             marks.new_peer_file().display()
         ),
     };
-    let has_kept_log = is_restoring && log.reach.is_some();
-    let last_signed = carried_endorsement(node, log).filter(|_| is_restoring);
-    while marks.needs_confirmation()? {
+    let has_kept_log = only_lost_ledger && log.reach.is_some();
+    let last_signed = carried_endorsement(node, log).filter(|_| only_lost_ledger);
+    while only_lost_ledger || marks.needs_confirmation()? {
         let Some(mut answers) = ask_and_fetch(node, links, chain).await? else {
             continue;
         };
@@ -58,7 +59,7 @@ pub async fn confirm_ledger(
         // A sole founder restores its ledger from its own Raft log.
         let is_alone = links.count() == 0 && node.config().voters().count() == 1;
         if has_all_signed || (has_kept_log && is_alone) {
-            return marks.note_confirmed();
+            break;
         }
         let witnesses = Witnesses::of(node, &answers);
         let height = node.newest().header.height;
@@ -76,7 +77,7 @@ pub async fn confirm_ledger(
             drop_retired(node, links, &mut answers).await;
             learn_own_votes(node, &answers, options, log)?;
         }
-        marks.note_confirmed()?;
+        return marks.note_confirmed();
     }
     Ok(())
 }

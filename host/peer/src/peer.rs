@@ -109,9 +109,8 @@ impl Peer {
         let mut ledger = opening.open()?;
         if let Some(why) = &ledger.restoring {
             tracing::error!(%why, "this peer's ledger is restored from the other peers; it serves nothing until then");
-            marks.note_unconfirmed()?;
         }
-        let is_unconfirmed = marks.needs_confirmation()?;
+        let is_unconfirmed = marks.needs_confirmation()? || ledger.restoring.is_some();
         ledger.node.leave_out(decisions.without, is_unconfirmed)?;
         if let Some(nano) = decisions.accept_time_nano {
             ledger.node.clocks.accept_until(nano);

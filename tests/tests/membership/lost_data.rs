@@ -69,6 +69,9 @@ fn a_restored_backup_waits_for_confirmation_if_the_operator_marks_it() {
     network.stop_peer("user");
     std::fs::write(network.root().join("actors/provider/peer/data/unconfirmed"), "").unwrap();
     provider_waits(&network, FOR_USER);
+    // The backup's last endorsement does not count if its ledger is damaged either.
+    network.set_ledger_aside("provider");
+    provider_waits(&network, FOR_USER);
     network.start_peer("user");
     network.start_peer("provider");
     change_label(&network, "project");

@@ -24,11 +24,6 @@ impl Marks<'_> {
         if has("ledger")? || has("raft")? || is_new()? {
             return Ok(());
         }
-        self.note_unconfirmed()
-    }
-
-    /// Notes that the ledger needs confirmation.
-    pub fn note_unconfirmed(&self) -> Result<()> {
         self.durably(|| {
             std::fs::create_dir_all(self.data_dir)?;
             File::create(self.data_dir.join(UNCONFIRMED_FILE))?.sync_all()
