@@ -11,6 +11,8 @@ use std::path::Path;
 pub struct LogStanding {
     /// Highest index that it is known to have held, or was about to be brought to.
     pub reach: Option<u64>,
+    /// Index of the last entry with a proposal. 0 if the log holds none.
+    pub last_proposal: u64,
     /// Index of the last entry that was purged.
     pub purged: Option<u64>,
     /// A height that the ledger had reached when that was purged, or later.
@@ -41,6 +43,7 @@ impl LogStanding {
         let standing = Self {
             height: height.unwrap_or(0),
             reach: log.reach()?,
+            last_proposal: last_proposal(&log)?,
             purged: purged.map(|(index, _)| index),
             rejoining: log.is_rejoining()?,
             purged_id,
@@ -67,6 +70,21 @@ impl LogStanding {
     pub fn resume(&self) -> Result<Vec<u8>, BadMarker> {
         Ok(encode(&Marker { last: self.purged_id })?)
     }
+}
+
+/// See [`LogStanding::last_proposal`]. An entry that cannot be decoded counts as a proposal.
+fn last_proposal(log: &RaftLog) -> Result<u64, StoreError> {
+    let Some((first, last)) = log.first_index().zip(log.last_index()) else {
+        return Ok(0);
+    };
+    for index in (first..=last).rev() {
+        for (_, bytes) in log.entries(index..index.saturating_add(1))? {
+            if !decode::<Entry<TypeConfig>>(&bytes).is_ok_and(|entry| proposal(&entry).is_none()) {
+                return Ok(index);
+            }
+        }
+    }
+    Ok(0)
 }
 
 /// Index of the last entry that is applied at a marker; 0 for none.

@@ -65,6 +65,14 @@ pub(crate) async fn fetch_proof(node: &Node, link: &Link, height: u64) -> Result
     Ok(proof)
 }
 
+/// Whether a peer answers that it has no proof of a height. A failed call is no such answer.
+pub(crate) async fn has_no_proof(link: &Link, height: u64) -> bool {
+    let Ok(mut replies) = link.fetch(Fetch::Proofs, height, 1).await else {
+        return false;
+    };
+    matches!(link.next_block(&mut replies, BLOCK_TIMEOUT).await, Ok(None))
+}
+
 async fn fetch_one(link: &Link, what: Fetch, height: u64) -> Result<GetBlockReply, String> {
     let replies = link.fetch(what, height, 1).await;
     let mut replies = replies.map_err(|status| status.message().to_owned())?;

@@ -13,11 +13,10 @@ use crate::links::Links;
 use crate::node::Node;
 use crate::options::PeerOptions;
 use crate::retired_keys::drop_retired;
-use crate::standing::{Standing, ask_all};
+use crate::standing::{Standing, ask_all, lower_to_proven};
 use crate::take_part::note_loss;
 use anyhow::{Result, bail};
 use e2l_consensus::{LogStanding, begin_rejoining};
-use e2l_ledger::Digest;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,16 +48,13 @@ pub async fn confirm_ledger(
         ),
     };
     let has_kept_log = only_lost_ledger && log.reach.is_some();
-    let last_signed = carried_endorsement(node, log).filter(|_| only_lost_ledger);
     while only_lost_ledger || marks.needs_confirmation()? {
         let Some(mut answers) = ask_and_fetch(node, links, chain).await? else {
             continue;
         };
-        let has_all_signed = last_signed
-            .is_some_and(|(height, header)| node.own_at(height).is_some_and(|own| own.header == header));
         // A sole founder restores its ledger from its own Raft log.
         let is_alone = links.count() == 0 && node.config().voters().count() == 1;
-        if has_all_signed || (has_kept_log && is_alone) {
+        if has_kept_log && (is_alone || has_all_again(node, log)?) {
             break;
         }
         let witnesses = Witnesses::of(node, &answers);
@@ -101,14 +97,15 @@ fn must_wait(witnesses: &Witnesses, height: u64, needed_height: u64, advice: &st
     !witnesses.are_enough() || height < needed_height
 }
 
-/// Height and header of the last endorsement in a ledger that was set aside. A peer that has this block again needs no confirmation.
-fn carried_endorsement(node: &Node, log: &LogStanding) -> Option<(u64, Digest)> {
-    // An endorsement below these heights is from an older copy.
-    let is_newest = |height: u64| height > node.newest().header.height && height >= log.height;
-    node.store
-        .signed()
-        .endorsement
-        .filter(|(height, _)| is_newest(*height))
+/// Whether the ledger has this peer's last endorsed block again. The record of that block comes from damaged files, and may be an old one.
+/// So the ledger must also reach the last proposal of the Raft log.
+fn has_all_again(node: &Node, log: &LogStanding) -> Result<bool> {
+    let (newest, signed) = (node.newest(), node.store.signed().endorsement);
+    let has_signed_block =
+        signed.is_some_and(|(height, header)| node.own_at(height).is_some_and(|own| own.header == header));
+    let proposal = newest.view.proposal_statement(newest.header.height)?;
+    let reaches_log = proposal.is_some_and(|proposal| proposal.header.raft_index >= log.last_proposal);
+    Ok(has_signed_block && reaches_log && newest.header.height >= log.height)
 }
 
 /// A height that the ledger has reached, whatever the voters say: by the operator's word, or by the proof of a change.
@@ -125,8 +122,9 @@ async fn ask_and_fetch(
 ) -> Result<Option<Vec<Standing>>> {
     let config = node.config();
     links.follow_configuration();
-    let answers = ask_all(node, links).await;
+    let mut answers = ask_all(node, links).await;
     fetch_new(node, links, chain).await?;
+    lower_to_proven(node, links, &mut answers).await;
     node.count_stored_votes();
     Ok((*config == *node.config()).then_some(answers))
 }

@@ -10,7 +10,7 @@ use crate::links::Links;
 use crate::node::Node;
 use crate::off_workers::off_workers;
 use crate::options::MovedPeer;
-use crate::standing::ask_all;
+use crate::standing::{ask_all, lower_to_proven};
 use e2l_client::{Target, introduce};
 use e2l_consensus::LogStanding;
 use std::sync::Arc;
@@ -49,8 +49,9 @@ pub async fn catch_up_with_moved(
         );
         tokio::time::sleep(PAUSE).await;
         links.follow_configuration();
-        let answers = ask_all(node, links).await;
+        let mut answers = ask_all(node, links).await;
         fetch_new(node, links, chain).await?;
+        lower_to_proven(node, links, &mut answers).await;
         let height = node.newest().header.height;
         awaited = links.named_actors();
         awaited.retain(|actor| {

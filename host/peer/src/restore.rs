@@ -7,7 +7,7 @@ use crate::incident::Incident;
 use crate::links::Links;
 use crate::node::Node;
 use crate::retired_keys::drop_retired;
-use crate::standing::{Standing, ask_all, ask_until, majority_of_others};
+use crate::standing::{Standing, ask_all, ask_until, lower_to_proven, majority_of_others};
 use crate::votes_in::now_nano;
 use anyhow::{Context, Result, anyhow};
 use e2l_consensus::LogStanding;
@@ -47,6 +47,7 @@ pub async fn restore(
             node.store.remember_signed(vote)?;
         }
         fetch_all(node, links, chain, &answers).await?;
+        lower_to_proven(node, links, &mut answers).await;
         links.follow_configuration();
         let height = node.newest().header.height;
         match reached(&answers, height, majority_of_others(node)) {

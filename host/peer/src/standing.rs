@@ -1,6 +1,7 @@
 //! What peers know of each other's standing. A peer that has just been started asks: its own files may have been
 //! lost or replaced by older ones, and only others can tell.
 
+use crate::fetched::has_no_proof;
 use crate::finality::Finality;
 use crate::links::{Link, Links};
 use crate::node::Node;
@@ -146,6 +147,24 @@ pub async fn ask_until(node: &Node, links: &Links, patience: Duration) -> Vec<St
         tokio::time::sleep(PAUSE).await;
     }
     heard.into_values().collect()
+}
+
+/// Lowers the final heights of peers that cannot prove their last few blocks to this peer's height. Call it after fetching their blocks.
+///
+/// Endorsements of different heights make a block final without a proof. That proof may need this peer's next endorsement, so it must not wait for it.
+pub async fn lower_to_proven(node: &Node, links: &Links, answers: &mut [Standing]) {
+    let height = node.newest().header.height;
+    let near = height + 1..=height.saturating_add(node.config().limits.max_unfinal_blocks);
+    for answer in answers
+        .iter_mut()
+        .filter(|answer| near.contains(&answer.final_height))
+    {
+        if let Some(link) = links.all().into_iter().rfind(|link| link.actor == answer.actor)
+            && has_no_proof(&link, height + 1).await
+        {
+            answer.final_height = height;
+        }
+    }
 }
 
 /// A vote that bears this peer's own signature; anything else says nothing about this peer.

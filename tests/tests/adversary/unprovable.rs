@@ -119,8 +119,8 @@ async fn an_endorsement_whose_certificate_expires_before_its_block_does_not_coun
     is_final_at_second_peer_only(&stage, &endorsement).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_block_that_is_final_by_endorsements_of_different_heights_is_no_damage() {
+/// All must endorse. Block 2 is final at the second peer, which cannot prove it. The first peer is frozen.
+async fn final_without_a_proof() -> Stage {
     let mut stage = Stage::set("all").await;
     stage.liar.sign_no_votes();
     let mut story = stage.liar.beginning.clone();
@@ -160,6 +160,23 @@ async fn a_block_that_is_final_by_endorsements_of_different_heights_is_no_damage
     stage
         .until_one(1, "block 2 is final", |status| status.final_height >= 2)
         .await;
+    stage
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restore_does_not_wait_for_a_proof_that_needs_the_restoring_peer() {
+    let mut stage = final_without_a_proof().await;
+    stage.network.kill_peer(HONEST[0]);
+    stage.network.set_ledger_aside(HONEST[0]);
+    stage
+        .network
+        .try_start_peer(HONEST[0], &["--without", "developer"])
+        .unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_that_is_final_by_endorsements_of_different_heights_is_no_damage() {
+    let stage = final_without_a_proof().await;
     let request = FetchBlocksRequest {
         from_height: 2,
         limit: 1,

@@ -159,3 +159,21 @@ fn a_replacement_must_name_its_actor_where_there_are_several() {
         .output();
     assert!(said(&output.unwrap()).contains("add --actor"));
 }
+
+#[test]
+fn a_restore_does_not_believe_a_last_signature_that_is_older_than_the_raft_log() {
+    let mut network = Network::start(1);
+    change_label(&network, "team");
+    // This leaves a record of block 1 in `damaged/`.
+    network.stop_peer("provider");
+    network.set_ledger_aside("provider");
+    network.start_peer("provider");
+    network.stop_peer("developer");
+    change_label(&network, "project");
+    for actor in ["provider", "user"] {
+        network.stop_peer(actor);
+    }
+    network.start_peer("developer");
+    std::fs::remove_dir_all(network.root().join("actors/provider/peer/data/ledger")).unwrap();
+    provider_waits(&network, FOR_USER);
+}

@@ -9,6 +9,7 @@ use crate::evidence::{check_ledger_batch, hear_all, told};
 use crate::inquiry;
 use crate::node::Node;
 use crate::pool::{MAX_FORWARDED, Pooled, Taken};
+use crate::proofs::NoProof;
 use crate::soundness::{Unsound, verified_proof};
 use crate::standing;
 use crate::standpoint::standpoint;
@@ -376,10 +377,14 @@ fn unproven_reply(node: &Node, height: u64) -> Result<Option<GetBlockReply>, Uns
     }))
 }
 
-/// The proof of a final block, without the block.
+/// The proof of a final block, without the block. `None` if the endorsements here make no proof.
 fn proof_reply(node: &Node, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
+    let proof = match verified_proof(node, height) {
+        Err(Unsound::Unproven(NoProof::NotEndorsed(_))) => return Ok(None),
+        proof => proof?,
+    };
     Ok(Some(GetBlockReply {
-        finality: verified_proof(node, height)?.encode().into(),
+        finality: proof.encode().into(),
         ..GetBlockReply::default()
     }))
 }
