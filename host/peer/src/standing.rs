@@ -5,6 +5,7 @@ use crate::fetched::has_no_proof;
 use crate::finality::Finality;
 use crate::links::{Link, Links};
 use crate::node::Node;
+use crate::unfinal::SURPLUS;
 use bytes::Bytes;
 use e2l_client::wire::StandingReply;
 use e2l_consensus::{Participation, RaftNode};
@@ -149,12 +150,15 @@ pub async fn ask_until(node: &Node, links: &Links, patience: Duration) -> Vec<St
     heard.into_values().collect()
 }
 
-/// Lowers the final heights of peers that cannot prove their last few blocks to this peer's height. Call it after fetching their blocks.
+/// Lowers the final heights of peers that cannot prove their last blocks to this peer's height. Call it after fetching their blocks.
 ///
 /// Endorsements of different heights make a block final without a proof. That proof may need this peer's next endorsement, so it must not wait for it.
 pub async fn lower_to_proven(node: &Node, links: &Links, answers: &mut [Standing]) {
     let height = node.newest().header.height;
-    let near = height + 1..=height.saturating_add(node.config().limits.max_unfinal_blocks);
+    // Each leader can leave this many blocks unendorsed. A peer that is further ahead only lacks an old proof, and confirms nothing.
+    let config = node.config();
+    let pile = config.limits.max_unfinal_blocks + SURPLUS;
+    let near = height + 1..=height.saturating_add(pile.saturating_mul(config.voters().count() as u64));
     for answer in answers
         .iter_mut()
         .filter(|answer| near.contains(&answer.final_height))
