@@ -59,8 +59,6 @@ pub mod frame;
 pub mod recent;
 #[path = "../../collector/src/spool/record.rs"]
 pub mod record;
-#[path = "../../collector/src/reserved.rs"]
-pub mod reserved;
 #[path = "../../chaincode/collector/src/rules.rs"]
 pub mod rules;
 #[path = "../../collector/src/shortening.rs"]
