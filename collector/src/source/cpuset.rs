@@ -1,6 +1,6 @@
 //! A container's set of CPUs, such as `0-2,4`.
 //!
-//! Whoever starts the container chooses the text. A padded one could push the labels out of an event, and a repeated CPU would be billed twice.
+//! The container's owner chooses this text. Padding could push the labels out of an event. A repeated CPU would be billed twice.
 
 /// Longest text that is recorded, in bytes.
 const MAX_BYTES: usize = 2048;

@@ -11,7 +11,7 @@ impl Node {
     /// Leaves these actors out until the process ends. Call it once, before links are made.
     ///
     /// # Errors
-    /// One is this peer's own actor, or was never an actor. A new ledger, or one that is being restored, does not know all actors yet.
+    /// A name is this peer's own actor, or is unknown. Unknown names are accepted while the ledger is incomplete.
     pub fn leave_out(&self, actors: BTreeSet<String>, is_incomplete: bool) -> Result<()> {
         for actor in &actors {
             let is_known =
