@@ -2,7 +2,7 @@
 # Runs every test and says at the end how many passed, failed and were skipped, and how long each suite and building took.
 #
 #   scripts/test.sh           the tests of single crates, and those that start whole networks and Docker engines (crate e2l-tests)
-#   scripts/test.sh --fast    without the crate e2l-tests; compares generated code, and compiles the verifier for a browser
+#   scripts/test.sh --fast    without the crate e2l-tests; compares generated code, and compiles the fuzzers and the verifier for a browser
 #
 # What takes minutes by itself is `#[ignore]`d, or is only in scripts/test-long.sh: CI has 90 minutes, also on slow machines.
 #
@@ -60,6 +60,9 @@ if [ "${1:-}" = --fast ]; then
     # What verifies proofs also compiles for a browser.
     timed 'compiling the verifier for a browser' logged env CARGO_TARGET_DIR="$target/browser" \
         cargo check --locked --package e2l-reader --package e2l-billing --target wasm32-unknown-unknown
+    # The fuzzers include source files of the programs, so a change there can break them.
+    timed 'compiling the fuzzers' logged env CARGO_TARGET_DIR="$target/fuzz-check" \
+        cargo check --locked --lib --tests --manifest-path fuzz/Cargo.toml
 else
     # Network namespaces and Docker engines of their own need root. Nothing is compiled as root: cargo only
     # starts the finished test programs through sudo.

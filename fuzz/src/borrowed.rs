@@ -20,6 +20,10 @@ pub mod error {
             Self(what.to_string())
         }
 
+        pub fn not_proven(what: impl Display, _next: impl Display) -> Self {
+            Self(what.to_string())
+        }
+
         pub fn usage(what: impl Display, _next: impl Display) -> Self {
             Self(what.to_string())
         }
@@ -27,6 +31,13 @@ pub mod error {
         pub fn file(what: &str, path: &Path, error: &std::io::Error) -> Self {
             Self(format!("{what} {}: {error}", path.display()))
         }
+    }
+}
+
+/// Errors are not shown here, so they need no cleaning.
+pub mod output {
+    pub fn quoted(error: impl ToString) -> String {
+        error.to_string()
     }
 }
 
@@ -50,6 +61,8 @@ pub mod entry_value;
 pub mod proof_file;
 #[path = "../../cli/src/replace_file.rs"]
 pub mod replace_file;
+#[path = "../../cli/src/strict_json.rs"]
+pub mod strict_json;
 
 #[path = "../../collector/src/source/engine_event.rs"]
 pub mod engine_event;

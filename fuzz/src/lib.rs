@@ -13,7 +13,10 @@ mod truth;
 // Where the borrowed modules look for each other.
 #[cfg(test)]
 use borrowed::statement;
-use borrowed::{built, entry_value, error, recent, replace_file, shortening, source_tree, tar, toolchain};
+use borrowed::{
+    built, entry_value, error, output, recent, replace_file, shortening, source_tree, strict_json, tar,
+    toolchain,
+};
 
 pub use seeds::{Seed, seeds};
 pub use targets::collector::{engine_event, spool};
