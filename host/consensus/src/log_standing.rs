@@ -17,6 +17,8 @@ pub struct LogStanding {
     pub purged: Option<u64>,
     /// A height that the ledger had reached when that was purged, or later.
     pub height: u64,
+    /// Height of the ledger's newest block, as it was noted last. Unlike `height`, a restore need not reach it.
+    pub executed: u64,
     /// Whether the node is on its way back into the group.
     pub rejoining: bool,
     purged_id: Option<LogId<u64>>,
@@ -42,6 +44,7 @@ impl LogStanding {
         let height = log.height()?;
         let standing = Self {
             height: height.unwrap_or(0),
+            executed: log.executed()?,
             reach: log.reach()?,
             last_proposal: last_proposal(&log)?,
             purged: purged.map(|(index, _)| index),

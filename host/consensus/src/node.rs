@@ -101,6 +101,7 @@ impl RaftNode {
             application.has_acknowledged(index, payload)
         })?;
         log.note_height(options.height)?;
+        log.note_executed(options.height)?;
         let [lease, shortest] =
             [options.election_timeout_max_ms, options.election_timeout_min_ms].map(Duration::from_millis);
         let leadership = watch::Sender::new(Leadership::default());

@@ -239,6 +239,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 self.progress.divergence.report(why.to_owned());
             }
         }
+        self.log
+            .note_executed(self.application.newest_block().height)
+            .map_err(|error| failed(&error, ErrorVerb::Write))?;
         Ok(answers)
     }
 

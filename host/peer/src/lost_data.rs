@@ -105,7 +105,7 @@ fn has_all_again(node: &Node, log: &LogStanding) -> Result<bool> {
         signed.is_some_and(|(height, header)| node.own_at(height).is_some_and(|own| own.header == header));
     let proposal = newest.view.proposal_statement(newest.header.height)?;
     let reaches_log = proposal.is_some_and(|proposal| proposal.header.raft_index >= log.last_proposal);
-    Ok(has_signed_block && reaches_log && newest.header.height >= log.height)
+    Ok(has_signed_block && reaches_log && newest.header.height >= log.height.max(log.executed))
 }
 
 /// A height that the ledger has reached, whatever the voters say: by the operator's word, or by the proof of a change.

@@ -188,16 +188,27 @@ impl OpenLedger {
             );
         }
         if self.restoring.is_none()
-            && let Some(purged) = log.purged.filter(|purged| *purged > applied)
+            && let Some(why) = self.why_older(&log, applied)
         {
-            let why = format!(
-                "it has applied Raft entry {applied}, and this peer has removed entries up to {purged} as applied: it \
-                 was replaced by an older one"
-            );
             self.node.store.set_restoring(Some(&why))?;
             self.restoring = Some(why);
         }
         Ok(log)
+    }
+
+    /// Says what shows that the ledger is an older copy. `applied` is the index of the last Raft entry that it has applied.
+    fn why_older(&self, log: &LogStanding, applied: u64) -> Option<String> {
+        if let Some(purged) = log.purged.filter(|purged| *purged > applied) {
+            return Some(format!(
+                "it has applied Raft entry {applied}, and this peer has removed entries up to {purged} as applied: it \
+                 was replaced by an older one"
+            ));
+        }
+        let (height, executed) = (self.node.newest().header.height, log.executed);
+        // An only voter has nobody to restore from. It executes its Raft log again.
+        (height < executed && self.node.config().voters().count() > 1).then(|| {
+            format!("it ends at height {height}, but this peer has executed block {executed}: it was replaced by an older one")
+        })
     }
 
     fn begin_rejoin(&self, options: &PeerOptions) -> Result<()> {

@@ -7,6 +7,7 @@ use crate::open_databases::OpenDatabase;
 use crate::reason::Reason;
 use crate::seal::{seal, unseal};
 use crate::syncs::note_sync;
+use crate::watermark::Watermark;
 use parking_lot::RwLock;
 use rocksdb::{
     ColumnFamily, ColumnFamilyDescriptor, DB, DBRawIterator, DBRecoveryMode, DEFAULT_COLUMN_FAMILY_NAME,
@@ -20,6 +21,7 @@ const REMEDY: &str = "a damaged ledger is set aside and restored from the other 
 pub(crate) struct Database {
     db: DB,
     dir: PathBuf,
+    watermark: Watermark,
     /// The first failed write or sync.
     poison: RwLock<Option<Reason>>,
     /// Dropped after the database: fields are dropped in order.
@@ -95,6 +97,7 @@ impl Database {
         });
         let db = opened.map_err(|error| failed(Reason::of_database(&error, dir)))?;
         let database = Self {
+            watermark: Watermark::open(dir, db.latest_sequence_number())?,
             db,
             dir: dir.to_owned(),
             poison: RwLock::new(None),
@@ -207,18 +210,27 @@ impl Database {
         if sync {
             note_sync();
         }
+        // The batch ends at this number or later. A number read afterwards could belong to another thread's unsynced write.
+        let end = self.db.latest_sequence_number() + batch.len() as u64;
         self.db
             .write_opt(batch, &options)
-            .map_err(|error| self.poison("a write failed", &error))
+            .map_err(|error| self.poison("a write failed", &error))?;
+        if sync {
+            self.watermark.raise(end);
+        }
+        Ok(())
     }
 
     /// Makes everything written before durable.
     pub(crate) fn sync(&self) -> Result<(), StoreError> {
         self.check_writable()?;
         note_sync();
+        let end = self.db.latest_sequence_number();
         self.db
             .flush_wal(true)
-            .map_err(|error| self.poison("a sync failed", &error))
+            .map_err(|error| self.poison("a sync failed", &error))?;
+        self.watermark.raise(end);
+        Ok(())
     }
 
     fn poison(&self, what: &str, error: &rocksdb::Error) -> StoreError {

@@ -40,6 +40,7 @@ mod syncs;
 mod transactions;
 mod view;
 mod votes;
+mod watermark;
 mod write;
 
 pub use condemned::{condemned, is_database};

@@ -21,6 +21,8 @@ const START: &str = "start";
 const POINTED: &str = "pointed";
 /// A height that the ledger had reached when what is purged was purged, or later.
 const HEIGHT: &str = "height";
+/// Height of the ledger's newest block, as it was noted last.
+const EXECUTED: &str = "executed";
 /// Whether this node is on its way back into the group.
 const REJOINING: &str = "rejoining";
 
@@ -99,6 +101,7 @@ impl RaftLog {
         self.committed()?;
         self.pointed()?;
         self.height()?;
+        self.executed()?;
         self.is_rejoining()?;
         let purged = self.purged()?.map(|(index, _)| index);
         let expected = match purged {
@@ -220,6 +223,22 @@ impl RaftLog {
             return Ok(());
         }
         self.save(HEIGHT, &height.to_be_bytes(), true)
+    }
+
+    /// Height of the ledger's newest block, as it was noted last. 0 if none was noted. A lower ledger is an older copy.
+    ///
+    /// # Errors
+    /// The record is corrupt or cannot be read.
+    pub fn executed(&self) -> Result<u64, StoreError> {
+        Ok(self.number_named(EXECUTED)?.unwrap_or(0))
+    }
+
+    /// Notes the height of the ledger's newest durable block. It may be lower after a restore. Not synced.
+    ///
+    /// # Errors
+    /// The write failed, now or before.
+    pub fn note_executed(&self, height: u64) -> Result<(), StoreError> {
+        self.save(EXECUTED, &height.to_be_bytes(), false)
     }
 
     /// Whether this node may not vote, because it lost what it had promised and is on its way back.

@@ -86,6 +86,14 @@ impl Reason {
         }
     }
 
+    /// Damage that RocksDB does not notice itself.
+    pub(crate) fn damage(text: String) -> Self {
+        Self {
+            text,
+            cause: Cause::Damage,
+        }
+    }
+
     /// Another process has the database open.
     pub(crate) fn in_use() -> Self {
         Self {

@@ -227,6 +227,44 @@ fn a_torn_last_write_that_was_not_flushed_is_dropped() {
 }
 
 #[test]
+fn the_loss_of_a_synced_write_is_damage() {
+    let writes: [fn(&RaftLog); 2] = [
+        |log| log.save_vote(b"vote").unwrap(),
+        |log| log.append(&entries(0..1)).and_then(|()| log.flush()).unwrap(),
+    ];
+    let losses: [fn(&Path); 2] = [
+        |path| std::fs::remove_file(path).unwrap(),
+        |path| std::fs::write(path, std::fs::read(path).unwrap().split_last().unwrap().1).unwrap(),
+    ];
+    for (write, lose) in writes
+        .into_iter()
+        .flat_map(|write| losses.map(|lose| (write, lose)))
+    {
+        let dir = tempfile::tempdir().unwrap();
+        drop(open(dir.path()));
+        write(&open(dir.path()));
+        lose(&wal(dir.path()));
+        for _ in 0..2 {
+            let error = RaftLog::open(dir.path()).err().unwrap();
+            assert!(
+                error.is_damage() && error.to_string().contains("*.log"),
+                "{error}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_torn_note_of_the_last_synced_write_is_no_damage() {
+    let dir = tempfile::tempdir().unwrap();
+    open(dir.path()).save_vote(b"vote").unwrap();
+    for torn in [&[][..], &[0xff; 7], &[0xff; 16]] {
+        std::fs::write(dir.path().join("synced-1"), torn).unwrap();
+        assert_eq!(open(dir.path()).vote().unwrap().unwrap(), b"vote");
+    }
+}
+
+#[test]
 fn a_flipped_byte_in_the_middle_refuses_to_open() {
     let dir = tempfile::tempdir().unwrap();
     let log = open(dir.path());

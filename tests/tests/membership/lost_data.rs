@@ -2,7 +2,7 @@
 
 use super::moves::{move_peer, tell_provider_where};
 use super::status;
-use e2l_tests::{Members, Network, PATIENCE, binary, free_addresses, said, wait_until};
+use e2l_tests::{Members, Network, PATIENCE, binary, copy_dir, free_addresses, said, wait_until};
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
@@ -176,4 +176,42 @@ fn a_restore_does_not_believe_a_last_signature_that_is_older_than_the_raft_log()
     network.start_peer("developer");
     std::fs::remove_dir_all(network.root().join("actors/provider/peer/data/ledger")).unwrap();
     provider_waits(&network, FOR_USER);
+}
+
+#[test]
+fn a_peer_notices_an_older_ledger_and_deleted_write_ahead_logs() {
+    let mut network = Network::start(1);
+    let home = network.root().join("actors/provider/peer");
+    let [data, older, newer] = ["data", "older", "newer"].map(|name| home.join(name));
+    change_label(&network, "team");
+    network.stop_peer("provider");
+    copy_dir(&data, &older);
+    network.start_peer("provider");
+    network.stop_peer("developer");
+    change_label(&network, "project");
+    for actor in ["provider", "user"] {
+        network.stop_peer(actor);
+    }
+    copy_dir(&data, &newer);
+    // This peer lacks the last block, as a liar would claim.
+    network.start_peer("developer");
+
+    std::fs::remove_dir_all(data.join("ledger")).unwrap();
+    copy_dir(&older.join("ledger"), &data.join("ledger"));
+    provider_waits(&network, FOR_USER);
+
+    copy_dir(&newer, &network.lose_data("provider"));
+    let cleanup = Command::new("find")
+        .arg(&data)
+        .args(["-name", "*.log", "-delete"])
+        .status();
+    assert!(cleanup.unwrap().success());
+    let refused = network.try_start_peer("provider", &[]).unwrap_err();
+    assert!(
+        refused.contains("*.log") && refused.contains("--rejoin"),
+        "{refused}"
+    );
+    network.start_peer("user");
+    network.try_start_peer("provider", &["--rejoin"]).unwrap();
+    change_label(&network, "tenant");
 }

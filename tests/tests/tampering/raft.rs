@@ -7,8 +7,8 @@ use e2l_tests::copy_dir;
 use fastrand::Rng;
 use std::time::Duration;
 
-/// Records whose loss is none: they only save work.
-pub const DISPENSABLE: [&[u8]; 3] = [b"committed", b"pointed", b"rejoining"];
+/// Records that hold no promise, so the peer starts without them.
+pub const DISPENSABLE: [&[u8]; 4] = [b"committed", b"executed", b"pointed", b"rejoining"];
 
 /// Makes so many edits, each with a start of its own; returns how many.
 pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) -> u64 {
