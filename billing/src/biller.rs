@@ -6,12 +6,12 @@ use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};
 use crate::money::{self, Exact, fixed, parse, round};
 use crate::record::{Record, TariffName};
 use crate::reporting::Words;
-use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement, dating_of};
+use crate::statement::{Correction, EventCounts, FIRST_RULES, Metering, RULES, Statement};
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued, logs};
 use e2l_reader::{
-    Budget, Container, Dating, Filter, Gathered, Gatherer, Interval, Key, Question, ReadLimit, Source,
-    Unproven, Verifier, actor_of, actors_of, rfc3339,
+    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, Question, ReadLimit, Source, Unproven,
+    Verifier, actor_of, actors_of, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -64,8 +64,8 @@ struct Billed {
     time: Interval,
     height: u64,
     rules: u32,
-    /// Usually that of `rules`. It is the only part of the rules that changes amounts.
-    dating: Dating,
+    /// Usually that of `rules`.
+    metering: Metering,
 }
 
 impl<'a, S: Source> Biller<'a, S> {
@@ -142,7 +142,7 @@ impl<'a, S: Source> Biller<'a, S> {
             time: Interval::new(since, until),
             height,
             rules,
-            dating: dating_of(rules),
+            metering: Metering::of(rules),
         };
         self.checked_statement(record, number, billed, &draft.extras)
             .await
@@ -196,13 +196,13 @@ impl<'a, S: Source> Biller<'a, S> {
         extras: &[Extra],
     ) -> Result<Statement, BillingError<S::Error>> {
         let statement = self.statement(record, number, billed, extras).await?;
-        let dating = dating_of(RULES);
-        if billed.dating == dating || record.state(number).is_some_and(|state| state.is_accepted) {
+        let metering = Metering::of(RULES);
+        if billed.metering == metering || record.state(number).is_some_and(|state| state.is_accepted) {
             return Ok(statement);
         }
-        // Only the dating changes, so the proofs in a statement's file are enough.
+        // Only the metering changes, so the proofs in a statement's file are enough.
         let current = self
-            .statement(record, number, Billed { dating, ..billed }, extras)
+            .statement(record, number, Billed { metering, ..billed }, extras)
             .await?;
         if parse(&statement.total) <= parse(&current.total) {
             return Ok(statement);
@@ -259,7 +259,7 @@ impl<'a, S: Source> Biller<'a, S> {
                 &versions,
                 statement.height,
                 statement.rules,
-                dating_of(statement.rules),
+                Metering::of(statement.rules),
             )
             .await?;
         Ok(parts(&scopes, &Book::of(&versions, &read)))
@@ -291,7 +291,7 @@ impl<'a, S: Source> Biller<'a, S> {
             let Ok((billed, extras)) = self.as_issued(record, number) else {
                 continue;
             };
-            // The newest rules read least. With the statement's own dating they give the same amounts.
+            // The newest rules read least. With the statement's own metering they give the same amounts.
             let billed = Billed {
                 rules: RULES,
                 ..billed
@@ -388,7 +388,7 @@ impl<'a, S: Source> Biller<'a, S> {
             return Err(self.nobody_agreed(record));
         };
         let read = self
-            .read(&versions, billed.height, billed.rules, billed.dating)
+            .read(&versions, billed.height, billed.rules, billed.metering)
             .await?;
         let book = Book::of(&versions, &read);
         let sums = lines(&scopes, &book);
@@ -396,7 +396,7 @@ impl<'a, S: Source> Biller<'a, S> {
             Some(before) => {
                 // Corrections start from what was billed, so they include what a change of the rules has changed.
                 let then = self
-                    .read(&versions, before.height, billed.rules, dating_of(before.rules))
+                    .read(&versions, before.height, billed.rules, Metering::of(before.rules))
                     .await?;
                 self.corrections(record, number, (&Book::of(&versions, &then), &book))?
             }
@@ -412,7 +412,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let recordings: BTreeMap<_, &Container> = read
             .iter()
             .flat_map(Gathered::recordings)
-            .map(|(one, _)| ((&one.recorder, &one.id), one))
+            .map(|(one, _)| ((&one.recorder, &one.id, one.begun()), one))
             .collect();
         let events = (billed.rules > FIRST_RULES).then(|| count_events(recordings.values().copied(), &sums));
         Ok(Statement {
@@ -432,7 +432,11 @@ impl<'a, S: Source> Biller<'a, S> {
             rounding: money::exact(&(amounts - exact)),
             extras: extras.to_vec(),
             total: fixed(&total, decimals),
-            containers_read: recordings.keys().map(|(_, id)| id).collect::<BTreeSet<_>>().len() as u64,
+            containers_read: recordings
+                .keys()
+                .map(|(_, id, _)| id)
+                .collect::<BTreeSet<_>>()
+                .len() as u64,
             events_read: recordings.values().map(|one| one.events()).sum(),
             events,
             reporting: Words::of(&read, &versions).reporting(billed.time.to),
@@ -445,12 +449,13 @@ impl<'a, S: Source> Biller<'a, S> {
         versions: &[Terms],
         height: u64,
         rules: u32,
-        dating: Dating,
+        metering: Metering,
     ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
         let progress = |_: &'static str, _: u64, _: u64| {};
         let gatherer = Gatherer::new(self.verifier, self.events, None, &progress)
             .up_to(height)
-            .dating(dating)
+            .dating(metering.dating)
+            .splitting_reused_ids(metering.splits_reused_ids)
             .within(Arc::new(Budget::new(self.budget.limit().clone())));
         let gatherer = if rules == FIRST_RULES {
             gatherer.reading_everything()
@@ -494,7 +499,7 @@ impl<'a, S: Source> Biller<'a, S> {
 
     /// Up to when all collectors have reported that matter.
     async fn reported(&self, versions: &[Terms], height: u64) -> Result<i64, BillingError<S::Error>> {
-        let read = self.read(versions, height, RULES, dating_of(RULES)).await?;
+        let read = self.read(versions, height, RULES, Metering::of(RULES)).await?;
         let reported = Words::of(&read, versions).all();
         reported.ok_or_else(|| {
             BillingError::Question(format!(
@@ -556,7 +561,7 @@ fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<Billed
         time: Interval::new(since, issued.until_nano),
         height: issued.height,
         rules: issued.rules,
-        dating: dating_of(issued.rules),
+        metering: Metering::of(issued.rules),
     })
 }
 

@@ -175,7 +175,7 @@ pub async fn confirm<'r>(
         );
         return Err(NotValid::Unproven(why));
     }
-    if let Some(awaited) = computed.awaited().next() {
+    if let Some(awaited) = record.not_waited_for(&computed) {
         let why = format!("it was issued before {awaited} had reported up to its end");
         return Err(NotValid::Unproven(why));
     }

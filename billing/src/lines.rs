@@ -75,15 +75,14 @@ pub struct Book<'a>(BTreeMap<&'a str, Vec<Ran<'a>>>);
 impl<'a> Book<'a> {
     /// From all that was read. A container that several collectors have recorded is there once.
     pub fn of(versions: &'a [Terms], read: &'a [Gathered]) -> Self {
-        let mut all: BTreeMap<(&str, &str), Recordings<'_>> = BTreeMap::new();
+        let mut all: BTreeMap<_, Recordings<'_>> = BTreeMap::new();
         for (container, watch) in read.iter().flat_map(Gathered::recordings) {
-            // Ids of containerd are names: those of two hosts are two containers.
-            let host = if container.id.contains('/') {
-                container.recorder.name.as_str()
-            } else {
-                ""
-            };
-            let recordings = all.entry((container.id.as_str(), host)).or_default();
+            // Ids of containerd are names. Another host, or a later container, may have the same one.
+            let holder = container
+                .id
+                .contains('/')
+                .then(|| (container.recorder.name.as_str(), container.begun()));
+            let recordings = all.entry((container.id.as_str(), holder)).or_default();
             recordings
                 .entry(&container.recorder)
                 .or_insert((container, watch));

@@ -1,8 +1,10 @@
 //! What the ledger has of a tariff and its statements.
 
+use crate::statement::Statement;
 use crate::terms::Terms;
 use billing_terms::{Deed, Exchange, Issued, Message, Place, StatementState};
 use e2l_ledger::{Digest, LogEntry, Member, Role};
+use e2l_reader::DAY;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
@@ -98,6 +100,15 @@ impl Record {
                 time_nano: place.block_time_nano,
             });
         }
+    }
+
+    /// A collector for which the issuer of a statement should have waited. `None` if the statement is not issued.
+    pub fn not_waited_for<'s>(&self, statement: &'s Statement) -> Option<&'s str> {
+        let (_, said) = self.issued(statement.number)?;
+        // A leader can backdate the block by half a day.
+        statement
+            .awaited_at(said.time_nano.saturating_add(DAY / 2))
+            .next()
     }
 
     /// Versions on which both sides had agreed before statement `number` was issued, or have agreed now; ascending.

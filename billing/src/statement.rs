@@ -3,20 +3,31 @@
 use crate::money::{fixed, parse, round, whole};
 use billing_terms::{Extra, Issued, Rounding, Unit};
 use e2l_ledger::{Digest, Domain};
-use e2l_reader::{Dating, Interval, nano_of};
+use e2l_reader::{DAY, Dating, Interval, nano_of};
 use serde::{Deserialize, Serialize};
 
 /// Version of the rules by which statements are computed. Raise it when the same ledger would give another statement, also another word in it.
 /// What older rules have computed, a release must still compute, or name the one that can.
-pub const RULES: u32 = 3;
+pub const RULES: u32 = 4;
 /// The first rules. They give the same amounts as the second, but read all routine events and do not say which events were left out.
 pub const FIRST_RULES: u32 = 1;
 
-/// How a version of the rules dates events.
-pub(crate) fn dating_of(rules: u32) -> Dating {
-    match rules {
-        ..=2 => Dating::ByBlock,
-        _ => Dating::ByCollector,
+/// The parts of a version of the rules that change amounts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Metering {
+    pub dating: Dating,
+    pub splits_reused_ids: bool,
+}
+
+impl Metering {
+    pub fn of(rules: u32) -> Self {
+        Self {
+            dating: match rules {
+                ..=2 => Dating::ByBlock,
+                _ => Dating::ByCollector,
+            },
+            splits_reused_ids: rules >= 4,
+        }
     }
 }
 
@@ -206,10 +217,17 @@ impl Statement {
         Some(fixed(&round(&share, decimals, Rounding::HalfUp), decimals))
     }
 
-    /// Collectors that must still report before the statement can be issued. If an issued statement has any, its issuer did not wait for
-    /// their events.
-    pub fn awaited(&self) -> impl Iterator<Item = &str> {
-        let awaited = self.reporting.iter().filter(|reporting| reporting.is_awaited);
+    /// Collectors that must still report before the statement can be issued, at this time in nanoseconds since the Unix epoch. Since the
+    /// rules 4, none must a day after the statement's end: they may all be gone for good.
+    pub fn awaited_at(&self, now_nano: i64) -> impl Iterator<Item = &str> {
+        let is_overdue = self.rules >= 4
+            && self
+                .time()
+                .is_some_and(|time| now_nano.saturating_sub(time.to) >= DAY);
+        let awaited = self
+            .reporting
+            .iter()
+            .filter(move |reporting| reporting.is_awaited && !is_overdue);
         awaited.map(|reporting| reporting.collector.as_str())
     }
 }

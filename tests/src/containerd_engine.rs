@@ -48,6 +48,20 @@ impl ContainerdEngine {
         Some(engine)
     }
 
+    /// Creates a container with this id, as the ledger spells it.
+    pub fn create_as(&self, id: &str, labels: &[&str], command: &[&str]) {
+        let labels: Vec<&str> = labels.iter().flat_map(|label| ["--label", *label]).collect();
+        self.own(
+            &[
+                &["container", "create"],
+                labels.as_slice(),
+                &[IMAGE, name(id)],
+                command,
+            ]
+            .concat(),
+        );
+    }
+
     fn import(&self, namespace: &str) {
         let image = self.daemon.path().join("image/docker.tar");
         self.ctr(namespace, &["images", "import", image.to_str().expect("a path")]);
@@ -133,17 +147,9 @@ impl TestEngine for ContainerdEngine {
     fn create(&self, labels: &[&str], command: &[&str]) -> String {
         // The runtime keeps its containers under one directory, whoever asks it to run them.
         let number = self.created.fetch_add(1, Ordering::Relaxed);
-        let name = format!("c{}-{number}", std::process::id());
-        let labels: Vec<&str> = labels.iter().flat_map(|label| ["--label", *label]).collect();
-        let what = [
-            &["container", "create"],
-            labels.as_slice(),
-            &[IMAGE, &name],
-            command,
-        ]
-        .concat();
-        self.own(&what);
-        format!("{NAMESPACE}/{name}")
+        let id = format!("{NAMESPACE}/c{}-{number}", std::process::id());
+        self.create_as(&id, labels, command);
+        id
     }
 
     fn start(&self, id: &str) {

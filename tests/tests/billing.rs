@@ -5,7 +5,9 @@ mod fractions;
 mod later_changes;
 mod old_rules;
 mod padded;
+mod reused_ids;
 mod routine;
+mod silent_collectors;
 
 use crate::usage::Scene;
 use e2l_event::Event;
@@ -38,6 +40,13 @@ impl Office {
         let path = self.0.network.root().join(name);
         std::fs::write(&path, text).unwrap();
         path
+    }
+
+    /// The provider proposes a tariff named `shop`, and the user agrees to it.
+    fn agree_on(&self, tariff: &str) {
+        let file = self.file("tariff.toml", tariff);
+        self.does("provider", &["tariff", "propose", file.to_str().unwrap()]);
+        self.does("user", &["tariff", "agree", "provider/shop"]);
     }
 
     /// What a command says; it must succeed.

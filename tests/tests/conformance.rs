@@ -9,7 +9,7 @@ mod expected;
 mod ledger;
 mod scene;
 
-use e2l_tests::{ContainerdEngine, PodmanEngine, PrivateEngine, TestEngine};
+use e2l_tests::{ContainerdEngine, PATIENCE, PodmanEngine, PrivateEngine, TestEngine, wait_until};
 use scene::Scene;
 
 /// Labels that claim what only the engine and the collector may say.
@@ -40,11 +40,53 @@ fn podman_conforms() {
 #[test]
 fn containerd_conforms() {
     if let Some(engine) = ContainerdEngine::start("containerd_conforms") {
-        conforms(&engine);
+        let mut scene = conforms(&engine);
+        tells_containers_with_one_id_apart(&mut scene, &engine);
     }
 }
 
-fn conforms(engine: &dyn TestEngine) {
+/// Three customers use one id in turn. The collector is away when the third takes it.
+fn tells_containers_with_one_id_apart(scene: &mut Scene<'_>, engine: &ContainerdEngine) {
+    let id = engine.create(&["customer=a"], &FOREVER);
+    let replace = |label| {
+        engine.end(&id);
+        engine.remove(&id);
+        engine.create_as(&id, &[label], &FOREVER);
+        engine.start(&id);
+    };
+    let wait_for_start = |scene: &mut Scene<'_>, earlier| {
+        scene.wait_for("the start is recorded", |ledger| {
+            ledger
+                .of(&id)
+                .filter(|event| event.action == "start")
+                .nth(earlier)
+                .cloned()
+        })
+    };
+    engine.start(&id);
+    wait_for_start(scene, 0);
+    replace("customer=b");
+    wait_for_start(scene, 1);
+    scene.kill_collector();
+    replace("customer=c");
+    scene.start_collector();
+    wait_for_start(scene, 2);
+    wait_until("each customer has its usage", PATIENCE, || {
+        let usage = scene
+            .network
+            .json("user", &["usage", "--since", "1h", "--by", "label:customer"]);
+        let has = |customer| {
+            usage
+                .as_array()
+                .unwrap()
+                .iter()
+                .any(|line| line["group"] == customer)
+        };
+        ["a", "b", "c"].into_iter().all(has).then_some(())
+    });
+}
+
+fn conforms(engine: &dyn TestEngine) -> Scene<'_> {
     let mut scene = Scene::set(engine);
     says_which_engine_it_is(&mut scene);
     engine.do_something_else();
@@ -52,6 +94,7 @@ fn conforms(engine: &dyn TestEngine) {
     makes_up_for_its_absence(&mut scene);
     makes_up_for_the_engines_absence(&mut scene);
     rests(&mut scene);
+    scene
 }
 
 fn says_which_engine_it_is(scene: &mut Scene<'_>) {

@@ -411,6 +411,7 @@ impl Export<'_> {
             events,
             settled: true,
             next_hour: true,
+            splits_reused_ids: true,
             configuration_from: 0,
         })
     }

@@ -103,7 +103,7 @@ pub(super) fn take(
     for missed in missed {
         tracing::warn!(
             action = %missed.action, id = %missed.actor_id, observed = %missed.observation,
-            "an end was told of a run whose start was not: it is inferred"
+            "an event shows that an earlier one was missed: that one is inferred"
         );
         let missed = Sourced::once(missed, since_nano);
         take((&mut *spool, &mut *recorder), options, stats, missed);

@@ -47,18 +47,18 @@ pub fn before_death(entry: &Container, died: &Event, now_nano: i64) -> Vec<Event
         .collect()
 }
 
-/// What is to be recorded of a container that is no longer there.
-pub fn gone(id: &str, entry: &Container, context: &Context) -> Vec<Event> {
+/// What is to be recorded of a container that was no longer there at `gone_nano`.
+pub fn gone(id: &str, entry: &Container, gone_nano: i64, now_nano: i64) -> Vec<Event> {
     let mut events = Vec::new();
     if entry.phase.is_alive() {
-        let bounds = (entry.last_nano, context.now_nano);
+        let bounds = (entry.last_nano, gone_nano);
         events.push(gap::unproven(
             id,
             "container is gone, its end was not read",
             bounds,
         ));
     }
-    events.push(wording::of_gone_container(id, context.now_nano));
+    events.push(wording::of_gone_container(id, gone_nano, now_nano));
     events
 }
 

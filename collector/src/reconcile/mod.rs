@@ -16,7 +16,7 @@ mod wording;
 pub use inventory::{Inspected, InspectedService, Inventory, Phase, RunMark};
 pub use known::{Container, Known, Limits};
 
-use e2l_ledger::event::{Event, Observation};
+use e2l_ledger::event::{Event, Observation, Subject};
 
 /// When the comparison is made and what it may look back to.
 #[derive(Debug, Clone, Copy)]
@@ -57,7 +57,9 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
             // Who was forgotten for want of room is not new.
             Some(seen) if entry.is_none() && known.has_forgotten() && !seen.phase.is_alive() => Vec::new(),
             Some(seen) => containers::missed(entry, seen, context),
-            None => entry.map_or_else(Vec::new, |entry| containers::gone(id, entry, context)),
+            None => entry.map_or_else(Vec::new, |entry| {
+                containers::gone(id, entry, context.now_nano, context.now_nano)
+            }),
         });
     }
     if let Some(listed) = &inventory.listed {
@@ -72,13 +74,22 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
 }
 
 /// What is to be recorded before an event that the stream tells, at this time of the collector's clock: the start of a run whose
-/// end it is, if that was not told.
+/// end it is, or the removal of the container whose id it takes, if that was not told.
 pub fn before(known: &Known, event: &Event, now_nano: i64) -> Vec<Event> {
-    if event.action != "die" || event.observation != Observation::Observed {
-        return Vec::new();
-    }
-    let entry = known.container(&event.actor_id);
-    entry.map_or_else(Vec::new, |entry| containers::before_death(entry, event, now_nano))
+    let id = &event.actor_id;
+    let entry = || {
+        known
+            .container(id)
+            .filter(|_| event.observation == Observation::Observed)
+    };
+    let missed = match event.action.as_str() {
+        "die" => entry().map(|entry| containers::before_death(entry, event, now_nano)),
+        "create" if Subject::of(id).is_some_and(Subject::is_of_containerd) => entry()
+            .filter(|entry| entry.last_nano < event.time_nano)
+            .map(|entry| containers::gone(id, entry, event.time_nano, now_nano)),
+        _ => None,
+    };
+    missed.unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -184,3 +184,38 @@ fn the_end_of_an_earlier_run_that_is_told_late_is_not_that_of_the_run_that_goes_
     ];
     is(said(&recorded, &seen(Phase::Runs, Some("8"))), &[]);
 }
+
+#[test]
+fn a_container_that_has_taken_the_id_of_another_one_is_recorded_as_new() {
+    const GONE: &str = "container is gone, its end was not read";
+    let recorded = [observed("create", CREATE, None, None), start(160, "7")];
+    let created_at = |seconds: i64, process| Inspected {
+        created_nano: seconds * SECOND,
+        ..seen(Phase::Runs, Some(process))
+    };
+    is(
+        said(&recorded, &created_at(500, "8")),
+        &[
+            (GONE, 500),
+            ("destroy", 500),
+            ("create", 500),
+            (STARTED, NOW),
+            ("start", NOW),
+        ],
+    );
+    // The clock was set back after the creation.
+    is(said(&recorded, &created_at(500, "7")), &[]);
+    is(
+        said(&recorded, &created_at(2000, "8")),
+        &[(ENDED, NOW), ("start", NOW)],
+    );
+
+    // Only the removal was missed.
+    let mut known = Known::default();
+    recorded.iter().for_each(|event| known.note(event));
+    let missed = before(&known, &observed("create", 500, None, None), CONTEXT.now_nano);
+    assert_eq!(
+        Vec::from_iter(missed.iter().map(|event| &event.action)),
+        ["gap", "destroy"]
+    );
+}

@@ -4,8 +4,8 @@
 //! process is gone, is not: then the time is that of finding out, and a gap says between which moments it was.
 
 use super::known::{Container, RUN};
-use super::wording;
 use super::{Context, Inspected, Phase};
+use super::{containers, wording};
 use crate::gap;
 use e2l_ledger::event::{Event, Facts};
 
@@ -23,6 +23,10 @@ pub fn missed(
     };
     match (entry, run) {
         (None, run) => missed.unknown(run, context),
+        (Some(entry), run) if missed.is_another_container(entry, run) => {
+            missed.removal(entry);
+            missed.unknown(run, context);
+        }
         (Some(entry), None) => missed.without_process(entry),
         (Some(entry), Some(run)) if entry.run.as_deref() == Some(run) => missed.same_run(entry),
         (Some(entry), Some(run)) => missed.other_run(entry, run),
@@ -37,6 +41,21 @@ struct Missed<'a> {
 }
 
 impl Missed<'_> {
+    /// Whether the recorded container was removed, and a new one has taken its id.
+    fn is_another_container(&self, entry: &Container, run: Option<&str>) -> bool {
+        // A clock that was set back also dates events before their container's creation. The last two conditions allow for that.
+        entry.last_nano < self.seen.created_nano
+            && self.seen.created_nano <= self.now_nano
+            && (run.is_none() || run != entry.run.as_deref())
+    }
+
+    /// Records that the old container was gone when the new one was created.
+    fn removal(&mut self, entry: &Container) {
+        let (id, created) = (&self.seen.id, self.seen.created_nano);
+        self.events
+            .extend(containers::gone(id, entry, created, self.now_nano));
+    }
+
     /// Nothing was recorded. One from before the spool matters if it runs, or ran since.
     fn unknown(&mut self, run: Option<&str>, context: &Context) {
         let seen = self.seen;

@@ -38,9 +38,9 @@ pub fn start_of(died: &Event, started_nano: i64, now_nano: i64) -> Event {
     }
 }
 
-/// Of a container that is gone: when was not read, so the time is that of finding out.
-pub fn of_gone_container(id: &str, now_nano: i64) -> Event {
-    inferred(EventKind::Container, id, ("destroy", now_nano), now_nano)
+/// The removal of a container. Its time was not read, so it has the first time at which the container was surely gone.
+pub fn of_gone_container(id: &str, gone_nano: i64, now_nano: i64) -> Event {
+    inferred(EventKind::Container, id, ("destroy", gone_nano), now_nano)
 }
 
 /// Of a service and, if it is known, its name.

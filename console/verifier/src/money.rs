@@ -99,7 +99,7 @@ pub async fn statement(desk: &Desk, tariff: &str, number: u32) -> Result<Value, 
     let record = biller.record().await.map_err(failed)?;
     let statement = biller.again(&record, number).await.map_err(failed)?;
     let issued = record.issued(number).map(|(issued, _)| issued.clone());
-    if issued != statement.issued() || statement.awaited().next().is_some() {
+    if issued != statement.issued() || record.not_waited_for(&statement).is_some() {
         return Err(Failure::FalseStatement(format!(
             "Do not pay it. Its issuer has signed another statement than the ledger gives, or has not waited for the collectors. The ledger gives {} {}.",
             statement.total, statement.currency

@@ -2,6 +2,7 @@
 
 use super::attributes::Attributes;
 use super::recorder::Recorder;
+use super::reused_ids::Reuse;
 use crate::budget::ENTRY;
 use crate::shortened::shortened;
 use crate::usage::{Interval, Life, LifeEvents, Watch};
@@ -44,6 +45,9 @@ pub struct Container {
     begun: (u64, u32),
     /// Whether the first event is that of its creation.
     is_from_start: bool,
+    reuse: Reuse,
+    /// Whether the events are those of several containers with this id.
+    pub(super) has_reused_id: bool,
     /// How many events tell of it.
     events: u64,
     /// How many of them are health checks or steps of an `exec`.
@@ -67,6 +71,8 @@ impl Container {
             size: EMPTY,
             names: Vec::new(),
             begun,
+            reuse: Reuse::default(),
+            has_reused_id: false,
             events: 0,
             probes: 0,
             skipped: 0,
@@ -78,6 +84,7 @@ impl Container {
     /// Takes the next event.
     pub(super) fn note(&mut self, event: &Event) {
         self.told.note(event);
+        self.has_reused_id |= self.reuse.begins_another(event);
         self.events += 1;
         self.size += kept_size(event);
         if event.kind != EventKind::Container {

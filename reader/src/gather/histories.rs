@@ -1,6 +1,6 @@
 //! Reads the histories of single containers.
 
-use super::{Container, Dating, EventRef, Gatherer, Recorder};
+use super::{Container, Dating, EventRef, Gatherer, Recorder, reused_ids};
 use crate::budget::decoded_size;
 use crate::usage::{Interval, merged};
 use crate::verify::{Source, Unproven};
@@ -73,37 +73,55 @@ impl<S: Source> Gatherer<'_, S> {
         wanted: BTreeSet<(Recorder, String)>,
     ) -> Result<Vec<Container>, S::Error> {
         let all = wanted.len() as u64;
-        let histories = futures::stream::iter(wanted).map(|(recorder, id)| self.container(recorder, id));
+        let histories = futures::stream::iter(wanted).map(|(recorder, id)| self.containers(recorder, id));
         let mut histories = std::pin::pin!(histories.buffer_unordered(S::SMALL_PAGES_AT_ONCE));
         let (mut containers, mut done) = (Vec::new(), 0);
-        while let Some(container) = histories.try_next().await? {
-            if let Some(container) = container {
-                self.budget.charge(&container.recorder.actor, container.size)?;
-                containers.push(container);
-            }
+        while let Some(found) = histories.try_next().await? {
+            containers.extend(found);
             done += 1;
             (self.progress)("container", done, all);
         }
         Ok(containers)
     }
 
-    /// A container as one collector has recorded it; `None` if there is no such history.
-    async fn container(&self, recorder: Recorder, id: String) -> Result<Option<Container>, S::Error> {
-        let found = self.container_with(&recorder, &id, &[]).await?;
+    /// The containers that one collector has recorded under an id. They are charged to the budget.
+    async fn containers(&self, recorder: Recorder, id: String) -> Result<Vec<Container>, S::Error> {
+        let of = |entries: &[LogEntry]| whole(recorder.clone(), id.clone(), entries, self.dating);
+        let charged = |container: Container| {
+            self.budget
+                .charge(&recorder.actor, container.size)
+                .map(|()| container)
+        };
+        let mut entries = self.entries(&recorder, &id, &[]).await?;
+        let mut found = of(&entries)?;
+        // The whole history decides what is read, so a statement needs the same proofs whether it is split or not.
         let skipping = found.iter().filter(|one| one.skipped > 0);
-        match merged(skipping.flat_map(Container::doubtful_times).collect()).as_slice() {
-            [] => Ok(found),
-            needed => self.container_with(&recorder, &id, needed).await,
+        let needed = merged(skipping.flat_map(Container::doubtful_times).collect());
+        if !needed.is_empty() {
+            drop(entries);
+            entries = self.entries(&recorder, &id, &needed).await?;
+            found = of(&entries)?;
         }
+        if !(self.splits_reused_ids && found.as_ref().is_some_and(|one| one.has_reused_id)) {
+            return Ok(Vec::from_iter(found.map(charged).transpose()?));
+        }
+        let mut containers = Vec::new();
+        for part in reused_ids::split(&entries)? {
+            if let Some(mut container) = of(part.entries)? {
+                container.told.held_id(part.held);
+                containers.push(charged(container)?);
+            }
+        }
+        Ok(containers)
     }
 
-    /// Reads a container's history, with the routine events of the `needed` times.
-    async fn container_with(
+    /// Reads a history, with the routine events of the `needed` times.
+    async fn entries(
         &self,
         recorder: &Recorder,
         id: &str,
         needed: &[Interval],
-    ) -> Result<Option<Container>, S::Error> {
+    ) -> Result<Vec<LogEntry>, S::Error> {
         let (mut entries, mut charged) = (Vec::new(), 0);
         let keep = |entry: LogEntry| {
             let size = entry.value.len() as u64 + decoded_size(&entry.value);
@@ -114,7 +132,7 @@ impl<S: Source> Gatherer<'_, S> {
         self.sparse_history(&recorder.recording(id).log(), needed, keep)
             .await?;
         self.budget.refund(&recorder.actor, charged);
-        Ok(whole(recorder.clone(), id.to_owned(), &entries, self.dating)?)
+        Ok(entries)
     }
 }
 
@@ -155,6 +173,9 @@ fn whole(
         container.told.recorded_until(last.provenance.block_time_nano);
     }
     container.deciding = deciding;
-    container.skipped = entries.last().map_or(0, |last| last.position + 1) - entries.len() as u64;
+    container.skipped = entries
+        .last()
+        .map_or(0, |last| last.position + 1 - entry.position)
+        - entries.len() as u64;
     Ok(Some(container))
 }

@@ -18,6 +18,7 @@ mod long_names;
 mod many_collectors;
 mod period;
 mod recorder;
+mod reused_ids;
 mod running;
 mod search;
 mod seen;
@@ -161,6 +162,7 @@ pub struct Gatherer<'a, S> {
     dating: Dating,
     skips_routine: bool,
     reads_one_page_after: bool,
+    splits_reused_ids: bool,
     budget: Arc<Budget>,
     /// Is told the unit, how many are read, and how many there are.
     progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
@@ -189,6 +191,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             dating: Dating::ByCollector,
             skips_routine: true,
             reads_one_page_after: false,
+            splits_reused_ids: true,
             budget: Arc::new(Budget::new(ReadLimit::NONE)),
             progress,
             as_of: std::sync::Mutex::default(),
@@ -233,6 +236,15 @@ impl<'a, S: Source> Gatherer<'a, S> {
         }
     }
 
+    /// Says whether containers that had one id count separately. They do by default. Statements before the rules 4 and exports before
+    /// version 7 count them all as the first one.
+    pub fn splitting_reused_ids(self, splits_reused_ids: bool) -> Self {
+        Self {
+            splits_reused_ids,
+            ..self
+        }
+    }
+
     /// Says which actors were left out.
     pub fn budget(&self) -> &Budget {
         &self.budget
@@ -272,7 +284,8 @@ impl<'a, S: Source> Gatherer<'a, S> {
             None => self.of_period(question).await?,
         };
         seen.retain(|recorder| self.counts(recorder, question));
-        let (mut containers, others) = seen.split();
+        let (mut containers, others) =
+            seen.split(|one| one.is_whole() && !(self.splits_reused_ids && one.has_reused_id));
         self.budget.charge_all(seen.costs())?;
         // Lists have only what was recorded. Inventories may name anything.
         let others = match &lists {

@@ -129,11 +129,14 @@ impl Seen {
     }
 
     /// Takes out the containers: first the complete ones, then those whose whole histories must still be read.
-    pub fn split(&mut self) -> (Vec<Container>, BTreeSet<(Recorder, String)>) {
+    pub fn split(
+        &mut self,
+        is_complete: impl Fn(&Container) -> bool,
+    ) -> (Vec<Container>, BTreeSet<(Recorder, String)>) {
         let (mut whole, mut others) = (Vec::new(), BTreeSet::new());
         for (key, container) in std::mem::take(&mut self.containers) {
             match container {
-                Some(container) if container.is_whole() => whole.push(*container),
+                Some(container) if is_complete(&container) => whole.push(*container),
                 partial => {
                     self.costs
                         .subtract(&key.0.actor, partial.map_or(0, |container| container.size));

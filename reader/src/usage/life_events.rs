@@ -7,6 +7,7 @@ use super::limits::LimitsTold;
 use super::watch::Watch;
 use crate::shortened::shortened;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe};
+use std::ops::RangeInclusive;
 
 /// How much later than something happened an engine tells it at most, nanoseconds. 0.66 s were seen. It matters where inspection has not said
 /// the exact time.
@@ -98,6 +99,8 @@ pub struct LifeEvents {
     open: usize,
     /// Time of the last event's block, if it is known.
     recorded_until: Option<i64>,
+    /// When its id meant this container, if others have had that id too.
+    held_id: Option<RangeInclusive<i64>>,
 }
 
 impl LifeEvents {
@@ -139,6 +142,11 @@ impl LifeEvents {
     /// Notes the time of the last event's block. No sign of life prolongs an open run beyond it, because a fast clock would bill the future.
     pub(crate) fn recorded_until(&mut self, block_time_nano: i64) {
         self.recorded_until = Some(block_time_nano);
+    }
+
+    /// Notes when the id meant this container. Inventories of other times are about another container.
+    pub(crate) fn held_id(&mut self, time: RangeInclusive<i64>) {
+        self.held_id = Some(time);
     }
 
     fn note_gap(&mut self, event: &Event) {
@@ -309,14 +317,17 @@ impl LifeEvents {
 
     /// Puts together what the events tell. `watch` is what the container's collector says of itself.
     pub fn life(mut self, id: &str, watch: &Watch) -> Life {
+        let held = self.held_id.take().unwrap_or(i64::MIN..=i64::MAX);
         self.extend_first_gap(watch);
         self.pauses.sort_by_key(|(at, _)| *at);
         // No event tells of a pause that began before the collector did. Only an inventory does.
-        let untold = watch.paused(id).iter().filter(|at| !self.tells_pause_near(**at));
-        let untold: Vec<(i64, bool)> = untold.map(|at| (*at, true)).collect();
+        let untold = watch
+            .paused(id, held.clone())
+            .filter(|at| !self.tells_pause_near(*at));
+        let untold: Vec<(i64, bool)> = untold.map(|at| (at, true)).collect();
         self.pauses.extend(untold);
         self.pauses.sort_by_key(|(at, _)| *at);
-        self.alive.extend_from_slice(watch.alive(id));
+        self.alive.extend(watch.alive(id, held));
         self.alive.sort_unstable();
         let mut life = Life {
             is_removed: self.removed.is_some(),

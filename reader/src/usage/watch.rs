@@ -9,6 +9,7 @@ use crate::shortened::shortened;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::{Day, Event, EventKind, Observation};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::sync::OnceLock;
 
 /// Action of an inventory.
@@ -44,8 +45,8 @@ pub struct Watch {
     last: Option<i64>,
     /// On which days it spoke of itself.
     days: BTreeSet<Day>,
-    alive: BTreeMap<String, Vec<i64>>,
-    paused: BTreeMap<String, Vec<i64>>,
+    alive: BTreeMap<String, BTreeSet<i64>>,
+    paused: BTreeMap<String, BTreeSet<i64>>,
     gaps: Vec<(Interval, String)>,
     /// The collector, as its last gap names it.
     id: String,
@@ -122,7 +123,10 @@ impl Watch {
             INVENTORY => {
                 for id in inventory(event).filter(|id| wanted(id)) {
                     self.size += 16;
-                    self.alive.entry(id.to_owned()).or_default().push(event.time_nano);
+                    self.alive
+                        .entry(id.to_owned())
+                        .or_default()
+                        .insert(event.time_nano);
                 }
                 let paused = attribute("paused").unwrap_or_default().split(' ');
                 for id in paused.filter(|id| !id.is_empty() && wanted(id)) {
@@ -130,7 +134,7 @@ impl Watch {
                     self.paused
                         .entry(id.to_owned())
                         .or_default()
-                        .push(event.time_nano);
+                        .insert(event.time_nano);
                 }
             }
             "engine" => {
@@ -212,14 +216,20 @@ impl Watch {
     }
 
     /// When its inventories say that a container was paused, ascending.
-    pub fn paused(&self, id: &str) -> &[i64] {
-        self.paused.get(id).map_or(&[], Vec::as_slice)
+    pub fn paused(&self, id: &str, within: RangeInclusive<i64>) -> impl Iterator<Item = i64> {
+        moments(self.paused.get(id), within)
     }
 
     /// When its inventories say that a container had a process, ascending.
-    pub fn alive(&self, id: &str) -> &[i64] {
-        self.alive.get(id).map_or(&[], Vec::as_slice)
+    pub fn alive(&self, id: &str, within: RangeInclusive<i64>) -> impl Iterator<Item = i64> {
+        moments(self.alive.get(id), within)
     }
+}
+
+fn moments(all: Option<&BTreeSet<i64>>, within: RangeInclusive<i64>) -> impl Iterator<Item = i64> {
+    // `range` panics if the start lies after the end.
+    let all = all.filter(|_| !within.is_empty());
+    all.map(|all| all.range(within)).into_iter().flatten().copied()
 }
 
 /// Ids of the containers that an inventory says have a process; none for another event.

@@ -20,25 +20,27 @@ fn issued_by_old_rules(cpus: &str) -> Office {
     let tariff = TARIFF
         .replace("\"second\"", "\"cpu-second\"")
         .replace("0.01", "100");
-    let tariff = office.file("tariff.toml", &tariff);
-    office.does("provider", &["tariff", "propose", tariff.to_str().unwrap()]);
-    office.does("user", &["tariff", "agree", "provider/shop"]);
+    office.agree_on(&tariff);
     office.0.now = now_nano();
     office.record(Vec::new());
+    issue_unchecked(&office, 2);
+    office
+}
 
+/// The provider issues the first statement up to now, with a made-up total.
+pub fn issue_unchecked(office: &Office, rules: u32) {
     let (network, now) = (&office.0.network, office.0.now);
     let members = Members::of(network).unwrap();
     let admin = members.identity("provider", Role::Admin, "admin").unwrap();
     let height = network.view("provider").unwrap().final_height;
     let deed = json!({"issue": {
-        "number": 1, "since_nano": 0, "until_nano": now, "height": height, "rules": 2, "version": 1,
+        "number": 1, "since_nano": 0, "until_nano": now, "height": height, "rules": rules, "version": 1,
         "lines": 2, "total": "1", "digest": "0".repeat(64),
     }});
     office.0.runtime.block_on(async {
         let client = members.client(&admin, "user").unwrap();
         assert!(say(&client, (members.digest(), &admin), 1, deed).await);
     });
-    office
 }
 
 #[test]

@@ -20,7 +20,7 @@ const KILLED: i64 = 137;
 pub struct Scene<'a> {
     // In the order in which they must go.
     collector: Option<CollectorProcess>,
-    network: Network,
+    pub network: Network,
     pub engine: &'a dyn TestEngine,
     members: Members,
     runtime: Runtime,

@@ -21,7 +21,8 @@ use std::path::{Component, Path, PathBuf};
 pub const MANIFEST: &str = "manifest.json";
 /// Version 2 added `proofs`, version 3 `recorded_by`, version 4 `without`, and version 5 each file's `next_hour`.
 /// Version 6 stores the changes of the configuration once, and adds each file's `configuration_from`.
-const VERSION: u32 = 6;
+/// Version 7 adds each file's `splits_reused_ids`.
+const VERSION: u32 = 7;
 
 /// The one word that tells a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,6 +92,9 @@ pub struct DayFile {
     /// page of that day's log, and have proofs of no more.
     #[serde(default)]
     pub next_hour: bool,
+    /// Whether containers that had one id count separately. In older files they all count as the first one.
+    #[serde(default)]
+    pub splits_reused_ids: bool,
     /// First height of the newest configuration that was known when the day's proofs were fetched.
     #[serde(default)]
     pub configuration_from: u64,

@@ -241,7 +241,9 @@ pub async fn verify_day(
         learn_changes(head.source(), &anchor).await?;
         let events = events_on(&head, &manifest.chaincode, day).await?;
         let gatherer = Gatherer::new(&rows, &manifest.chaincode, None, &|_, _, _| {});
-        let mut gatherer = gatherer.within(Arc::new(Budget::new(manifest.read_limit())));
+        let mut gatherer = gatherer
+            .within(Arc::new(Budget::new(manifest.read_limit())))
+            .splitting_reused_ids(file.splits_reused_ids);
         if !file.next_hour {
             gatherer = gatherer.reading_one_page_after();
         }

@@ -88,7 +88,7 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) 
     }
     let until = until.map_or(Until::Reported, Until::Moment);
     let statement = with_extras(&biller, &record, (until, &args.add)).await?;
-    let awaited: Vec<&str> = statement.awaited().collect();
+    let awaited: Vec<&str> = statement.awaited_at(unix_now_nano()).collect();
     if !awaited.is_empty() && is_issued {
         return Err(CliError::refused(
             format!(
@@ -97,7 +97,8 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) 
                 statement.until,
                 awaited.join(", ")
             ),
-            "wait for its next heartbeat, or leave --month and --until out: then it bills what is reported",
+            "wait for its next heartbeat, or leave --month and --until out: then it bills what is reported. \
+             If the collector is gone for good, try again a day after that end",
         ));
     }
     if is_issued {

@@ -100,7 +100,7 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
             biller.draft(&record, &draft).await?
         }
     };
-    if let Some(awaited) = statement.awaited().next() {
+    if let Some(awaited) = statement.awaited_at(unix_now_nano()).next() {
         return Err(CliError::refused(
             format!(
                 "{awaited} has not reported up to {} so far: what is missing would look like a difference",

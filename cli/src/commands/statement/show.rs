@@ -153,7 +153,7 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
     for reporting in &shown.reporting {
         let until = reporting.until.as_deref().map_or("nothing yet", |until| until);
         let awaited = if reporting.is_awaited {
-            ": it must still report past the end"
+            ", which is before the end"
         } else {
             ""
         };

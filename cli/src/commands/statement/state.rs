@@ -91,7 +91,7 @@ pub(super) async fn check_earlier(session: &Session, name: &StatementName, recor
 
 /// Compares a statement that the ledger gives with what its issuer has put there.
 pub(super) fn is_as_issued(name: &StatementName, (record, statement): &(Record, Statement)) -> CliResult<()> {
-    if let Some(awaited) = statement.awaited().next() {
+    if let Some(awaited) = record.not_waited_for(statement) {
         return Err(CliError::refused(
             format!("{name} was issued before {awaited} had reported up to its end"),
             "do not pay it: object with `e2l statement dispute`",

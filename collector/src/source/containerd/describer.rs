@@ -1,6 +1,7 @@
 //! What a container is: its image, its runtime and its labels, of which its events say nothing.
 
 use super::api::containers::Container;
+use super::api::nano;
 use super::client::{Client, ContainerdError};
 use super::selection::split;
 use crate::source::engine_event::{LABEL, of_labels};
@@ -109,6 +110,10 @@ impl Describer {
         let Some((container, resources)) = client.container(namespace, id).await? else {
             return Ok(());
         };
+        // A later container has taken the id. Its labels would bill this one to another customer.
+        if nano(container.created_at.as_ref()) > Some(event.time_nano) {
+            return Ok(());
+        }
         if event.action == "create" {
             let image_digest = client.image_digest(namespace, &container.image).await?;
             event.facts = image_digest.map(|digest| Facts {

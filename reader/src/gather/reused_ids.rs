@@ -1,0 +1,57 @@
+//! containerd lets a new container take the id of a removed one. Both are then in one history, but each has its own labels and image.
+
+use crate::verify::Unproven;
+use e2l_ledger::LogEntry;
+use e2l_ledger::event::{Event, EventKind, Subject};
+use std::ops::RangeInclusive;
+
+/// Finds the events of a history with which another container begins.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Reuse {
+    is_removed: bool,
+}
+
+impl Reuse {
+    /// Takes the next event, and says whether it begins another container. A `start` does if the collector has missed the `create`.
+    pub fn begins_another(&mut self, event: &Event) -> bool {
+        match (event.kind, event.action.as_str()) {
+            (EventKind::Container, "create" | "start") => std::mem::take(&mut self.is_removed),
+            (EventKind::Container, "destroy") => {
+                self.is_removed = Subject::of(&event.actor_id).is_some_and(Subject::is_of_containerd);
+                false
+            }
+            _ => false,
+        }
+    }
+}
+
+/// One container's part of a history.
+pub(super) struct Part<'a> {
+    pub entries: &'a [LogEntry],
+    /// When the id meant this container, in nanoseconds since the Unix epoch. It is empty if the clock has gone back.
+    pub held: RangeInclusive<i64>,
+}
+
+/// Splits a history into its containers. Their times do not overlap, so each inventory counts for only one of them.
+///
+/// # Errors
+/// An entry is not an event.
+pub(super) fn split(entries: &[LogEntry]) -> Result<Vec<Part<'_>>, Unproven> {
+    let (mut parts, mut reuse) = (Vec::new(), Reuse::default());
+    let (mut first, mut since) = (0, i64::MIN);
+    for (index, entry) in entries.iter().enumerate() {
+        let event = Event::decode(&entry.value)?;
+        if reuse.begins_another(&event) {
+            parts.push(Part {
+                entries: &entries[first..index],
+                held: since..=event.time_nano.saturating_sub(1),
+            });
+            (first, since) = (index, since.max(event.time_nano));
+        }
+    }
+    parts.push(Part {
+        entries: &entries[first..],
+        held: since..=i64::MAX,
+    });
+    Ok(parts)
+}

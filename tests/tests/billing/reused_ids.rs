@@ -1,0 +1,40 @@
+//! Containers of containerd that had one id in turn.
+
+use super::old_rules::issue_unchecked;
+use super::{Office, PROJECT, TARIFF};
+use crate::usage::Scene;
+
+#[test]
+fn a_customer_pays_only_for_its_own_containers_under_an_id() {
+    let scene = Scene::set();
+    let lives =
+        [(4000, 3900, "shop"), (3000, 1000, "other"), (900, 600, "shop")].map(|(from, to, project)| {
+            let mut life = scene.life("web", from, to, &[(PROJECT.0, project)]);
+            life.push(scene.at("web", "destroy", to, (from, Some(to))));
+            life.iter_mut()
+                .for_each(|event| event.actor_id = "default/web".to_owned());
+            life
+        });
+    let office = Office::set(&lives, scene);
+    office.agree_on(TARIFF);
+    let network = &office.0.network;
+    // 400 s and two starts.
+    assert_eq!(
+        network.json("user", &["statement", "draft"])["statement"]["total"],
+        "4.21"
+    );
+    let usage = network.json("user", &["usage", "--since", "3h", "--by", "project"]);
+    let other = usage
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|line| line["group"] == "other");
+    assert_eq!(other.unwrap()["run_seconds"], "2000", "{usage}");
+
+    issue_unchecked(&office, 3);
+    office.is_refused(
+        "user",
+        &["statement", "accept", "provider/shop/1"],
+        "24.32 EUR instead of 4.21",
+    );
+}

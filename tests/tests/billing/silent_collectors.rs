@@ -1,0 +1,52 @@
+//! The last bill of a tariff whose collectors have all stopped.
+
+use super::old_rules::issue_unchecked;
+use super::{DAY, Office, PROJECT, TARIFF};
+use crate::usage::Scene;
+use e2l_reader::rfc3339;
+
+#[test]
+fn a_day_after_its_end_a_statement_waits_for_no_collector() {
+    let mut scene = Scene::set();
+    let now = scene.now;
+    scene.now -= 2 * DAY;
+    // The container runs after the last heartbeat.
+    let life = scene.life("shop-1", -100, -400, &[PROJECT]);
+    let mut office = Office::set(&[life], scene);
+    office.agree_on(TARIFF);
+
+    office.0.now = now - DAY / 4;
+    let recently = rfc3339(office.0.now);
+    office.is_refused(
+        "provider",
+        &["statement", "issue", "--until", &recently],
+        "has not reported",
+    );
+    issue_unchecked(&office, 4);
+    office.is_refused(
+        "user",
+        &["statement", "accept", "provider/shop/1"],
+        "was issued before",
+    );
+    office.does("provider", &["statement", "cancel", "provider/shop/1"]);
+
+    let (file, genesis) = (
+        office.0.network.root().join("last.json"),
+        office.0.network.root().join("genesis.json"),
+    );
+    let [file, genesis] = [&file, &genesis].map(|path| path.to_str().unwrap());
+    let issued = office.does(
+        "provider",
+        &[
+            "statement",
+            "issue",
+            "--until",
+            &rfc3339(now - DAY),
+            "--out",
+            file,
+        ],
+    );
+    assert!(issued.contains("3.11"), "{issued}");
+    office.does("user", &["verify", file, "--genesis", genesis]);
+    office.does("user", &["statement", "accept", "provider/shop/2"]);
+}
