@@ -10,8 +10,8 @@ use crate::statement::{Correction, EventCounts, FIRST_RULES, Metering, RULES, St
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued, logs};
 use e2l_reader::{
-    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, Question, ReadLimit, Source, Unproven,
-    Verifier, actor_of, actors_of, rfc3339,
+    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, Question, ReadLimit, Recorder, Source,
+    Unproven, Verifier, actor_of, actors_of, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -144,8 +144,16 @@ impl<'a, S: Source> Biller<'a, S> {
             rules,
             metering: Metering::of(rules),
         };
-        self.checked_statement(record, number, billed, &draft.extras)
-            .await
+        let statement = self
+            .checked_statement(record, number, billed, &draft.extras)
+            .await?;
+        if height < draft.height && self.has_reported_since(&statement, draft.height).await? {
+            return Err(BillingError::Question(format!(
+                "the actors have dropped a label of tariff {}, so only the time that was reported by height {height} can be billed",
+                self.name
+            )));
+        }
+        Ok(statement)
     }
 
     /// `height`, or the last height before the actors dropped a label of the tariff. Usage up to there can still be billed.
@@ -168,10 +176,41 @@ impl<'a, S: Source> Biller<'a, S> {
     /// Computes a statement that was issued again from the ledger. If its issuer was honest, the result is the same.
     ///
     /// # Errors
-    /// As for [`record`](Self::record); there is no such statement; it is not accepted yet, and its older rules bill more than the current ones.
+    /// As for [`record`](Self::record); there is no such statement; it is not accepted yet, and its older rules bill more than the current ones;
+    /// it treats a collector as silent that had reported more.
     pub async fn again(&self, record: &Record, number: u32) -> Result<Statement, BillingError<S::Error>> {
         let (billed, extras) = self.as_issued(record, number)?;
-        self.checked_statement(record, number, billed, extras).await
+        let statement = self.checked_statement(record, number, billed, extras).await?;
+        // An issuer may give up waiting for a silent collector. It may not make one look silent by choosing an old height.
+        if let Some((_, said)) = record.issued(number)
+            && record.not_waited_for(&statement).is_none()
+            && self.has_reported_since(&statement, said.height).await?
+        {
+            return Err(BillingError::Invalid(format!(
+                "statement {number} leaves out what collectors had reported before it was issued"
+            )));
+        }
+        Ok(statement)
+    }
+
+    /// Whether a collector that had not reached a statement's end has reported more up to `height`.
+    async fn has_reported_since(
+        &self,
+        statement: &Statement,
+        height: u64,
+    ) -> Result<bool, BillingError<S::Error>> {
+        let gatherer = Gatherer::new(self.verifier, self.events, None, &|_, _, _| {}).up_to(height);
+        for awaited in statement.reporting.iter().filter(|one| one.is_awaited) {
+            let (actor, name) = awaited.collector.split_once('/').unwrap_or_default();
+            let last = gatherer.last_report(Recorder {
+                actor: actor.to_owned(),
+                name: name.to_owned(),
+            });
+            if last.await.map_err(BillingError::Source)?.map(rfc3339) != awaited.until {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// What an issued statement bills, and its extras.
@@ -213,7 +252,7 @@ impl<'a, S: Source> Biller<'a, S> {
             currency,
             ..
         } = statement;
-        Err(BillingError::OutdatedRules(format!(
+        Err(BillingError::Invalid(format!(
             "version {rules} of the rules makes statement {number} too high: {total} {currency} instead of {} {currency}",
             current.total
         )))

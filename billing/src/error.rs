@@ -12,9 +12,9 @@ pub enum BillingError<E> {
     /// What is asked for makes no sense.
     #[error("{0}")]
     Question(String),
-    /// A statement by older rules bills more than the current rules give.
+    /// The issuer has chosen rules or a height that the customer need not accept.
     #[error("{0}")]
-    OutdatedRules(String),
+    Invalid(String),
     /// The recordings of this actor are over the reader's limit.
     #[error("what {0} has recorded is over the read limit")]
     OverReadLimit(String),

@@ -37,13 +37,15 @@ const exchange = (said) => table([
 
 const prices = (terms, isAgreed) => [
   note(`Version ${terms.version}, ${isAgreed ? "agreed" : "not agreed yet"}, from ${terms.from} UTC, for `,
-    quote(terms.containers.join(", ")), " as recorded by ", name(terms.recorded_by)),
+    terms.containers.map((selector, place) => [place ? ", " : "", quote(selector)]), " as recorded by ", name(terms.recorded_by)),
   table([
     ["Line", (line) => [name(line.name), line.of && [" for ", name(line.of)]]],
     ["Price", (line) => `${line.price} ${terms.currency} per ${line.per}`],
     ["Paused time counts", (line) => `× ${line.paused}`],
     ["Minimum per run", (line) => (line.minimum_seconds ? `${line.minimum_seconds} s` : "none")],
   ], terms.lines),
+  note(`Where the record gives a range, the ${terms.bills} quantity is billed. `,
+    `Each line is rounded ${terms.rounding} to ${terms.decimals} decimals.`),
 ];
 
 function tariff(one) {

@@ -36,6 +36,10 @@ impl Office {
         self.0.record(&events);
     }
 
+    fn height(&self) -> u64 {
+        self.0.network.view("provider").unwrap().final_height
+    }
+
     fn file(&self, name: &str, text: &str) -> PathBuf {
         let path = self.0.network.root().join(name);
         std::fs::write(&path, text).unwrap();

@@ -83,7 +83,10 @@ fn what_the_actors_approve_is_fetched_checked_used_and_named_while_events_flow()
     }
 
     // All of it holds for whoever has only the genesis.
-    let output = stage.network.e2l("user", &["audit", "--replay"]);
+    let scratch = tempfile::tempdir().unwrap();
+    let mut audit = stage.network.e2l_command("user", &["audit", "--replay"]);
+    let output = audit.env("TMPDIR", scratch.path()).output().unwrap();
+    assert_eq!(scratch.path().read_dir().unwrap().count(), 0, "files are left");
     assert!(output.status.success(), "{}", e2l_tests::said(&output));
 }
 
@@ -368,4 +371,29 @@ fn a_collector_waits_for_room_to_record_its_events_anew() {
             .count(),
         3001
     );
+}
+
+#[test]
+fn labels_that_grow_in_json_do_not_hide_a_container_under_low_limits() {
+    let stage = Stage::set(1);
+    stage.deploy(collector_component());
+    stage.set_limit("argument_max_bytes=65536");
+    let now = e2l_tests::now_nano();
+    let attributes =
+        serde_json::json!({ "name": "web", "image": "nginx", "padding": "\u{1}".repeat(15_000) });
+    let event = serde_json::json!({
+        "Type": "container", "Action": "create", "Actor": { "ID": "c".repeat(64), "Attributes": attributes },
+        "scope": "local", "time": now / 1_000_000_000, "timeNano": now,
+    });
+    let file = stage.network.root().join("events.jsonl");
+    std::fs::write(&file, format!("{event}\n")).unwrap();
+    let _collector =
+        e2l_tests::CollectorProcess::of_source(&stage.network, 1, &format!("replay:{}", file.display()));
+    let recorded = wait_until("the event is recorded", PATIENCE, || {
+        stage
+            .events()
+            .into_iter()
+            .find(|event| event["type"] == "container")
+    });
+    assert_eq!(recorded["attributes"]["name"], "web");
 }

@@ -10,7 +10,7 @@ use e2l_execution::{
 };
 use e2l_ledger::{
     ActorConfig, ChaincodeDefinition, Digest, Domain, EngineProfile, Genesis, InForce, InspectedProposal,
-    Limits, Member, NetworkConfig, PeerConfig, Policy, QuotaUse, Role, Suffrage, ValidationCode,
+    Limits, Member, NetworkConfig, PeerConfig, Policy, QuotaUse, Role, StateKey, Suffrage, ValidationCode,
 };
 use e2l_runtime::{Failure, Runtime, engine_profile};
 use e2l_store::{BlockWrite, LedgerStore, StoreOptions};
@@ -105,6 +105,18 @@ impl TestLedger {
     /// The store cannot be read.
     pub fn time_nano(&self) -> Result<i64, TestError> {
         Ok(self.store.tip()?.header.time_nano)
+    }
+
+    /// Whether the contract has appended anything to this log.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn has_log(&self, log: &[u8]) -> Result<bool, TestError> {
+        Ok(self
+            .store
+            .view()
+            .get(&StateKey::log(&self.chaincode, log))?
+            .is_some())
     }
 
     /// Executes calls as one block, `after` the block before; returns what became of each.

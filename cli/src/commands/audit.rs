@@ -319,13 +319,14 @@ fn read(
 
 /// The first height at which two ledgers differ, in words.
 fn first_difference(all: &[Audited]) -> Option<String> {
-    let first = all.first()?;
-    for other in &all[1..] {
-        let both = first.headers.iter().zip(&other.headers);
+    // Two ledgers can differ above the end of a shorter third one.
+    let longest = all.iter().rev().max_by_key(|audited| audited.headers.len())?;
+    for other in all {
+        let both = longest.headers.iter().zip(&other.headers);
         if let Some((height, (a, b))) = (1..).zip(both).find(|(_, (a, b))| a != b) {
             return Some(format!(
                 "at height {height} {} has block {} and {} has block {}",
-                first.actor,
+                longest.actor,
                 a.short(),
                 other.actor,
                 b.short()
@@ -410,5 +411,25 @@ fn verdict(session: &Session, all: &[Audited], replayed: bool) -> CliResult<()> 
             why,
             "check that peer with `e2l peer status --all`, and audit again. On a slow line, raise --timeout",
         )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_short_ledger_hides_no_fork_of_the_others() {
+        let ledger = |actor: &str, blocks: &[u8]| Audited {
+            headers: blocks.iter().map(|byte| Digest([*byte; 32])).collect(),
+            ..Audited::of(actor.to_owned())
+        };
+        let all = [
+            ledger("liar", &[1]),
+            ledger("a", &[1, 2]),
+            ledger("b", &[1, 3, 4]),
+        ];
+        assert!(first_difference(&all).unwrap().starts_with("at height 2"));
+        assert_eq!(first_difference(&all[..2]), None);
     }
 }

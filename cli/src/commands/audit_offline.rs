@@ -26,6 +26,8 @@ pub struct Offline {
 struct Tool {
     child: Child,
     output: BufReader<ChildStdout>,
+    /// Its temporary directory, which may hold a whole ledger.
+    _scratch: TempDir,
 }
 
 /// The blocks in a peer's files.
@@ -40,14 +42,16 @@ pub struct Replayer {
     input: ChildStdin,
 }
 
+fn temporary(error: std::io::Error) -> CliError {
+    CliError::usage(error, "check the temporary directory (TMPDIR)")
+}
+
 impl Offline {
     /// Prepares them for a session's network.
     ///
     /// # Errors
     /// `e2l-peer` is not beside `e2l`, or the genesis cannot be written to a temporary directory.
     pub fn new(session: &Session, chaincode_dir: Option<&Path>) -> CliResult<Self> {
-        let temporary =
-            |error: std::io::Error| CliError::usage(error, "check the temporary directory (TMPDIR)");
         let directory = tempfile::tempdir().map_err(temporary)?;
         let genesis = serde_json::to_vec(session.genesis_file()).unwrap_or_default();
         std::fs::write(directory.path().join("genesis.json"), genesis).map_err(temporary)?;
@@ -87,11 +91,14 @@ impl Offline {
     }
 
     fn start(&self, tool: &str, arguments: [&OsStr; 2]) -> CliResult<(Tool, ChildStdin)> {
+        let scratch = tempfile::tempdir().map_err(temporary)?;
         let mut child = Command::new(&self.program)
             .arg(tool)
             .arg("--genesis")
             .arg(self.directory.path().join("genesis.json"))
             .args(arguments)
+            // The process is killed in the end, so it cannot remove its own files.
+            .env("TMPDIR", scratch.path())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
@@ -104,7 +111,14 @@ impl Offline {
             ));
         };
         let output = BufReader::new(output);
-        Ok((Tool { child, output }, input))
+        Ok((
+            Tool {
+                child,
+                output,
+                _scratch: scratch,
+            },
+            input,
+        ))
     }
 }
 

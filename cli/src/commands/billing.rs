@@ -20,7 +20,7 @@ impl From<BillingError<VerifyError>> for CliError {
                 "`e2l tariff list` shows what there is; its customer agrees with `e2l tariff agree`",
             ),
             BillingError::Question(what) => Self::usage(what, "`e2l statement list` shows what was billed"),
-            BillingError::OutdatedRules(what) => Self::refused(
+            BillingError::Invalid(what) => Self::refused(
                 what,
                 "do not pay it: ask its issuer to cancel it and to issue it again with this release",
             ),

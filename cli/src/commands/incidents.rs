@@ -57,11 +57,11 @@ pub async fn run(session: &Session, args: &IncidentsArgs) -> CliResult<()> {
     let (incidents, more) = read(session, args.limit).await?;
     let mut table = Table::new([
         Column::new("FOUND (UTC)"),
-        Column::new("DAMAGED"),
-        Column::new("BY"),
+        Column::new("DAMAGED").shrink(10),
+        Column::new("BY").optional(2),
         Column::new("WHY").shrink(24),
-        Column::new("KEPT").right(),
-        Column::new("REPAIRED"),
+        Column::new("KEPT").right().optional(1),
+        Column::new("REPAIRED").shrink(16),
     ]);
     let mut items: Vec<Value> = Vec::new();
     for incident in &incidents {

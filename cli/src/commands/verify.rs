@@ -171,7 +171,7 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
         let verdict = serde_json::json!({
             "valid": true, "kind": manifest.kind, "files": manifest.files.len(), "as_of": claim,
             "rows_proven": manifest.proofs, "chaincode": manifest.chaincode, "days": manifest.days(),
-            "recorded_by": manifest.recorded_by, "without": manifest.without,
+            "recorded_by": manifest.recorded_by, "without": manifest.without, "merges_reused_ids": manifest.merges_reused_ids(),
         });
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
@@ -196,6 +196,12 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
     )?;
     if let Some(recorder) = &manifest.recorded_by {
         writeln!(out, "rows      ONLY what {} has recorded", quoted(recorder))?;
+    }
+    if manifest.merges_reused_ids() {
+        writeln!(
+            out,
+            "rows      by OLDER rules: a reused containerd id counts as its first container"
+        )?;
     }
     for actor in &manifest.without {
         writeln!(out, "rows      WITHOUT what {} has recorded", quoted(actor))?;

@@ -1,6 +1,6 @@
 //! What was recorded of each container and service: a fold over the recorded events.
 
-use super::Phase;
+use super::{Phase, is_of_containerd};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::{Event, EventKind, Observation, Resources};
 use std::collections::{BTreeMap, VecDeque};
@@ -162,6 +162,10 @@ impl Known {
             moment.is_some_and(|moment| moment.inferred && fact.map_or(in_phase, |fact| moment.is(fact)))
         };
         match event.action.as_str() {
+            // A later creation is that of another container with the same id.
+            "create" if is_of_containerd(id) => {
+                container.inferred && event.time_nano <= container.last_nano.saturating_add(LOGGED_WITHIN)
+            }
             "create" => container.inferred,
             "start" => {
                 let fact = facts.and_then(|facts| facts.started_nano);

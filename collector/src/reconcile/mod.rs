@@ -84,12 +84,16 @@ pub fn before(known: &Known, event: &Event, now_nano: i64) -> Vec<Event> {
     };
     let missed = match event.action.as_str() {
         "die" => entry().map(|entry| containers::before_death(entry, event, now_nano)),
-        "create" if Subject::of(id).is_some_and(Subject::is_of_containerd) => entry()
+        "create" if is_of_containerd(id) => entry()
             .filter(|entry| entry.last_nano < event.time_nano)
             .map(|entry| containers::gone(id, entry, event.time_nano, now_nano)),
         _ => None,
     };
     missed.unwrap_or_default()
+}
+
+fn is_of_containerd(id: &str) -> bool {
+    Subject::of(id).is_some_and(Subject::is_of_containerd)
 }
 
 #[cfg(test)]

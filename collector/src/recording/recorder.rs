@@ -62,9 +62,12 @@ impl Recorder {
             return Recorded::Taken;
         };
         let mut answer = ask(component, event);
-        if answer.is_err() && encoded_len(event) > READABLE {
-            fit(event, READABLE);
-            answer = ask(component, event);
+        // JSON can take six times an event's bytes, and the actors may have lowered the limits.
+        for most in [READABLE, READABLE / 4, READABLE / 16] {
+            if answer.is_err() && encoded_len(event) > most {
+                fit(event, most);
+                answer = ask(component, event);
+            }
         }
         match answer {
             Ok(true) => Recorded::Taken,

@@ -18,7 +18,7 @@ fn failed(error: BillingError<Failure>) -> Failure {
     match error {
         BillingError::Source(error) => error,
         BillingError::Tariff(why) | BillingError::Question(why) => Failure::NoAnswer(why),
-        BillingError::OutdatedRules(why) => Failure::FalseStatement(format!("Do not pay it: {why}.")),
+        BillingError::Invalid(why) => Failure::FalseStatement(format!("Do not pay it: {why}.")),
         BillingError::OverReadLimit(_) => Failure::NoAnswer(error.to_string()),
     }
 }

@@ -196,6 +196,11 @@ impl Links {
         self.peers.read().links.get(&raft_id).cloned()
     }
 
+    /// The link to an actor's newest peer.
+    pub fn of_actor(&self, actor: &str) -> Option<Arc<Link>> {
+        self.all().into_iter().rfind(|link| link.actor == actor)
+    }
+
     /// Moves every link to a new connection, each as soon as the other side takes one.
     pub fn renew(&self) {
         for link in self.all() {

@@ -80,7 +80,6 @@ impl Opening<'_> {
         let why = self.set_aside(&dir, why)?;
         tracing::error!(%why, "the ledger is damaged: a new one is begun");
         let store = LedgerStore::open(&dir, &self.options.store.options())?;
-        store.initialize(self.genesis)?;
         store.set_restoring(Some(&why))?;
         drop(store);
         self.try_open()?.prepared()
@@ -119,9 +118,18 @@ impl Opening<'_> {
         Ok(())
     }
 
+    fn has_run_before(&self) -> Result<bool, StoreError> {
+        Ok(is_database(&self.options.data_dir.join("raft"))?
+            || !what_is_aside(&aside(self.options))?.is_empty())
+    }
+
     fn try_open(&self) -> Result<OpenLedger, ExecutionError> {
         let dir = self.options.data_dir.join("ledger");
         let store = LedgerStore::open(&dir, &self.options.store.options())?;
+        // A crash or a full disk may have ended the last start between creating the ledger and marking it.
+        if store.genesis().is_err() && store.restoring()?.is_none() && self.has_run_before()? {
+            store.set_restoring(Some("it is empty, and this peer has run before"))?;
+        }
         store.initialize(self.genesis)?;
         let restoring = store.restoring()?;
         if restoring.is_some() || store.tip()?.height == 0 {
@@ -162,6 +170,12 @@ impl OpenLedger {
     pub fn compare_log(&mut self, options: &PeerOptions, rejoin: bool) -> Result<LogStanding> {
         let dir = options.data_dir.join("raft");
         if rejoin {
+            // The old log may be the only sign of an older ledger.
+            if is_database(&dir)?
+                && let Ok(old) = LogStanding::read(&dir)
+            {
+                self.restore_if_below(old.executed)?;
+            }
             self.begin_rejoin(options)?;
         }
         let applied = self.node.store.tip()?.raft_applied.unwrap_or_default();
@@ -187,28 +201,34 @@ impl OpenLedger {
                 dir.display()
             );
         }
-        if self.restoring.is_none()
-            && let Some(why) = self.why_older(&log, applied)
-        {
-            self.node.store.set_restoring(Some(&why))?;
-            self.restoring = Some(why);
+        if let Some(purged) = log.purged.filter(|purged| *purged > applied) {
+            self.restore_older_copy(&format!(
+                "it has applied Raft entry {applied}, and this peer has removed entries up to {purged} as applied"
+            ))?;
         }
+        self.restore_if_below(log.executed)?;
         Ok(log)
     }
 
-    /// Says what shows that the ledger is an older copy. `applied` is the index of the last Raft entry that it has applied.
-    fn why_older(&self, log: &LogStanding, applied: u64) -> Option<String> {
-        if let Some(purged) = log.purged.filter(|purged| *purged > applied) {
-            return Some(format!(
-                "it has applied Raft entry {applied}, and this peer has removed entries up to {purged} as applied: it \
-                 was replaced by an older one"
-            ));
-        }
-        let (height, executed) = (self.node.newest().header.height, log.executed);
+    /// Demands a restore if the ledger ends below a block that this peer has executed.
+    fn restore_if_below(&mut self, executed: u64) -> Result<(), StoreError> {
+        let height = self.node.newest().header.height;
         // An only voter has nobody to restore from. It executes its Raft log again.
-        (height < executed && self.node.config().voters().count() > 1).then(|| {
-            format!("it ends at height {height}, but this peer has executed block {executed}: it was replaced by an older one")
-        })
+        if height >= executed || self.node.config().voters().count() == 1 {
+            return Ok(());
+        }
+        self.restore_older_copy(&format!(
+            "it ends at height {height}, but this peer has executed block {executed}"
+        ))
+    }
+
+    fn restore_older_copy(&mut self, sign: &str) -> Result<(), StoreError> {
+        if self.restoring.is_none() {
+            let why = format!("{sign}: it was replaced by an older one");
+            self.node.store.set_restoring(Some(&why))?;
+            self.restoring = Some(why);
+        }
+        Ok(())
     }
 
     fn begin_rejoin(&self, options: &PeerOptions) -> Result<()> {

@@ -107,6 +107,7 @@ impl Peer {
         };
         marks.note_if_empty()?;
         let mut ledger = opening.open()?;
+        let mut log = ledger.compare_log(options, decisions.rejoin)?;
         if let Some(why) = &ledger.restoring {
             tracing::error!(%why, "this peer's ledger is restored from the other peers; it serves nothing until then");
         }
@@ -117,7 +118,6 @@ impl Peer {
             let until = e2l_reader::rfc3339(nano);
             tracing::warn!(until, "the operator has accepted block times ahead of the clock");
         }
-        let mut log = ledger.compare_log(options, decisions.rejoin)?;
         if let Some(height) = decisions.accept_dispute {
             ledger.node.accept_dispute(height)?;
             tracing::warn!(

@@ -7,7 +7,7 @@ use crate::incident::Incident;
 use crate::links::Links;
 use crate::node::Node;
 use crate::retired_keys::drop_retired;
-use crate::standing::{Standing, ask_all, ask_until, lower_to_proven, majority_of_others};
+use crate::standing::{Standing, ask_all, ask_until, lower_to_proven, majority_of_others, most_unproven};
 use crate::votes_in::now_nano;
 use anyhow::{Context, Result, anyhow};
 use e2l_consensus::LogStanding;
@@ -50,8 +50,9 @@ pub async fn restore(
         lower_to_proven(node, links, &mut answers).await;
         links.follow_configuration();
         let height = node.newest().header.height;
+        let needed = needed_height(node, log);
         match reached(&answers, height, majority_of_others(node)) {
-            Some(actor) if height >= log.height => {
+            Some(actor) if height >= needed => {
                 break actor.or_else(|| Some(node.me.member().actor.clone()));
             }
             _ => {}
@@ -59,7 +60,7 @@ pub async fn restore(
         tracing::warn!(
             answered = answers.len(),
             height,
-            needed = log.height,
+            needed,
             "waiting for the other peers, to restore the ledger from them"
         );
         tokio::time::sleep(PAUSE).await;
@@ -79,6 +80,15 @@ pub async fn restore(
     node.store.set_restoring(None).context("the ledger is restored")?;
     tracing::warn!(height = node.newest().header.height, "the ledger is restored");
     Ok(())
+}
+
+/// The height that the restore must reach, by this peer's own log. The last blocks may have no proof until this peer endorses a later one.
+/// It gets those from the other voters once it runs.
+fn needed_height(node: &Node, log: &LogStanding) -> u64 {
+    match node.config().voters().count() {
+        1 => log.height,
+        _ => log.height.saturating_sub(most_unproven(node)),
+    }
 }
 
 /// Executes all that the others can prove.

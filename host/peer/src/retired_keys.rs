@@ -103,7 +103,7 @@ async fn proven_header(node: &Node, links: &Links, answer: &Standing) -> Option<
     if answer.final_height <= node.newest().header.height {
         return None;
     }
-    let link = links.all().into_iter().rfind(|link| link.actor == answer.actor)?;
+    let link = links.of_actor(&answer.actor)?;
     off_workers(learn_all_changes(node, &link)).await.ok()?;
     let proof = fetch_proof(node, &link, answer.final_height).await.ok()?;
     Some(proof.header)

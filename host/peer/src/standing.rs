@@ -150,20 +150,24 @@ pub async fn ask_until(node: &Node, links: &Links, patience: Duration) -> Vec<St
     heard.into_values().collect()
 }
 
+/// The most executed blocks that can be without a proof. Each leader can leave a run of them unendorsed.
+pub fn most_unproven(node: &Node) -> u64 {
+    let config = node.config();
+    (config.limits.max_unfinal_blocks + SURPLUS).saturating_mul(config.voters().count() as u64)
+}
+
 /// Lowers the final heights of peers that cannot prove their last blocks to this peer's height. Call it after fetching their blocks.
 ///
 /// Endorsements of different heights make a block final without a proof. That proof may need this peer's next endorsement, so it must not wait for it.
 pub async fn lower_to_proven(node: &Node, links: &Links, answers: &mut [Standing]) {
     let height = node.newest().header.height;
-    // Each leader can leave this many blocks unendorsed. A peer that is further ahead only lacks an old proof, and confirms nothing.
-    let config = node.config();
-    let pile = config.limits.max_unfinal_blocks + SURPLUS;
-    let near = height + 1..=height.saturating_add(pile.saturating_mul(config.voters().count() as u64));
+    // A peer that is further ahead only lacks an old proof, and confirms nothing.
+    let near = height + 1..=height.saturating_add(most_unproven(node));
     for answer in answers
         .iter_mut()
         .filter(|answer| near.contains(&answer.final_height))
     {
-        if let Some(link) = links.all().into_iter().rfind(|link| link.actor == answer.actor)
+        if let Some(link) = links.of_actor(&answer.actor)
             && has_no_proof(&link, height + 1).await
         {
             answer.final_height = height;

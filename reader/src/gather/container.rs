@@ -48,6 +48,8 @@ pub struct Container {
     reuse: Reuse,
     /// Whether the events are those of several containers with this id.
     pub(super) has_reused_id: bool,
+    /// Replaces its own doubtful times. Of several containers with one id, the first has those of the whole history, and the others none.
+    pub(super) doubts_of_history: Option<Vec<Interval>>,
     /// How many events tell of it.
     events: u64,
     /// How many of them are health checks or steps of an `exec`.
@@ -73,6 +75,7 @@ impl Container {
             begun,
             reuse: Reuse::default(),
             has_reused_id: false,
+            doubts_of_history: None,
             events: 0,
             probes: 0,
             skipped: 0,
@@ -148,7 +151,9 @@ impl Container {
 
     /// See [`LifeEvents::doubtful_times`].
     pub(super) fn doubtful_times(&self) -> Vec<Interval> {
-        self.told.doubtful_times()
+        self.doubts_of_history
+            .clone()
+            .unwrap_or_else(|| self.told.doubtful_times())
     }
 
     /// An attribute, as the first event has it that describes the container.

@@ -102,13 +102,18 @@ impl<S: Source> Gatherer<'_, S> {
             entries = self.entries(&recorder, &id, &needed).await?;
             found = of(&entries)?;
         }
-        if !(self.splits_reused_ids && found.as_ref().is_some_and(|one| one.has_reused_id)) {
+        let parts = match self.splits_reused_ids && reused_ids::can_be_reused(&id) {
+            true => reused_ids::split(&entries)?,
+            false => Vec::new(),
+        };
+        if parts.len() < 2 {
             return Ok(Vec::from_iter(found.map(charged).transpose()?));
         }
-        let mut containers = Vec::new();
-        for part in reused_ids::split(&entries)? {
+        let (mut containers, mut doubts) = (Vec::new(), found.map(|all| all.doubtful_times()));
+        for part in parts {
             if let Some(mut container) = of(part.entries)? {
                 container.told.held_id(part.held);
+                container.doubts_of_history = Some(doubts.take().unwrap_or_default());
                 containers.push(charged(container)?);
             }
         }

@@ -5,6 +5,11 @@ use e2l_ledger::LogEntry;
 use e2l_ledger::event::{Event, EventKind, Subject};
 use std::ops::RangeInclusive;
 
+/// Whether a later container can have this id too.
+pub(super) fn can_be_reused(id: &str) -> bool {
+    Subject::of(id).is_some_and(Subject::is_of_containerd)
+}
+
 /// Finds the events of a history with which another container begins.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Reuse {
@@ -17,7 +22,7 @@ impl Reuse {
         match (event.kind, event.action.as_str()) {
             (EventKind::Container, "create" | "start") => std::mem::take(&mut self.is_removed),
             (EventKind::Container, "destroy") => {
-                self.is_removed = Subject::of(&event.actor_id).is_some_and(Subject::is_of_containerd);
+                self.is_removed = can_be_reused(&event.actor_id);
                 false
             }
             _ => false,

@@ -32,6 +32,14 @@ impl<S: Source> Gatherer<'_, S> {
             .collect())
     }
 
+    /// Up to when a collector has reported, in nanoseconds since the Unix epoch. `None` if it never has.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn last_report(&self, recorder: Recorder) -> Result<Option<i64>, S::Error> {
+        Ok(self.watch(recorder, &[], u64::MAX).await?.1.last_word())
+    }
+
     /// A collector's own history. Of its inventories only these containers are kept, whose events are complete up to `height`.
     async fn watch(
         &self,

@@ -73,6 +73,11 @@ impl<S> Keeping<S> {
         self.change(|kept| kept.pages.retain(|(_, name, _), _| name != log));
     }
 
+    /// Forgets the pages of all logs.
+    pub fn forget_all(&self) {
+        self.change(|kept| kept.pages.clear());
+    }
+
     /// The kept pages, and the changes that `anchor` has verified. The source's own lists of changes could contain unverified padding.
     pub fn answers(&self, anchor: &Anchor) -> Answers {
         let changes = Vec::from_iter(anchor.learned_changes().iter().map(|change| change.encode()));

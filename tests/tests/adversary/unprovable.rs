@@ -167,6 +167,12 @@ async fn final_without_a_proof() -> Stage {
 async fn a_restore_does_not_wait_for_a_proof_that_needs_the_restoring_peer() {
     let mut stage = final_without_a_proof().await;
     stage.network.kill_peer(HONEST[0]);
+    // A start or a rewind notes the height of the newest block, also if that has no proof.
+    let log = stage
+        .network
+        .root()
+        .join(format!("actors/{}/peer/data/raft", HONEST[0]));
+    e2l_store::RaftLog::open(&log).unwrap().note_height(2).unwrap();
     stage.network.set_ledger_aside(HONEST[0]);
     stage
         .network

@@ -156,6 +156,15 @@ fn ten_errors_of_a_foreign_bill_are_named_and_no_other() {
     let honest = compare(&csv(&rows, correction));
     assert!(honest.status.success(), "{}", said(&honest));
 
+    for (header, value, why) in [
+        ("BillingCurrency", "KWD", "in `KWD`"),
+        ("eur", "9", "several columns"),
+    ] {
+        let wider = csv(&rows, correction).replace("\r\n", &format!(",{value}\r\n"));
+        let text = said(&compare(&wider.replacen(value, header, 1)));
+        assert!(text.contains(why), "{text}");
+    }
+
     let fee = compare(&(csv(&rows, correction) + ",,,,,,100.00\r\n"));
     let text = said(&fee);
     assert!(

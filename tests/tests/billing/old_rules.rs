@@ -23,23 +23,22 @@ fn issued_by_old_rules(cpus: &str) -> Office {
     office.agree_on(&tariff);
     office.0.now = now_nano();
     office.record(Vec::new());
-    issue_unchecked(&office, 2);
+    issue_unchecked(&office, 1, 2, office.height());
     office
 }
 
-/// The provider issues the first statement up to now, with a made-up total.
-pub fn issue_unchecked(office: &Office, rules: u32) {
+/// The provider issues a statement up to now, with a made-up total.
+pub fn issue_unchecked(office: &Office, number: u32, rules: u32, height: u64) {
     let (network, now) = (&office.0.network, office.0.now);
     let members = Members::of(network).unwrap();
     let admin = members.identity("provider", Role::Admin, "admin").unwrap();
-    let height = network.view("provider").unwrap().final_height;
     let deed = json!({"issue": {
-        "number": 1, "since_nano": 0, "until_nano": now, "height": height, "rules": rules, "version": 1,
+        "number": number, "since_nano": 0, "until_nano": now, "height": height, "rules": rules, "version": 1,
         "lines": 2, "total": "1", "digest": "0".repeat(64),
     }});
     office.0.runtime.block_on(async {
         let client = members.client(&admin, "user").unwrap();
-        assert!(say(&client, (members.digest(), &admin), 1, deed).await);
+        assert!(say(&client, (members.digest(), &admin), number.into(), deed).await);
     });
 }
 

@@ -31,7 +31,7 @@ fn a_customer_pays_only_for_its_own_containers_under_an_id() {
         .find(|line| line["group"] == "other");
     assert_eq!(other.unwrap()["run_seconds"], "2000", "{usage}");
 
-    issue_unchecked(&office, 3);
+    issue_unchecked(&office, 1, 3, office.height());
     office.is_refused(
         "user",
         &["statement", "accept", "provider/shop/1"],

@@ -22,13 +22,22 @@ fn a_day_after_its_end_a_statement_waits_for_no_collector() {
         &["statement", "issue", "--until", &recently],
         "has not reported",
     );
-    issue_unchecked(&office, 4);
+    issue_unchecked(&office, 1, 4, office.height());
     office.is_refused(
         "user",
         &["statement", "accept", "provider/shop/1"],
         "was issued before",
     );
     office.does("provider", &["statement", "cancel", "provider/shop/1"]);
+
+    // An old height hides that the collector has reported more.
+    let old_height = office.height();
+    office.0.now = now - 2 * DAY + 1_000_000_000;
+    office.record(Vec::new());
+    office.0.now = now - DAY;
+    issue_unchecked(&office, 2, 4, old_height);
+    office.is_refused("user", &["statement", "accept", "provider/shop/2"], "leaves out");
+    office.does("provider", &["statement", "cancel", "provider/shop/2"]);
 
     let (file, genesis) = (
         office.0.network.root().join("last.json"),
@@ -48,5 +57,5 @@ fn a_day_after_its_end_a_statement_waits_for_no_collector() {
     );
     assert!(issued.contains("3.11"), "{issued}");
     office.does("user", &["verify", file, "--genesis", genesis]);
-    office.does("user", &["statement", "accept", "provider/shop/2"]);
+    office.does("user", &["statement", "accept", "provider/shop/3"]);
 }

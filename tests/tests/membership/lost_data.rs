@@ -2,6 +2,7 @@
 
 use super::moves::{move_peer, tell_provider_where};
 use super::status;
+use e2l_store::{LedgerStore, StoreOptions};
 use e2l_tests::{Members, Network, PATIENCE, binary, copy_dir, free_addresses, said, wait_until};
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
@@ -179,7 +180,7 @@ fn a_restore_does_not_believe_a_last_signature_that_is_older_than_the_raft_log()
 }
 
 #[test]
-fn a_peer_notices_an_older_ledger_and_deleted_write_ahead_logs() {
+fn a_peer_notices_an_older_or_empty_ledger_and_deleted_write_ahead_logs() {
     let mut network = Network::start(1);
     let home = network.root().join("actors/provider/peer");
     let [data, older, newer] = ["data", "older", "newer"].map(|name| home.join(name));
@@ -198,6 +199,13 @@ fn a_peer_notices_an_older_ledger_and_deleted_write_ahead_logs() {
 
     std::fs::remove_dir_all(data.join("ledger")).unwrap();
     copy_dir(&older.join("ledger"), &data.join("ledger"));
+    provider_waits(&network, FOR_USER);
+
+    // A full disk has ended a start just after it had begun a new ledger.
+    copy_dir(&newer, &network.lose_data("provider"));
+    network.set_ledger_aside("provider");
+    std::fs::remove_dir_all(data.join("raft")).unwrap();
+    drop(LedgerStore::open(&data.join("ledger"), &StoreOptions::default()).unwrap());
     provider_waits(&network, FOR_USER);
 
     copy_dir(&newer, &network.lose_data("provider"));

@@ -155,6 +155,11 @@ impl Manifest {
         stretches.map(words).collect()
     }
 
+    /// Whether some rows count all containers that had one id as the first one. The exporter can choose that, so its reader must be told.
+    pub fn merges_reused_ids(&self) -> bool {
+        self.rows_of != What::Events && self.files.iter().any(|file| !file.splits_reused_ids)
+    }
+
     /// Leaves out the same actors as the export did, and limits no other.
     pub fn read_limit(&self) -> ReadLimit {
         let limit = self

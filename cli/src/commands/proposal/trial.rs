@@ -8,7 +8,8 @@ use crate::error::{CliError, CliResult};
 use crate::output::quoted;
 use crate::session::Session;
 use e2l_chaincode_tester::{Contract, TestCall, TestError, TestLedger, TestOutcome, on_deep_stack};
-use e2l_ledger::event::{Event, EventKind, Facts, Observation};
+use e2l_ledger::event::logs::{Index, Recording, of_day};
+use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation};
 use e2l_ledger::{COLLECTOR, Member, RECORD, Role, ValidationCode};
 use e2l_reader::EVENTS_CONTRACT;
 use std::collections::BTreeSet;
@@ -16,6 +17,10 @@ use std::time::Duration;
 
 /// The life of the container that is tried.
 const ACTIONS: [&str; 4] = ["create", "start", "die", "destroy"];
+/// The collector that records it.
+const RECORDER: &str = "collector-1";
+/// Its service, its project, and the value of each agreed label.
+const OWNER: &str = "shop";
 
 /// Whether the caller wants the trial.
 #[derive(Debug, Clone, Copy, clap::Args)]
@@ -73,7 +78,7 @@ fn first_failure(
         caller: Member {
             actor: actor.to_owned(),
             role: Role::Collector,
-            name: "collector-1".to_owned(),
+            name: RECORDER.to_owned(),
         },
         function: function.to_owned(),
         argument,
@@ -85,14 +90,17 @@ fn first_failure(
                 .config()
                 .labels
                 .iter()
-                .map(|key| (key.clone(), "shop".to_owned())),
+                .map(|key| (key.clone(), OWNER.to_owned())),
         );
         let failure = if name == COLLECTOR {
             let outcome = ledger.query(&call(RECORD, e2l_record::argument(&event)))?;
             failure_of(&outcome).or_else(|| loss_by(&outcome.output, event))
         } else {
             let outcomes = ledger.invoke(&[call("createEvent", event.encode())], Duration::from_secs(1))?;
-            outcomes.iter().find_map(failure_of)
+            outcomes
+                .iter()
+                .find_map(failure_of)
+                .or(missing_log(&ledger, actor, &event)?)
         };
         if let Some(why) = failure {
             return Ok(Some((action, why)));
@@ -106,16 +114,40 @@ fn failure_of(outcome: &TestOutcome) -> Option<String> {
         .then(|| format!("{}: {}", outcome.code, String::from_utf8_lossy(&outcome.output)))
 }
 
+/// Names a log in which readers would look for a recorded event in vain.
+fn missing_log(ledger: &TestLedger, actor: &str, event: &Event) -> Result<Option<String>, TestError> {
+    let history = Recording::Container {
+        actor,
+        collector: RECORDER,
+        id: &event.actor_id,
+    };
+    let day = of_day(Day::of(event.time_nano)).to_vec();
+    for log in [
+        history.log(),
+        day,
+        Index::Service(OWNER).log(actor),
+        Index::Project(OWNER).log(actor),
+    ] {
+        if !ledger.has_log(&log)? {
+            return Ok(Some(format!(
+                "it writes nothing to the log `{}`",
+                String::from_utf8_lossy(&log)
+            )));
+        }
+    }
+    Ok(None)
+}
+
 /// What an answer of `record` loses of an event whose attributes are all needed for bills.
 fn loss_by(answer: &[u8], mut event: Event) -> Option<String> {
-    let needed = Vec::from_iter(event.attributes.keys().cloned());
+    let needed = event.attributes.clone();
     match e2l_record::apply(answer, &mut event) {
         Err(why) => Some(why),
         Ok(false) => Some("it leaves the event out".to_owned()),
         Ok(true) => needed
             .iter()
-            .find(|key| !event.attributes.contains_key(*key))
-            .map(|key| format!("it drops `{key}`")),
+            .find(|(key, value)| event.attributes.get(*key) != Some(value))
+            .map(|(key, _)| format!("it drops or changes `{key}`")),
     }
 }
 
@@ -124,9 +156,14 @@ fn ordinary_event(action: &str, sequence: u64, time_nano: i64) -> Event {
         kind: EventKind::Container,
         action: action.to_owned(),
         actor_id: "c".repeat(64),
-        attributes: [("name", "web"), ("image", "nginx")]
-            .map(|(name, value)| (name.to_owned(), value.to_owned()))
-            .into(),
+        attributes: [
+            ("name", "web"),
+            ("image", "nginx"),
+            ("com.docker.swarm.service.name", OWNER),
+            ("com.docker.compose.project", OWNER),
+        ]
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .into(),
         scope: "local".to_owned(),
         time: time_nano / 1_000_000_000,
         time_nano,
@@ -134,5 +171,20 @@ fn ordinary_event(action: &str, sequence: u64, time_nano: i64) -> Event {
         sequence,
         observation: Observation::Observed,
         facts: Some(Facts::default()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_changed_value_is_a_loss() {
+        let event = ordinary_event("start", 1, 1);
+        let mut answer =
+            serde_json::json!({ "recorded": true, "action": "start", "attributes": event.attributes });
+        assert_eq!(loss_by(answer.to_string().as_bytes(), event.clone()), None);
+        answer["attributes"]["com.docker.compose.project"] = "redacted".into();
+        assert!(loss_by(answer.to_string().as_bytes(), event).is_some());
     }
 }

@@ -114,6 +114,10 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) 
         verifier
             .source()
             .forget(&e2l_billing::contract::logs::exchange(&name.issuer, &name.name));
+        if statement.reporting.iter().any(|one| one.is_awaited) {
+            // The file must also prove that those collectors were still silent.
+            verifier.source().forget_all();
+        }
         let record = biller.record().await?;
         let again = biller.again(&record, statement.number).await?;
         let state = state(&record, statement.number);

@@ -14,19 +14,19 @@ use crate::session::Session;
 use crate::unix_now_nano;
 use bytes::Bytes;
 use e2l_billing::{
-    BilledRow, Biller, Difference, Draft, Exact, Until, exact, parse_exact, reconcile, shortened,
+    BilledRow, Biller, Difference, Draft, Exact, Statement, Until, exact, parse_exact, reconcile, shortened,
 };
 use e2l_reader::{EVENTS_CONTRACT, Interval, rfc3339};
 use parquet::errors::ParquetError;
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::Field;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
 /// What a bill says, with the columns of FOCUS that say it.
-const COLUMNS: [(&str, &str); 7] = [
+const COLUMNS: [(&str, &str); 8] = [
     ("container", "ResourceId"),
     ("line", "ChargeDescription"),
     ("started", "ChargePeriodStart"),
@@ -34,6 +34,7 @@ const COLUMNS: [(&str, &str); 7] = [
     ("quantity", "PricingQuantity"),
     ("price", "ListUnitPrice"),
     ("amount", "BilledCost"),
+    ("currency", "BillingCurrency"),
 ];
 /// How a Parquet file begins.
 const PARQUET: &[u8] = b"PAR1";
@@ -55,7 +56,7 @@ pub struct ReconcileArgs {
     #[arg(long, value_name = "YEAR-MONTH", value_parser = month)]
     month: Option<i64>,
     /// Which column says what [default: those of FOCUS: container=ResourceId, line=ChargeDescription, started=ChargePeriodStart,
-    /// ended=ChargePeriodEnd, quantity=PricingQuantity, price=ListUnitPrice, amount=BilledCost]
+    /// ended=ChargePeriodEnd, quantity=PricingQuantity, price=ListUnitPrice, amount=BilledCost, currency=BillingCurrency]
     #[arg(long, value_name = "WHAT=COLUMN", value_delimiter = ',', value_parser = column)]
     columns: Vec<(String, String)>,
     /// Write the bill, the statement and its proofs to this file: its receiver sees the same differences with `e2l verify`, without a peer
@@ -81,7 +82,7 @@ fn column(text: &str) -> Result<(String, String), String> {
 /// # Errors
 /// The bill cannot be read, or it differs.
 pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
-    let bill = read(&args.bill, &args.columns)?;
+    let (bill, currencies) = read(&args.bill, &args.columns)?;
     let name = match &args.statement {
         Some(statement) => statement.tariff.clone(),
         None => args.tariff.find(session).await?,
@@ -100,13 +101,28 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
             biller.draft(&record, &draft).await?
         }
     };
-    if let Some(awaited) = statement.awaited_at(unix_now_nano()).next() {
+    let awaited = record.not_waited_for(&statement);
+    if let Some(awaited) = awaited.or_else(|| statement.awaited_at(unix_now_nano()).next()) {
         return Err(CliError::refused(
             format!(
                 "{awaited} has not reported up to {} so far: what is missing would look like a difference",
                 statement.until
             ),
             "wait for its next heartbeat, or leave --month out",
+        ));
+    }
+    if let Some(other) = currencies
+        .iter()
+        .find(|currency| !currency.eq_ignore_ascii_case(&statement.currency))
+    {
+        return Err(CliError::refused(
+            format!(
+                "{} has amounts in `{}`, but the tariff is in {}",
+                args.bill.display(),
+                quoted(other),
+                statement.currency
+            ),
+            "ask for a bill in the tariff's currency",
         ));
     }
     let runs = biller.runs_of(&record, &statement).await?;
@@ -121,6 +137,9 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
     show(&found, &statement.currency, session.format())?;
     if record.cancelled(statement.number).is_some() {
         session.note("this statement was cancelled by its issuer");
+    }
+    if let Some(note) = extras_note(&statement) {
+        session.note(&note);
     }
     if !found.is_empty() {
         let sum: Exact = found.iter().map(|one| &one.amount).sum();
@@ -142,6 +161,21 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
         1 => Err(differs("1 difference", args)),
         count => Err(differs(&format!("{count} differences"), args)),
     }
+}
+
+/// Says how much of a statement no event backs. A bill that repeats these amounts has no difference.
+fn extras_note(statement: &Statement) -> Option<String> {
+    let amounts = statement
+        .extras
+        .iter()
+        .filter_map(|extra| parse_exact(&extra.amount));
+    let (sum, currency) = (
+        exact(&amounts.reduce(|sum, amount| sum + amount)?),
+        &statement.currency,
+    );
+    Some(format!(
+        "the issuer has added {sum} {currency} that are NOT from the ledger, and were not checked: see `e2l statement show`"
+    ))
 }
 
 fn differs(count: &str, args: &ReconcileArgs) -> CliError {
@@ -238,8 +272,8 @@ fn explain(one: &Difference) -> CliResult<()> {
     Ok(())
 }
 
-/// Reads a bill.
-fn read(path: &Path, named: &[(String, String)]) -> CliResult<Vec<BilledRow>> {
+/// Reads a bill's rows, and the currencies that they name.
+fn read(path: &Path, named: &[(String, String)]) -> CliResult<(Vec<BilledRow>, BTreeSet<String>)> {
     let content = std::fs::read(path).map_err(|error| CliError::file("read", path, &error))?;
     let wrong = |row: u64, why: String| {
         let place = if row == 0 {
@@ -265,12 +299,21 @@ fn read(path: &Path, named: &[(String, String)]) -> CliResult<Vec<BilledRow>> {
             .rfind(|(name, _)| name == what)
             .map_or(usual, |(_, column)| column);
         if let Some(place) = header.iter().position(|name| name == column) {
+            // Another program may read the other column.
+            if header
+                .iter()
+                .filter(|name| name.trim().eq_ignore_ascii_case(column.trim()))
+                .count()
+                > 1
+            {
+                return Err(wrong(0, format!("several columns are called `{column}`")));
+            }
             places.insert(what, place);
         } else if ["container", "amount"].contains(&what) || column != usual {
             return Err(wrong(0, format!("there is no column `{column}` for the {what}")));
         }
     }
-    let mut rows = Vec::new();
+    let (mut rows, mut currencies) = (Vec::new(), BTreeSet::new());
     for (row, fields) in (1..).zip(lines) {
         let field = |what: &str| {
             let place = places.get(what)?;
@@ -290,6 +333,7 @@ fn read(path: &Path, named: &[(String, String)]) -> CliResult<Vec<BilledRow>> {
             field(what).map(read).transpose()
         };
         let time = moment("started")?.zip(moment("ended")?);
+        currencies.extend(field("currency").map(str::to_owned));
         rows.push(BilledRow {
             row,
             container: field("container").unwrap_or_default().to_owned(),
@@ -300,7 +344,7 @@ fn read(path: &Path, named: &[(String, String)]) -> CliResult<Vec<BilledRow>> {
             amount: number("amount")?.ok_or_else(|| wrong(row, "there is no amount".to_owned()))?,
         });
     }
-    Ok(rows)
+    Ok((rows, currencies))
 }
 
 /// Rows of a Parquet file, after the names of its columns.

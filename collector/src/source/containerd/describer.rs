@@ -66,6 +66,11 @@ impl Describer {
         }
     }
 
+    /// Forgets all containers. Call it after a gap, in which others may have taken their ids.
+    pub fn forget(&mut self) {
+        self.known.clear();
+    }
+
     /// Adds what is known, or is answered when `may_ask`.
     pub async fn describe(&mut self, event: &mut Event, may_ask: bool) {
         let name = event.actor_id.clone();

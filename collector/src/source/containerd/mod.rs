@@ -31,6 +31,7 @@ use super::unknown::{Unknown, feel_pulse};
 use super::{Given, Resume, Source, SourceError};
 use crate::stats::SharedStats;
 use describer::Describer;
+use e2l_ledger::event::Observation;
 use futures::future::{BoxFuture, poll_fn};
 use inspector::Inspector;
 use parking_lot::Mutex;
@@ -149,6 +150,9 @@ async fn pass_on(mut describer: Describer, mut outlet: Outlet, events: mpsc::Sen
         {
             let may_ask = backlog < DESCRIBED_BACKLOG || sourced.event.action == "create";
             describer.describe(&mut sourced.event, may_ask).await;
+        }
+        if matches!(&given, Given::Event(sourced) if sourced.event.observation == Observation::Gap) {
+            describer.forget();
         }
         if events.send(given).await.is_err() {
             return;
