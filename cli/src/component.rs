@@ -1,6 +1,6 @@
 //! What a chaincode component says of itself, after the same admission that every peer makes.
 
-use crate::contract_file::ContractFile;
+use crate::contract_file::{ContractFile, is_built_in};
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
 use crate::session::Session;
@@ -104,10 +104,14 @@ impl Component {
 /// Runs the contract's own description, on a thread with the stack that contracts may use up.
 fn describe(runtime: &Runtime, bytes: &[u8]) -> Result<Description, String> {
     let run = || {
-        let admitted = runtime
-            // How large it may be each network decides for itself: see `Component::fits`.
-            .admit_on_trial(bytes, &StaticLimits::of_any_size())
-            .map_err(|error| error.to_string())?;
+        // Each network decides how large it may be: see `Component::fits`.
+        let limits = StaticLimits::of_any_size();
+        // A trial compiles twice, and this release's own contracts are known to be harmless.
+        let admitted = match is_built_in(bytes) {
+            true => runtime.admit(bytes, &limits),
+            false => runtime.admit_on_trial(bytes, &limits),
+        };
+        let admitted = admitted.map_err(|error| error.to_string())?;
         admitted.describe().map_err(|error| error.to_string())
     };
     std::thread::scope(|scope| {

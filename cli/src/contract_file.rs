@@ -11,6 +11,11 @@ const EVENTS_CONTRACT: &[u8] = include_bytes!("../../chaincode/eventdb.wasm");
 /// The contract that keeps tariffs and statements, likewise.
 pub const BILLING_CONTRACT: &[u8] = include_bytes!("../../chaincode/billing.wasm");
 
+/// Whether this program brings this component.
+pub fn is_built_in(component: &[u8]) -> bool {
+    [EVENTS_CONTRACT, BILLING_CONTRACT].contains(&component)
+}
+
 /// A component that a command needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ContractFile {

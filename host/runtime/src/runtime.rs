@@ -33,7 +33,7 @@ impl Runtime {
         Self { engine }
     }
 
-    /// Checks a component and compiles it. Compilation takes some tens of milliseconds; its result lives in
+    /// Checks a component and compiles it. Compilation takes up to a second for `eventdb`; its result lives in
     /// memory (docs/decisions/0005-compiled-code-cache.md).
     ///
     /// # Errors
