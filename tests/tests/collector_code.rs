@@ -5,7 +5,7 @@ mod stage;
 use e2l_client::ClientError;
 use e2l_client::wire::refusal::Reason;
 use e2l_tests::{
-    Network, PATIENCE, SmallDisk, collector_component, event, failing_collector_component,
+    Network, PATIENCE, SmallDisk, collector_component, event, failing_collector_component, free_addresses,
     strict_collector_component, wait_until,
 };
 use serde_json::Value;
@@ -375,9 +375,10 @@ fn a_collector_waits_for_room_to_record_its_events_anew() {
 
 #[test]
 fn labels_that_grow_in_json_do_not_hide_a_container_under_low_limits() {
-    let stage = Stage::set(1);
+    let mut network = Network::laid_out(&free_addresses(), 1, &["--limit", "argument_max_bytes=65536"]);
+    network.start_peers();
+    let stage = Stage::on(network);
     stage.deploy(collector_component());
-    stage.set_limit("argument_max_bytes=65536");
     let now = e2l_tests::now_nano();
     let attributes =
         serde_json::json!({ "name": "web", "image": "nginx", "padding": "\u{1}".repeat(15_000) });

@@ -140,6 +140,7 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
         "agreed to version {version} of {name}: {}",
         prices(&terms)
     ));
+    session.note(&format!("it bills {}", sanitise(&tariff.containers.join(", "))));
     Ok(())
 }
 

@@ -164,7 +164,7 @@ pub trait Application: Send + Sync + 'static {
     /// Whether the block of a height was made from this payload.
     fn is_proposal_of(&self, height: u64, payload: &[u8]) -> bool;
 
-    /// Whether the entry at this index makes the next block, and this node has acknowledged that block. Only a crash leaves such an entry.
+    /// Whether the entry at this index makes a block that this node has acknowledged, and that its ledger lacks. A crash or a restore leaves such an entry.
     fn has_acknowledged(&self, _index: u64, _payload: &[u8]) -> bool {
         false
     }

@@ -396,7 +396,7 @@ impl Application for LedgerApplication {
         PackedProposal::decode(payload).is_ok_and(|PackedProposal { header, .. }| {
             // A leader can append a copy further on, with other blocks before it.
             header.raft_index == index
-                && comes_next(&header, self.node.newest().header.height)
+                && header.height > self.node.newest().header.height
                 && self.node.store.signed().ack == Some((header.height, header.digest()))
         })
     }

@@ -322,6 +322,11 @@ impl Chain {
         let begun = Instant::now();
         let execution = self.executor.execute(inspected, &self.tip, &self.config, base)?;
         self.quick = begun.elapsed() < QUICK;
+        // After a restore this block may get no endorsement. The next start would take an unsigned tip for damage.
+        let signed = self.node.store.signed().endorsement;
+        if signed.is_some_and(|(last, _)| last >= execution.block.header.height) {
+            sign_receipt(&self.node, &execution.block.header)?;
+        }
         self.write(execution, votes && together)
     }
 

@@ -5,7 +5,7 @@ use crate::proofs::{self, NoProof};
 use e2l_ledger::{Digest, Domain, Header, Signature, Signer, Vote};
 use e2l_store::StoreError;
 
-/// Notes that this peer has seen the proof of the block that it writes next.
+/// Notes that this peer has checked the block that it writes next.
 ///
 /// A peer that restores its ledger must not endorse old heights again, and the proof may rest on later blocks that it does not have yet.
 /// So it signs an import receipt for itself. Unlike a transaction's receipt, it is never sent to anybody.

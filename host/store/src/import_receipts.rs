@@ -1,4 +1,4 @@
-//! A peer's own signatures on the headers of the last two blocks that it has fetched with proofs.
+//! A peer's own signatures on the headers of the last two blocks that it has fetched with proofs, or executed again after a restore.
 
 use crate::columns::META;
 use crate::error::StoreError;

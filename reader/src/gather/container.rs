@@ -2,7 +2,7 @@
 
 use super::attributes::Attributes;
 use super::recorder::Recorder;
-use super::reused_ids::Reuse;
+use super::reused_ids::{Reuse, can_be_reused};
 use crate::budget::ENTRY;
 use crate::shortened::shortened;
 use crate::usage::{Interval, Life, LifeEvents, Watch};
@@ -87,7 +87,7 @@ impl Container {
     /// Takes the next event.
     pub(super) fn note(&mut self, event: &Event) {
         self.told.note(event);
-        self.has_reused_id |= self.reuse.begins_another(event);
+        self.has_reused_id |= self.reuse.begins_another(event) && can_be_reused(&self.id);
         self.events += 1;
         self.size += kept_size(event);
         if event.kind != EventKind::Container {

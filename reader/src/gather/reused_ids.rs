@@ -10,7 +10,7 @@ pub(super) fn can_be_reused(id: &str) -> bool {
     Subject::of(id).is_some_and(Subject::is_of_containerd)
 }
 
-/// Finds the events of a history with which another container begins.
+/// Finds the events with which another container begins, in the history of an id that [`can_be_reused`].
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Reuse {
     is_removed: bool,
@@ -22,7 +22,7 @@ impl Reuse {
         match (event.kind, event.action.as_str()) {
             (EventKind::Container, "create" | "start") => std::mem::take(&mut self.is_removed),
             (EventKind::Container, "destroy") => {
-                self.is_removed = can_be_reused(&event.actor_id);
+                self.is_removed = true;
                 false
             }
             _ => false,

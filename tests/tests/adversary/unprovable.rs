@@ -181,6 +181,30 @@ async fn a_restore_does_not_wait_for_a_proof_that_needs_the_restoring_peer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_restored_peer_executes_again_all_unfinal_blocks_that_it_has_signed() {
+    // More than a follower takes before it has executed any of them.
+    const BLOCKS: u64 = 140;
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    stage.network.stop_peer(HONEST[1]);
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, BLOCKS).await;
+    stage
+        .until_one(0, "it has them", |status| status.applied_height == BLOCKS)
+        .await;
+    stage.network.stop_peer(HONEST[0]);
+    stage.network.set_ledger_aside(HONEST[0]);
+    for actor in [HONEST[1], HONEST[0]] {
+        stage
+            .network
+            .try_start_peer(actor, &["--without", ACTOR])
+            .unwrap();
+    }
+    let are_final = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height >= BLOCKS);
+    stage.until("they are final", PATIENCE, are_final).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_block_that_is_final_by_endorsements_of_different_heights_is_no_damage() {
     let stage = final_without_a_proof().await;
     let request = FetchBlocksRequest {

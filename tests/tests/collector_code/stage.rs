@@ -34,7 +34,8 @@ impl Stage {
         Self::on(Network::start_on(contract, collectors))
     }
 
-    fn on(network: Network) -> Self {
+    /// Of a network that runs already.
+    pub fn on(network: Network) -> Self {
         let stats = |text: String| format!("stats_file = \"stats.json\"\n{text}");
         network.configure_collector(1, stats);
         Self { network }
