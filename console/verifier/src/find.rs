@@ -22,7 +22,7 @@ const NEWEST: u64 = 200;
 const SEARCHED: u64 = 5000;
 /// Most recordings of one id that are shown of each actor.
 const RECORDINGS_OF_ACTOR: usize = 10;
-/// Most ids that are shown.
+/// Most ids that are shown of each actor, so that no actor can crowd out another.
 const MOST: usize = 50;
 
 /// The first recordings of an id by each actor, with their newest events, and how many `more` there are. The list is empty if no collector has recorded the id.
@@ -147,10 +147,7 @@ pub async fn find(desk: &Desk, text: &str) -> Result<Value, Failure> {
         }
     }
     found.sort_by(|one, other| other.time.total_cmp(&one.time));
-    let mut seen = BTreeSet::new();
-    found.retain(|hit| seen.insert(hit.id.clone()));
-    let has_more = found.len() > MOST;
-    found.truncate(MOST);
+    let has_more = keep_first_of_each_actor(&mut found);
     let is_hex = text.bytes().all(|digit| digit.is_ascii_hexdigit());
     let transaction = match is_hex {
         true => desk.verifier.source().transaction(text).await?,
@@ -160,6 +157,17 @@ pub async fn find(desk: &Desk, text: &str) -> Result<Value, Failure> {
         desk.verifier.receipt(id).await?;
     }
     Ok(json!({ "ids": found, "has_more": has_more, "is_partial": is_partial, "transaction": transaction }))
+}
+
+/// Keeps the first hit of each id, and [`MOST`] hits of each actor. Says whether an actor had more.
+fn keep_first_of_each_actor(found: &mut Vec<Hit>) -> bool {
+    let (mut shown, mut counts) = (BTreeSet::new(), BTreeMap::<String, usize>::new());
+    found.retain(|hit| {
+        let count = counts.entry(hit.actor.clone()).or_default();
+        *count += usize::from(!shown.contains(&hit.id));
+        *count <= MOST && shown.insert(hit.id.clone())
+    });
+    counts.values().any(|count| *count > MOST)
 }
 
 /// Something that a search has found.

@@ -38,6 +38,9 @@ const COLUMNS: [(&str, &str); 8] = [
 ];
 /// How a Parquet file begins.
 const PARQUET: &[u8] = b"PAR1";
+/// A Parquet bill may take this many bytes of memory, or [`MOST_PACKED`] times its size. Any number of rows can share one large value.
+const UNPACKED_BYTES: usize = 256 << 20;
+const MOST_PACKED: usize = 200;
 /// Decimals that people see.
 const DECIMALS: u8 = 6;
 
@@ -287,7 +290,7 @@ fn read(path: &Path, named: &[(String, String)]) -> CliResult<(Vec<BilledRow>, B
         )
     };
     let lines = match content.starts_with(PARQUET) {
-        true => parquet_records(content).map_err(|error| wrong(0, error.to_string()))?,
+        true => parquet_records(content, UNPACKED_BYTES).map_err(|error| wrong(0, error.to_string()))?,
         false => csv_records(&content).map_err(|error| wrong(0, error.to_string()))?,
     };
     let mut lines = lines.into_iter();
@@ -347,15 +350,25 @@ fn read(path: &Path, named: &[(String, String)]) -> CliResult<(Vec<BilledRow>, B
     Ok((rows, currencies))
 }
 
-/// Rows of a Parquet file, after the names of its columns.
-fn parquet_records(content: Vec<u8>) -> Result<Vec<Vec<String>>, ParquetError> {
+/// Rows of a Parquet file, after the names of its columns. They may take `allowed` bytes of memory, or more if the file is large.
+fn parquet_records(content: Vec<u8>, allowed: usize) -> Result<Vec<Vec<String>>, ParquetError> {
+    let mut room = allowed.max(content.len().saturating_mul(MOST_PACKED));
     let file = SerializedFileReader::new(Bytes::from(content))?;
     // Not its leaves: a column may be a list or a map.
     let columns = file.metadata().file_metadata().schema_descr().root_schema();
     let columns = columns.get_fields().iter();
     let mut rows = vec![columns.map(|column| column.name().to_owned()).collect()];
     for row in file.get_row_iter(None)? {
-        rows.push(row?.get_column_iter().map(|(_, field)| text_of(field)).collect());
+        let row: Vec<String> = row?.get_column_iter().map(|(_, field)| text_of(field)).collect();
+        let size = row.iter().fold(size_of::<BilledRow>(), |size, text| {
+            size + size_of_val(text) + text.len()
+        });
+        room = room.checked_sub(size).ok_or_else(|| {
+            ParquetError::General(format!(
+                "it unpacks to more than {MOST_PACKED} times its size: ask for CSV"
+            ))
+        })?;
+        rows.push(row);
     }
     Ok(rows)
 }
@@ -387,6 +400,27 @@ fn csv_records(content: &[u8]) -> Result<Vec<Vec<String>>, csv::Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use parquet::data_type::{ByteArray, ByteArrayType};
+    use parquet::file::writer::SerializedFileWriter;
+    use parquet::schema::parser::parse_message_type;
+
+    #[test]
+    fn a_small_parquet_file_cannot_fill_the_memory() {
+        let schema = parse_message_type("message bill { required binary text (UTF8); }").unwrap();
+        let mut writer = SerializedFileWriter::new(Vec::new(), schema.into(), Default::default()).unwrap();
+        let mut group = writer.next_row_group().unwrap();
+        let mut column = group.next_column().unwrap().unwrap();
+        let values = vec![ByteArray::from(vec![b'a'; 1000]); 2000];
+        column
+            .typed::<ByteArrayType>()
+            .write_batch(&values, None, None)
+            .unwrap();
+        column.close().unwrap();
+        group.close().unwrap();
+        let file = writer.into_inner().unwrap();
+        assert!(parquet_records(file.clone(), 1 << 20).is_err());
+        assert_eq!(parquet_records(file, 4 << 20).unwrap().len(), 2001);
+    }
 
     #[test]
     fn csv_of_others_is_read_and_no_row_hides_another() {
