@@ -206,15 +206,17 @@ impl OpenLedger {
                 "it has applied Raft entry {applied}, and this peer has removed entries up to {purged} as applied"
             ))?;
         }
-        self.restore_if_below(log.executed)?;
+        // An only voter has nobody to restore from. It executes its Raft log again.
+        if self.node.config().voters().count() > 1 {
+            self.restore_if_below(log.executed)?;
+        }
         Ok(log)
     }
 
     /// Demands a restore if the ledger ends below a block that this peer has executed.
     fn restore_if_below(&mut self, executed: u64) -> Result<(), StoreError> {
         let height = self.node.newest().header.height;
-        // An only voter has nobody to restore from. It executes its Raft log again.
-        if height >= executed || self.node.config().voters().count() == 1 {
+        if height >= executed {
             return Ok(());
         }
         self.restore_older_copy(&format!(

@@ -124,6 +124,22 @@ fn the_only_voter_rejoins_after_the_loss_of_its_raft_log() {
 }
 
 #[test]
+fn an_only_voter_does_not_rejoin_with_an_older_ledger() {
+    let mut network = Network::of_provider_alone();
+    let home = network.root().join("actors/provider/peer");
+    for label in ["team", "project"] {
+        network.start_peer("provider");
+        change_label(&network, label);
+        network.stop_peer("provider");
+        copy_dir(&home.join("data/ledger"), &home.join(label));
+    }
+    std::fs::remove_dir_all(home.join("data/ledger")).unwrap();
+    copy_dir(&home.join("team"), &home.join("data/ledger"));
+    let refused = network.try_start_peer("provider", &["--rejoin"]).unwrap_err();
+    assert!(refused.contains("may have lost data"), "{refused}");
+}
+
+#[test]
 fn a_restore_does_not_end_below_the_last_signed_block_on_one_peers_word() {
     let mut network = Network::start(1);
     change_label(&network, "team");
