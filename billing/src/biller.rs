@@ -183,6 +183,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let statement = self.checked_statement(record, number, billed, extras).await?;
         // An issuer may give up waiting for a silent collector. It may not make one look silent by choosing an old height.
         if let Some((_, said)) = record.issued(number)
+            && !is_accepted(record, number)
             && record.not_waited_for(&statement).is_none()
             && self.has_reported_since(&statement, said.height).await?
         {
@@ -236,7 +237,7 @@ impl<'a, S: Source> Biller<'a, S> {
     ) -> Result<Statement, BillingError<S::Error>> {
         let statement = self.statement(record, number, billed, extras).await?;
         let metering = Metering::of(RULES);
-        if billed.metering == metering || record.state(number).is_some_and(|state| state.is_accepted) {
+        if billed.metering == metering || is_accepted(record, number) {
             return Ok(statement);
         }
         // Only the metering changes, so the proofs in a statement's file are enough.
@@ -585,6 +586,11 @@ impl<'a, S: Source> Biller<'a, S> {
         }
         Ok(corrections)
     }
+}
+
+/// An accepted statement cannot be cancelled, so its issuer's choice of rules and height is not judged any more.
+fn is_accepted(record: &Record, number: u32) -> bool {
+    record.state(number).is_some_and(|state| state.is_accepted)
 }
 
 /// The first moment that a statement bills: where the one before it ends, or where the tariff begins. `None` if nobody has agreed to one.

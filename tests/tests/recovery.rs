@@ -490,7 +490,7 @@ fn a_peer_whose_vote_alone_is_an_older_one_is_told_so() {
     stage.is_whole("an older vote", Some("Raft log"), since);
     let incidents = format!("{:?}", stage.incidents(since));
     assert!(
-        incidents.contains("has told that of") && incidents.contains("it is in term"),
+        incidents.contains("has told the peer of") && incidents.contains("it is in term"),
         "{incidents}"
     );
     stage.votes_again("an older vote");

@@ -10,6 +10,7 @@ use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, ConfigChange};
 use std::ffi::OsStr;
 use std::io::{BufReader, Read, Write};
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use tempfile::TempDir;
@@ -99,6 +100,8 @@ impl Offline {
             .args(arguments)
             // The process is killed in the end, so it cannot remove its own files.
             .env("TMPDIR", scratch.path())
+            // Ctrl-C must not reach it. It then sees its pipes close, and removes its files itself.
+            .process_group(0)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

@@ -1,8 +1,9 @@
 //! `e2l incidents`: damage to a peer's own records.
 
 use crate::error::CliResult;
-use crate::output::{Cell, Column, Listing, Style, Table, stamp};
+use crate::output::{Cell, Column, Listing, Style, Table, quoted, stamp};
 use crate::session::Session;
+use e2l_client::LedgerClient;
 use e2l_client::wire::{self, IncidentsRequest};
 use serde_json::{Value, json};
 
@@ -45,7 +46,7 @@ fn object(incident: &wire::Incident) -> Value {
 /// # Errors
 /// No peer answers.
 pub async fn objects(session: &Session, limit: u32) -> CliResult<Vec<Value>> {
-    let (incidents, _) = read(session, limit).await?;
+    let (incidents, _) = read(session.client(), limit).await?;
     Ok(incidents.iter().map(object).collect())
 }
 
@@ -54,7 +55,10 @@ pub async fn objects(session: &Session, limit: u32) -> CliResult<Vec<Value>> {
 /// # Errors
 /// No peer answers.
 pub async fn run(session: &Session, args: &IncidentsArgs) -> CliResult<()> {
-    let (incidents, more) = read(session, args.limit).await?;
+    // Each peer has its own incidents, and another one answers if the preferred one is down.
+    let actor = session.status().await?.actor;
+    let peer = session.client().only(&actor);
+    let (incidents, more) = read(peer.as_ref().unwrap_or(session.client()), args.limit).await?;
     let mut table = Table::new([
         Column::new("FOUND (UTC)"),
         Column::new("DAMAGED").shrink(10),
@@ -90,21 +94,22 @@ pub async fn run(session: &Session, args: &IncidentsArgs) -> CliResult<()> {
     } else {
         ""
     };
+    let actor = quoted(actor);
     session.note(&match incidents.len() {
-        0 => "no damage has been found".to_owned(),
-        1 => format!("1 incident{older}"),
-        count => format!("{count} incidents{older}"),
+        0 => format!("{actor}'s peer has found no damage"),
+        1 => format!("1 incident at {actor}'s peer{older}; `-o json` has the whole text"),
+        count => format!("{count} incidents at {actor}'s peer{older}; `-o json` has the whole texts"),
     });
     Ok(())
 }
 
 /// The newest incidents, oldest first, and whether there are more.
-async fn read(session: &Session, limit: u32) -> CliResult<(Vec<wire::Incident>, bool)> {
+async fn read(client: &LedgerClient, limit: u32) -> CliResult<(Vec<wire::Incident>, bool)> {
     let (mut pages, mut before, mut count) = (Vec::new(), String::new(), 0);
     loop {
         let left = if limit == 0 { 0 } else { limit - count };
         let request = IncidentsRequest { limit: left, before };
-        let reply = session.client().incidents(request).await?;
+        let reply = client.incidents(request).await?;
         count += u32::try_from(reply.incidents.len()).unwrap_or(u32::MAX);
         pages.push(reply.incidents);
         before = reply.before;

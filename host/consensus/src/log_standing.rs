@@ -17,7 +17,7 @@ pub struct LogStanding {
     pub purged: Option<u64>,
     /// A height that the ledger had reached when that was purged, or later.
     pub height: u64,
-    /// Height of the ledger's newest block, as it was noted last. Unlike `height`, a restore need not reach it.
+    /// Height of the ledger's newest block, as it was noted last.
     pub executed: u64,
     /// Whether the node is on its way back into the group.
     pub rejoining: bool,
@@ -44,7 +44,7 @@ impl LogStanding {
         let height = log.height()?;
         let standing = Self {
             height: height.unwrap_or(0),
-            executed: log.executed()?,
+            executed: log.executed()?.0,
             reach: log.reach()?,
             last_proposal: last_proposal(&log)?,
             purged: purged.map(|(index, _)| index),
@@ -64,8 +64,8 @@ impl LogStanding {
         Ok(standing)
     }
 
-    /// Where a ledger that was restored up to [`height`](Self::height) goes on: where this node's own log begins. The
-    /// ledger has already executed what Raft offers again. No other node is asked, because it could make this one skip
+    /// Where a restored ledger goes on: where this node's own log begins. The
+    /// ledger skips the blocks that it has already. No other node is asked, because it could make this one skip
     /// entries.
     ///
     /// # Errors

@@ -97,11 +97,13 @@ impl RaftNode {
         let log = RaftLog::open(&options.dir)?;
         step_down(&log, options.node_id)?;
         let newest = application.newest_block().ordered.index;
+        // After a restore, only the log may know how far this node had come.
+        let (_, executed) = log.executed()?;
         forget_commit_above(&log, newest, |index, payload| {
-            application.has_acknowledged(index, payload)
+            index == executed || application.has_acknowledged(index, payload)
         })?;
         log.note_height(options.height)?;
-        log.note_executed(options.height)?;
+        log.note_executed(options.height, newest)?;
         let [lease, shortest] =
             [options.election_timeout_max_ms, options.election_timeout_min_ms].map(Duration::from_millis);
         let leadership = watch::Sender::new(Leadership::default());

@@ -239,8 +239,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 self.progress.divergence.report(why.to_owned());
             }
         }
+        let newest = self.application.newest_block();
         self.log
-            .note_executed(self.application.newest_block().height)
+            .note_executed(newest.height, newest.ordered.index)
             .map_err(|error| failed(&error, ErrorVerb::Write))?;
         Ok(answers)
     }

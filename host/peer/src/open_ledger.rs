@@ -14,7 +14,8 @@ use e2l_identity::CurrentIdentity;
 use e2l_ledger::Genesis;
 use e2l_runtime::Runtime;
 use e2l_store::{
-    LedgerStore, StoreError, condemned, is_database, set_aside, wait_until_closed, what_is_aside,
+    LedgerStore, RaftLog, StoreError, accept_lost_writes, condemned, is_database, set_aside,
+    wait_until_closed, what_is_aside,
 };
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -83,6 +84,31 @@ impl Opening<'_> {
         store.set_restoring(Some(&why))?;
         drop(store);
         self.try_open()?.prepared()
+    }
+
+    /// Removes all signs that the databases have lost their newest writes, because the operator has decided to go on with them.
+    ///
+    /// # Errors
+    /// A database has other damage, or the ledger has no block.
+    pub fn accept_loss(&self) -> Result<()> {
+        let [ledger, raft] = ["ledger", "raft"].map(|name| self.options.data_dir.join(name));
+        for dir in [&ledger, &raft] {
+            if !is_database(dir)? {
+                bail!("there is no database in {}", dir.display());
+            }
+            accept_lost_writes(dir)?;
+        }
+        let store = LedgerStore::open(&ledger, &self.options.store.options())?;
+        if store.tip()?.height == 0 && store.restoring()?.is_some() {
+            bail!(
+                "the ledger is empty: replace it with the one in {}",
+                aside(self.options).display()
+            );
+        }
+        store.set_restoring(None)?;
+        RaftLog::open(&raft)?.note_executed(0, 0)?;
+        tracing::warn!("the operator has accepted that this peer has lost its newest data");
+        Ok(())
     }
 
     /// What can be said before anything is opened.
@@ -174,6 +200,14 @@ impl OpenLedger {
             if is_database(&dir)?
                 && let Ok(old) = LogStanding::read(&dir)
             {
+                if self.has_one_voter()
+                    && self.restoring.is_none()
+                    && self.node.newest().header.height < old.executed
+                {
+                    bail!(
+                        "the ledger is older than the Raft log, which may hold the only copy of later blocks: start without --rejoin"
+                    );
+                }
                 self.restore_if_below(old.executed)?;
             }
             self.begin_rejoin(options)?;
@@ -207,10 +241,14 @@ impl OpenLedger {
             ))?;
         }
         // An only voter has nobody to restore from. It executes its Raft log again.
-        if self.node.config().voters().count() > 1 {
+        if !self.has_one_voter() {
             self.restore_if_below(log.executed)?;
         }
         Ok(log)
+    }
+
+    fn has_one_voter(&self) -> bool {
+        self.node.config().voters().count() == 1
     }
 
     /// Demands a restore if the ledger ends below a block that this peer has executed.

@@ -106,6 +106,7 @@ impl Peer {
             data_dir: &options.data_dir,
         };
         marks.note_if_empty()?;
+        marks.if_loss_is_accepted(|| opening.accept_loss())?;
         let mut ledger = opening.open()?;
         let mut log = ledger.compare_log(options, decisions.rejoin)?;
         if let Some(why) = &ledger.restoring {

@@ -61,7 +61,7 @@ pub async fn restore(
             answered = answers.len(),
             height,
             needed,
-            "waiting for the other peers, to restore the ledger from them"
+            "waiting for the other peers, to restore the ledger from them. If nobody can prove the needed height, start once with --rejoin"
         );
         tokio::time::sleep(PAUSE).await;
     };
@@ -83,11 +83,11 @@ pub async fn restore(
 }
 
 /// The height that the restore must reach, by this peer's own log. The last blocks may have no proof until this peer endorses a later one.
-/// It gets those from the other voters once it runs.
+/// They are not needed if the log still has their entries.
 fn needed_height(node: &Node, log: &LogStanding) -> u64 {
-    match node.config().voters().count() {
-        1 => log.height,
-        _ => log.height.saturating_sub(most_unproven(node)),
+    match log.purged.unwrap_or(0) <= node.newest().ordered.index {
+        true => log.height.saturating_sub(most_unproven(node)),
+        false => log.height,
     }
 }
 

@@ -132,7 +132,7 @@ fn what_is_lost(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Option<St
             .filter(|(told, _)| told.place() > (term, place.leader, last))
         {
             return Some(format!(
-                "this peer has told that of {} that it is in term {} and holds the Raft log up to entry {}: here it is in term {term} and \
+                "this peer has told the peer of {} that it is in term {} and holds the Raft log up to entry {}: here it is in term {term} and \
                  ends at entry {last}",
                 answer.actor, told.term, told.entry
             ));

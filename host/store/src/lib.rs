@@ -62,4 +62,5 @@ pub use sign_once::{SignOnceError, SignRecord, Signed, Statement};
 pub use syncs::syncs;
 pub use view::{BatchPlace, View};
 pub use votes::ActorVote;
+pub use watermark::accept_lost_writes;
 pub use write::BlockWrite;

@@ -21,7 +21,7 @@ const START: &str = "start";
 const POINTED: &str = "pointed";
 /// A height that the ledger had reached when what is purged was purged, or later.
 const HEIGHT: &str = "height";
-/// Height of the ledger's newest block, as it was noted last.
+/// Height and Raft index of the ledger's newest block, as they were noted last.
 const EXECUTED: &str = "executed";
 /// Whether this node is on its way back into the group.
 const REJOINING: &str = "rejoining";
@@ -225,20 +225,27 @@ impl RaftLog {
         self.save(HEIGHT, &height.to_be_bytes(), true)
     }
 
-    /// Height of the ledger's newest block, as it was noted last. 0 if none was noted. A lower ledger is an older copy.
+    /// Height and Raft index of the ledger's newest block, as they were noted last, or zeros. A lower ledger is an older copy.
     ///
     /// # Errors
     /// The record is corrupt or cannot be read.
-    pub fn executed(&self) -> Result<u64, StoreError> {
-        Ok(self.number_named(EXECUTED)?.unwrap_or(0))
+    pub fn executed(&self) -> Result<(u64, u64), StoreError> {
+        let content = self.0.database.get_named(META, EXECUTED)?;
+        content.map_or(Ok((0, 0)), |content| {
+            borsh::from_slice(&content).map_err(|error| self.0.database.corrupt(META, EXECUTED, error))
+        })
     }
 
-    /// Notes the height of the ledger's newest durable block. It may be lower after a restore. Not synced.
+    /// Notes the ledger's newest durable block. It may be lower after a restore. Not synced.
     ///
     /// # Errors
     /// The write failed, now or before.
-    pub fn note_executed(&self, height: u64) -> Result<(), StoreError> {
-        self.save(EXECUTED, &height.to_be_bytes(), false)
+    pub fn note_executed(&self, height: u64, index: u64) -> Result<(), StoreError> {
+        self.save(
+            EXECUTED,
+            &[height.to_le_bytes(), index.to_le_bytes()].concat(),
+            false,
+        )
     }
 
     /// Whether this node may not vote, because it lost what it had promised and is on its way back.

@@ -193,7 +193,9 @@ async fn a_restored_peer_executes_again_all_unfinal_blocks_that_it_has_signed() 
         .until_one(0, "it has them", |status| status.applied_height == BLOCKS)
         .await;
     stage.network.stop_peer(HONEST[0]);
-    stage.network.set_ledger_aside(HONEST[0]);
+    // Only the Raft log still says how far the peer had come.
+    let ledger = format!("actors/{}/peer/data/ledger", HONEST[0]);
+    std::fs::remove_dir_all(stage.network.root().join(ledger)).unwrap();
     for actor in [HONEST[1], HONEST[0]] {
         stage
             .network

@@ -6,7 +6,7 @@ use crate::usage::Scene;
 use e2l_event::Resources;
 use e2l_ledger::Role;
 use e2l_tests::{Members, now_nano};
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// A host's CPUs change from 8 to `cpus`, in a block that is dated an hour earlier. The provider issues a statement by the rules 2.
 fn issued_by_old_rules(cpus: &str) -> Office {
@@ -29,13 +29,17 @@ fn issued_by_old_rules(cpus: &str) -> Office {
 
 /// The provider issues a statement up to now, with a made-up total.
 pub fn issue_unchecked(office: &Office, number: u32, rules: u32, height: u64) {
-    let (network, now) = (&office.0.network, office.0.now);
-    let members = Members::of(network).unwrap();
-    let admin = members.identity("provider", Role::Admin, "admin").unwrap();
     let deed = json!({"issue": {
-        "number": number, "since_nano": 0, "until_nano": now, "height": height, "rules": rules, "version": 1,
+        "number": number, "since_nano": 0, "until_nano": office.0.now, "height": height, "rules": rules, "version": 1,
         "lines": 2, "total": "1", "digest": "0".repeat(64),
     }});
+    say_unchecked(office, "provider", number, deed);
+}
+
+/// An actor's admin puts a deed on the ledger without the checks of `e2l`. Each of its deeds needs another `number`.
+pub fn say_unchecked(office: &Office, actor: &str, number: u32, deed: Value) {
+    let members = Members::of(&office.0.network).unwrap();
+    let admin = members.identity(actor, Role::Admin, "admin").unwrap();
     office.0.runtime.block_on(async {
         let client = members.client(&admin, "user").unwrap();
         assert!(say(&client, (members.digest(), &admin), number.into(), deed).await);

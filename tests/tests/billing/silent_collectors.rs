@@ -1,6 +1,6 @@
 //! The last bill of a tariff whose collectors have all stopped.
 
-use super::old_rules::issue_unchecked;
+use super::old_rules::{issue_unchecked, say_unchecked};
 use super::{DAY, Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 use e2l_reader::rfc3339;
@@ -58,4 +58,22 @@ fn a_day_after_its_end_a_statement_waits_for_no_collector() {
     assert!(issued.contains("3.11"), "{issued}");
     office.does("user", &["verify", file, "--genesis", genesis]);
     office.does("user", &["statement", "accept", "provider/shop/3"]);
+
+    // An accepted statement can be computed, whatever was reported while it was issued.
+    let old_height = office.height();
+    office.0.now = now - 3 * DAY / 2;
+    office.record(Vec::new());
+    office.0.now = now - 3 * DAY / 4;
+    issue_unchecked(&office, 4, 4, old_height);
+    say_unchecked(
+        &office,
+        "user",
+        1,
+        serde_json::json!({ "accept": { "statement": 4 } }),
+    );
+    office.is_refused(
+        "user",
+        &["statement", "show", "provider/shop/4"],
+        "is NOT what the ledger gives",
+    );
 }

@@ -5,6 +5,7 @@ use super::status;
 use e2l_store::{LedgerStore, StoreOptions};
 use e2l_tests::{Members, Network, PATIENCE, binary, copy_dir, free_addresses, said, wait_until};
 use std::io::{BufRead, BufReader};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 const FOR_USER: &str = r#"missing=["user"]"#;
@@ -25,6 +26,14 @@ fn provider_waits(network: &Network, reason: &str) {
     let waits = log.any(|line| line.unwrap().contains(reason));
     let served = peer.wait_with_output().unwrap().stdout;
     assert!(waits && served.is_empty(), "it has not waited");
+}
+
+fn delete_write_ahead_logs(dir: &Path) {
+    let cleanup = Command::new("find")
+        .arg(dir)
+        .args(["-name", "*.log", "-delete"])
+        .status();
+    assert!(cleanup.unwrap().success());
 }
 
 fn change_label(network: &Network, label: &str) {
@@ -136,7 +145,10 @@ fn an_only_voter_does_not_rejoin_with_an_older_ledger() {
     std::fs::remove_dir_all(home.join("data/ledger")).unwrap();
     copy_dir(&home.join("team"), &home.join("data/ledger"));
     let refused = network.try_start_peer("provider", &["--rejoin"]).unwrap_err();
-    assert!(refused.contains("may have lost data"), "{refused}");
+    assert!(refused.contains("start without --rejoin"), "{refused}");
+    network.start_peer("provider");
+    change_label(&network, "tenant");
+    assert_eq!(status(&network, "provider")["final_height"], 3);
 }
 
 #[test]
@@ -225,11 +237,7 @@ fn a_peer_notices_an_older_or_empty_ledger_and_deleted_write_ahead_logs() {
     provider_waits(&network, FOR_USER);
 
     copy_dir(&newer, &network.lose_data("provider"));
-    let cleanup = Command::new("find")
-        .arg(&data)
-        .args(["-name", "*.log", "-delete"])
-        .status();
-    assert!(cleanup.unwrap().success());
+    delete_write_ahead_logs(&data);
     let refused = network.try_start_peer("provider", &[]).unwrap_err();
     assert!(
         refused.contains("*.log") && refused.contains("--rejoin"),
@@ -238,4 +246,25 @@ fn a_peer_notices_an_older_or_empty_ledger_and_deleted_write_ahead_logs() {
     network.start_peer("user");
     network.try_start_peer("provider", &["--rejoin"]).unwrap();
     change_label(&network, "tenant");
+}
+
+#[test]
+fn peers_that_have_all_lost_their_newest_blocks_go_on_if_the_operators_accept_that() {
+    let mut network = Network::start(1);
+    for actor in Network::actors() {
+        // A start moves the write-ahead log into table files.
+        network.stop_peer(actor);
+        network.start_peer(actor);
+    }
+    change_label(&network, "team");
+    let marks = Network::actors().map(|actor| {
+        network.stop_peer(actor);
+        let data = network.root().join(format!("actors/{actor}/peer/data"));
+        delete_write_ahead_logs(&data.join("ledger"));
+        std::fs::write(data.join("accept-loss"), "").unwrap();
+        data.join("accept-loss")
+    });
+    network.start_peers();
+    change_label(&network, "project");
+    assert!(!marks.iter().any(|mark| mark.exists()));
 }

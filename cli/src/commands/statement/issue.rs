@@ -12,7 +12,9 @@ use crate::replace_file::replace_file;
 use crate::session::{Session, anchor_of};
 use crate::unix_now_nano;
 use e2l_billing::contract::{Deed, Extra};
-use e2l_billing::{Biller, Draft, Record, Statement, StatementFile, TariffName, Until, focus, page};
+use e2l_billing::{
+    Biller, BillingError, Draft, Record, Statement, StatementFile, TariffName, Until, focus, page,
+};
 use e2l_reader::{EVENTS_CONTRACT, Keeping, Verifier};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -25,7 +27,7 @@ pub struct DraftArgs {
     /// The tariff by who pays, where its issuer has one for each
     #[arg(long, value_name = "ACTOR", conflicts_with_all = ["tariff", "tariff_option"])]
     customer: Option<String>,
-    /// Bill up to the end of this month, such as 2026-11
+    /// Bill up to the end of this month, such as 2026-11. Collectors must have reported that far, or the end must be a day ago
     #[arg(long, value_name = "YEAR-MONTH", value_parser = month)]
     month: Option<i64>,
     /// Bill up to this moment, as for `e2l events` [default: as far as all collectors have reported]
@@ -119,7 +121,19 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) 
             verifier.source().forget_all();
         }
         let record = biller.record().await?;
-        let again = biller.again(&record, statement.number).await?;
+        let again = biller
+            .again(&record, statement.number)
+            .await
+            .map_err(|error| match error {
+                BillingError::Invalid(why) => CliError::refused(
+                    format!("{why}: a collector has just come back"),
+                    format!(
+                        "it is on the ledger: run `e2l statement cancel {name}/{}`, and issue it again",
+                        statement.number
+                    ),
+                ),
+                error => error.into(),
+            })?;
         let state = state(&record, statement.number);
         // Whoever reads the output may go away: the file must be there by then.
         write(session, &again, &verifier, (args.out.as_ref(), &state))?;

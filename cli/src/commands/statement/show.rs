@@ -151,16 +151,18 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
     added(format!("Total, {}", shown.currency), &shown.total, false);
     notes.push(shown.events_in_words());
     for reporting in &shown.reporting {
-        let until = reporting.until.as_deref().map_or("nothing yet", |until| until);
+        let state = reporting
+            .until
+            .as_ref()
+            .map_or("sent no heartbeat yet".to_owned(), |until| {
+                format!("reported up to {until}")
+            });
         let awaited = if reporting.is_awaited {
             ", which is before the end"
         } else {
             ""
         };
-        notes.push(format!(
-            "{} has reported up to {until}{awaited}",
-            reporting.collector
-        ));
+        notes.push(format!("{} has {state}{awaited}", reporting.collector));
     }
     let notes = notes
         .iter()

@@ -10,6 +10,9 @@ use std::path::{Path, PathBuf};
 /// An empty file that exists until other voters have confirmed this peer's ledger. An operator creates it after restoring a backup.
 const UNCONFIRMED_FILE: &str = "unconfirmed";
 
+/// An empty file with which an operator lets the next start go on with databases that have lost their newest writes.
+const ACCEPT_LOSS_FILE: &str = "accept-loss";
+
 /// The marks in a data directory. Each method fails if that cannot be read or written.
 pub struct Marks<'a> {
     /// The peer's data directory.
@@ -43,6 +46,21 @@ impl Marks<'_> {
             .join(UNCONFIRMED_FILE)
             .try_exists()
             .with_context(|| self.unreadable())
+    }
+
+    /// Calls `accept` if the operator has accepted a loss of data. That decision is used up when `accept` succeeds.
+    pub fn if_loss_is_accepted(&self, accept: impl FnOnce() -> Result<()>) -> Result<()> {
+        let file = self.data_dir.join(ACCEPT_LOSS_FILE);
+        if !file.try_exists().with_context(|| self.unreadable())? {
+            return Ok(());
+        }
+        accept().with_context(|| {
+            format!(
+                "cannot follow {}; delete it to restore from the other peers",
+                file.display()
+            )
+        })?;
+        self.remove(ACCEPT_LOSS_FILE)
     }
 
     /// Notes that this peer may take part.
