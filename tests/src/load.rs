@@ -65,14 +65,15 @@ impl Load {
     /// Waits until `more` further batches are acknowledged.
     ///
     /// # Errors
-    /// They are not in time.
+    /// They are not in time, or the load has ended.
     pub async fn progress(&mut self, more: usize) -> Result<()> {
         let wanted = *self.acknowledged.borrow() + more;
         let reached = self.acknowledged.wait_for(|acknowledged| *acknowledged >= wanted);
         let reached = timeout(PATIENCE, reached).await.map(|reached| reached.is_ok());
         match reached {
             Ok(true) => Ok(()),
-            _ => bail!(
+            Ok(false) => Err((&mut self.task).await?.err().context("the load has ended")?),
+            Err(_) => bail!(
                 "{} of {wanted} batches were acknowledged within {} s",
                 *self.acknowledged.borrow(),
                 PATIENCE.as_secs()
@@ -113,12 +114,12 @@ impl Runner {
     async fn run(mut self) -> Result<(TestCollector, Vec<Receipt>)> {
         let mut moved = (0, Instant::now());
         while self.fill() || !self.unanswered.is_empty() {
-            if moved.0 < self.receipts.len() {
-                moved = (self.receipts.len(), Instant::now());
-            }
             let Err(error) = self.one_stream().await else {
                 break;
             };
+            if moved.0 < self.receipts.len() {
+                moved = (self.receipts.len(), Instant::now());
+            }
             if moved.1.elapsed() > PATIENCE {
                 return Err(error).context(format!("{} makes no progress", self.collector.member()));
             }

@@ -57,7 +57,8 @@ fn a_day_after_its_end_a_statement_waits_for_no_collector() {
     );
     assert!(issued.contains("3.11"), "{issued}");
     office.does("user", &["verify", file, "--genesis", genesis]);
-    office.does("user", &["statement", "accept", "provider/shop/3"]);
+    office.does("user", &["statement", "show", "provider/shop/3"]);
+    office.does("provider", &["statement", "cancel", "provider/shop/3"]);
 
     // An accepted statement can be computed, whatever was reported while it was issued.
     let old_height = office.height();

@@ -33,6 +33,15 @@ impl Expected {
         }
         let (from, to) = self.between;
         let moment = event.facts.as_ref().and_then(|facts| match self.action {
+            // containerd tells only the time of its event, which can come after `ctr` has returned.
+            "start"
+                if event
+                    .attributes
+                    .get("event2ledger.action")
+                    .is_some_and(|topic| topic == "/tasks/start") =>
+            {
+                None
+            }
             "start" => facts.started_nano,
             "die" => facts.finished_nano,
             _ => None,
