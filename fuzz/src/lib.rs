@@ -11,12 +11,12 @@ mod targets;
 mod truth;
 
 // Where the borrowed modules look for each other.
-#[cfg(test)]
-use borrowed::statement;
 use borrowed::{
     built, entry_value, error, output, recent, replace_file, shortening, source_tree, strict_json, tar,
     toolchain,
 };
+#[cfg(test)]
+use borrowed::{proof_file, statement};
 
 pub use seeds::{Seed, seeds};
 pub use targets::collector::{engine_event, spool};

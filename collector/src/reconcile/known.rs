@@ -1,8 +1,8 @@
 //! What was recorded of each container and service: a fold over the recorded events.
 
-use super::{Phase, is_of_containerd};
+use super::Phase;
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::event::{Event, EventKind, Observation, Resources};
+use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Most containers that are remembered, about 400 bytes each with what they may use.
@@ -18,6 +18,11 @@ const LOGGED_WITHIN: i64 = 10_000_000_000;
 
 /// Attribute that tells a container's runs apart, where the moment of the start does not.
 pub const RUN: &str = "event2ledger.run";
+
+/// Whether this is an id of containerd, which a later container can take.
+pub fn is_of_containerd(id: &str) -> bool {
+    Subject::of(id).is_some_and(Subject::is_of_containerd)
+}
 
 /// A moment of a run, and how it is known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]

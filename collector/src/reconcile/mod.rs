@@ -16,7 +16,8 @@ mod wording;
 pub use inventory::{Inspected, InspectedService, Inventory, Phase, RunMark};
 pub use known::{Container, Known, Limits};
 
-use e2l_ledger::event::{Event, Observation, Subject};
+use e2l_ledger::event::{Event, Observation};
+use known::is_of_containerd;
 
 /// When the comparison is made and what it may look back to.
 #[derive(Debug, Clone, Copy)]
@@ -90,10 +91,6 @@ pub fn before(known: &Known, event: &Event, now_nano: i64) -> Vec<Event> {
         _ => None,
     };
     missed.unwrap_or_default()
-}
-
-fn is_of_containerd(id: &str) -> bool {
-    Subject::of(id).is_some_and(Subject::is_of_containerd)
 }
 
 #[cfg(test)]
