@@ -10,14 +10,14 @@ use crate::followers::Followers;
 use crate::leadership::Leadership;
 use crate::reached::Reached;
 use crate::transport::{MessageKind, Transport, TransportError};
-use crate::types::{Pointer, TypeConfig, decode, encode, encode_append};
+use crate::types::{Pointer, TypeConfig, decode, encode, encode_append, entry_size};
 use crate::window::Window;
 use openraft::error::{Fatal, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
 };
-use openraft::{EmptyNode, LeaderId, OptionalSend, Snapshot, Vote};
+use openraft::{EmptyNode, LeaderId, LogId, OptionalSend, Snapshot, Vote};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -37,6 +37,9 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long a node is left alone that was unreachable or has refused a message, in milliseconds: longer each time, up to the
 /// last.
 const PAUSES: [u64; 5] = [100, 100, 200, 400, 1000];
+
+/// Entries of more bytes are sent only to a follower that is known to need them. This is a second of the slowest line.
+const LARGE: usize = 32 << 10;
 
 /// A pointer on its way.
 #[derive(Serialize, Deserialize)]
@@ -74,6 +77,8 @@ pub struct Connection {
     /// leader although it refuses the entries, and can fetch that leader's blocks.
     needs_heartbeat: bool,
     window: Window,
+    /// The last entry that the node has needed and taken. It needs the next ones too, so it is not asked about them first.
+    appended: Option<LogId<u64>>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
@@ -85,6 +90,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             target,
             needs_heartbeat: true,
             window: Window::default(),
+            appended: None,
         }
     }
 }
@@ -222,6 +228,35 @@ impl Connection {
         }
     }
 
+    /// Whether a message goes on after the last entry that the node has needed.
+    fn continues(&self, request: &AppendEntriesRequest<TypeConfig>) -> bool {
+        self.appended.is_some() && self.appended == request.prev_log_id
+    }
+
+    /// Finds the answer to a message without sending its entries, if the node has them already or cannot append them.
+    ///
+    /// A new leader bisects the log to find each follower's last entry, and openraft sends whole entries at every step.
+    async fn probe(
+        &self,
+        request: &AppendEntriesRequest<TypeConfig>,
+    ) -> Result<Option<AppendEntriesResponse<u64>>, CallError> {
+        let after = |prev_log_id| AppendEntriesRequest {
+            prev_log_id,
+            entries: Vec::new(),
+            ..*request
+        };
+        // Entries that are not final are always sent. The node compares their content, because a liar can give two entries one id.
+        let point = self.network.application.snapshot_point();
+        let final_index = point.map(|point| point.ordered.index);
+        let mut ids = request.entries.iter().map(|entry| entry.log_id);
+        let last_final = ids.rfind(|id| Some(id.index) <= final_index);
+        if last_final.is_some() && self.append(&after(last_final)).await?.is_success() {
+            return Ok(Some(AppendEntriesResponse::PartialSuccess(last_final)));
+        }
+        let answer = self.append(&after(request.prev_log_id)).await?;
+        Ok(answer.is_conflict().then_some(answer))
+    }
+
     async fn append_beside_heartbeats(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
@@ -233,6 +268,12 @@ impl Connection {
             {
                 return Ok(later);
             }
+            if is_large(request)
+                && !self.continues(request)
+                && let Some(answer) = self.probe(request).await?
+            {
+                return Ok(answer);
+            }
             self.append(request).await
         };
         match self.beside_heartbeats(request.vote, call).await? {
@@ -240,6 +281,10 @@ impl Connection {
             Ended::Outvoted(vote) => Ok(AppendEntriesResponse::HigherVote(vote)),
         }
     }
+}
+
+fn is_large(request: &AppendEntriesRequest<TypeConfig>) -> bool {
+    request.entries.iter().map(entry_size).sum::<usize>() > LARGE
 }
 
 /// How many entries of a message a follower has taken. `None` if it has another log or a later vote.
@@ -280,6 +325,12 @@ impl RaftNetwork<TypeConfig> for Connection {
         (self.network.followers).refuses(self.target, &rpc.vote, refuses, Instant::now());
         if let Some(taken) = taken {
             self.window.note(taken, rpc.entries.len());
+            // A probe never gives a whole success.
+            let was_needed = is_large(&rpc) && answer.as_ref().is_ok_and(AppendEntriesResponse::is_success);
+            if was_needed || self.continues(&rpc) {
+                let last_taken = rpc.entries.iter().take(taken).next_back();
+                self.appended = last_taken.map(|entry| entry.log_id).or(self.appended);
+            }
         }
         match answer? {
             AppendEntriesResponse::Success if is_cut => {

@@ -49,6 +49,22 @@ async fn order_survives_the_loss_of_the_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_leader_does_not_send_large_final_entries_again() {
+    let mut group = Group::found().await;
+    let large = "x".repeat(1 << 20);
+    for _ in 0..8 {
+        group.propose(&large).await;
+    }
+    let leader = group.leader().await;
+    group.agreed(group.ledger(leader).proposals().len()).await;
+    group.stop(leader).await;
+    group.wires.carried.store(0, Ordering::SeqCst);
+    group.propose("small").await;
+    let carried = group.wires.carried.load(Ordering::SeqCst);
+    assert!(carried < large.len(), "{carried} bytes");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_stop_and_nothing_is_lost() {
     let mut group = Group::found().await;
     propose_all(&group, 0..30).await;

@@ -4,6 +4,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -17,6 +18,8 @@ pub struct Wires {
     cut: Mutex<BTreeSet<(u64, u64)>>,
     /// Who lies: what it answers to entries and heartbeats, and how often it has.
     lies: Mutex<BTreeMap<u64, (Bytes, usize)>>,
+    /// Bytes of all messages that were carried.
+    pub carried: AtomicUsize,
 }
 
 impl Wires {
@@ -71,6 +74,7 @@ impl Wires {
     }
 
     async fn travel(&self, bytes: usize) {
+        self.carried.fetch_add(bytes, Ordering::SeqCst);
         let (way, rate) = *self.line.lock();
         if rate > 0 {
             tokio::time::sleep(way + Duration::from_secs_f64(bytes as f64 / rate as f64)).await;
