@@ -6,12 +6,12 @@ use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};
 use crate::money::{self, Exact, fixed, parse, round};
 use crate::record::{Record, TariffName};
 use crate::reporting::Words;
-use crate::statement::{Correction, EventCounts, FIRST_RULES, Metering, RULES, Statement};
+use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement, metering_of};
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued, logs};
 use e2l_reader::{
-    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, Question, ReadLimit, Recorder, Source,
-    Unproven, Verifier, actor_of, actors_of, rfc3339,
+    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, Metering, Question, ReadLimit, Recorder,
+    Source, Unproven, Verifier, actor_of, actors_of, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -142,7 +142,7 @@ impl<'a, S: Source> Biller<'a, S> {
             time: Interval::new(since, until),
             height,
             rules,
-            metering: Metering::of(rules),
+            metering: metering_of(rules),
         };
         let statement = self
             .checked_statement(record, number, billed, &draft.extras)
@@ -236,7 +236,7 @@ impl<'a, S: Source> Biller<'a, S> {
         extras: &[Extra],
     ) -> Result<Statement, BillingError<S::Error>> {
         let statement = self.statement(record, number, billed, extras).await?;
-        let metering = Metering::of(RULES);
+        let metering = metering_of(RULES);
         if billed.metering == metering || is_accepted(record, number) {
             return Ok(statement);
         }
@@ -299,7 +299,7 @@ impl<'a, S: Source> Biller<'a, S> {
                 &versions,
                 statement.height,
                 statement.rules,
-                Metering::of(statement.rules),
+                metering_of(statement.rules),
             )
             .await?;
         Ok(parts(&scopes, &Book::of(&versions, &read)))
@@ -436,7 +436,7 @@ impl<'a, S: Source> Biller<'a, S> {
             Some(before) => {
                 // Corrections start from what was billed, so they include what a change of the rules has changed.
                 let then = self
-                    .read(&versions, before.height, billed.rules, Metering::of(before.rules))
+                    .read(&versions, before.height, billed.rules, metering_of(before.rules))
                     .await?;
                 self.corrections(record, number, (&Book::of(&versions, &then), &book))?
             }
@@ -494,8 +494,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let progress = |_: &'static str, _: u64, _: u64| {};
         let gatherer = Gatherer::new(self.verifier, self.events, None, &progress)
             .up_to(height)
-            .dating(metering.dating)
-            .splitting_reused_ids(metering.splits_reused_ids)
+            .metering(metering)
             .within(Arc::new(Budget::new(self.budget.limit().clone())));
         let gatherer = if rules == FIRST_RULES {
             gatherer.reading_everything()
@@ -539,7 +538,7 @@ impl<'a, S: Source> Biller<'a, S> {
 
     /// Up to when all collectors have reported that matter.
     async fn reported(&self, versions: &[Terms], height: u64) -> Result<i64, BillingError<S::Error>> {
-        let read = self.read(versions, height, RULES, Metering::of(RULES)).await?;
+        let read = self.read(versions, height, RULES, metering_of(RULES)).await?;
         let reported = Words::of(&read, versions).all();
         reported.ok_or_else(|| {
             BillingError::Question(format!(
@@ -606,7 +605,7 @@ fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<Billed
         time: Interval::new(since, issued.until_nano),
         height: issued.height,
         rules: issued.rules,
-        metering: Metering::of(issued.rules),
+        metering: metering_of(issued.rules),
     })
 }
 

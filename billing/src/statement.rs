@@ -3,31 +3,24 @@
 use crate::money::{fixed, parse, round, whole};
 use billing_terms::{Extra, Issued, Rounding, Unit};
 use e2l_ledger::{Digest, Domain};
-use e2l_reader::{DAY, Dating, Interval, nano_of};
+use e2l_reader::{DAY, Dating, Interval, Metering, nano_of};
 use serde::{Deserialize, Serialize};
 
 /// Version of the rules by which statements are computed. Raise it when the same ledger would give another statement, also another word in it.
 /// What older rules have computed, a release must still compute, or name the one that can.
-pub const RULES: u32 = 4;
+pub const RULES: u32 = 5;
 /// The first rules. They give the same amounts as the second, but read all routine events and do not say which events were left out.
 pub const FIRST_RULES: u32 = 1;
 
 /// The parts of a version of the rules that change amounts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Metering {
-    pub dating: Dating,
-    pub splits_reused_ids: bool,
-}
-
-impl Metering {
-    pub fn of(rules: u32) -> Self {
-        Self {
-            dating: match rules {
-                ..=2 => Dating::ByBlock,
-                _ => Dating::ByCollector,
-            },
-            splits_reused_ids: rules >= 4,
-        }
+pub(crate) fn metering_of(rules: u32) -> Metering {
+    Metering {
+        dating: match rules {
+            ..=2 => Dating::ByBlock,
+            _ => Dating::ByCollector,
+        },
+        splits_reused_ids: rules >= 4,
+        doubts_missing_facts: rules >= 5,
     }
 }
 

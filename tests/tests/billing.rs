@@ -3,6 +3,7 @@
 mod foreign;
 mod fractions;
 mod later_changes;
+mod missing_facts;
 mod old_rules;
 mod padded;
 mod reused_ids;

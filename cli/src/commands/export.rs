@@ -412,6 +412,7 @@ impl Export<'_> {
             settled: true,
             next_hour: true,
             splits_reused_ids: true,
+            doubts_missing_facts: true,
             configuration_from: 0,
         })
     }

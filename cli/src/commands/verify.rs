@@ -172,6 +172,7 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
             "valid": true, "kind": manifest.kind, "files": manifest.files.len(), "as_of": claim,
             "rows_proven": manifest.proofs, "chaincode": manifest.chaincode, "days": manifest.days(),
             "recorded_by": manifest.recorded_by, "without": manifest.without, "merges_reused_ids": manifest.merges_reused_ids(),
+            "assumes_missing_facts": manifest.assumes_missing_facts(),
         });
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
@@ -201,6 +202,12 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
         writeln!(
             out,
             "rows      by OLDER rules: a reused containerd id counts as its first container"
+        )?;
+    }
+    if manifest.assumes_missing_facts() {
+        writeln!(
+            out,
+            "rows      by OLDER rules: unread limits and lost ends count in full"
         )?;
     }
     for actor in &manifest.without {

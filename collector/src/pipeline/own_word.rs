@@ -2,6 +2,7 @@
 
 use super::Pipeline;
 use crate::clock::{self, Ahead, Said, Watch, now_nano};
+use crate::reconcile::WATCHED;
 use e2l_ledger::event::Event;
 use std::time::Duration;
 
@@ -78,11 +79,15 @@ impl Pipeline {
         }
         let now = (std::time::Instant::now(), now_nano());
         let (collector, stats) = (self.spool.sender().to_string(), self.stats.get());
-        if let Some(event) = self
+        if let Some(mut event) = self
             .heartbeat
             .as_mut()
             .map(|due| due.beat(&collector, &stats, now))
         {
+            let watched = self.spool.recorded().watched_nano();
+            event
+                .attributes
+                .extend(watched.map(|nano| (WATCHED.to_owned(), nano.to_string())));
             self.say(event);
         }
     }

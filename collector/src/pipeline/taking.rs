@@ -53,6 +53,7 @@ impl Pipeline {
                 Sourced::once(event, now_nano),
             );
         }
+        self.spool.note_comparison(&inventory);
         self.unsettled += plan.again.len();
         if inventory.listed.is_some() {
             let unsettled = std::mem::take(&mut self.unsettled);
@@ -107,6 +108,9 @@ pub(super) fn take(
         );
         let missed = Sourced::once(missed, since_nano);
         take((&mut *spool, &mut *recorder), options, stats, missed);
+    }
+    if event.observation == Observation::Gap {
+        reconcile::narrow_gap(spool.recorded(), &spool.sender().to_string(), &mut event);
     }
     lack_of_memory::judge(&mut event);
     if !is_recorded(recorder, stats, &mut event) {

@@ -83,6 +83,8 @@ pub struct InspectedService {
 pub struct Inventory {
     /// Number of the last event that was read when the asking began. Of whom there are later ones, the answer may be old.
     pub asked_at: u64,
+    /// Every event before this moment was read, or a gap has named it. By the engine's clock, in nanoseconds since the Unix epoch.
+    pub read_nano: Option<i64>,
     /// Containers that were asked for; `None`: there is no such container.
     pub containers: Vec<(String, Option<Inspected>)>,
     /// All containers that there were when the round began, at its end.

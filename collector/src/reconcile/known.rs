@@ -1,6 +1,6 @@
 //! What was recorded of each container and service: a fold over the recorded events.
 
-use super::Phase;
+use super::{Inventory, Phase, WATCHED};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
 use std::collections::{BTreeMap, VecDeque};
@@ -60,6 +60,9 @@ pub struct Container {
     pub last_nano: i64,
     /// Whether its creation was inferred.
     pub inferred: bool,
+    /// Engine's time of its last comparison in this run of the collector; 0 for none.
+    #[borsh(skip)]
+    compared_nano: i64,
     /// Number of its last event in this run's stream.
     #[borsh(skip)]
     read: u64,
@@ -110,6 +113,9 @@ pub struct Known {
     /// Number of the stream's last event in this run.
     #[borsh(skip)]
     number: u64,
+    /// See [`Self::watched_nano`].
+    #[borsh(skip)]
+    watched_nano: Option<i64>,
 }
 
 impl Known {
@@ -121,8 +127,39 @@ impl Known {
         match event.kind {
             EventKind::Container => self.note_container(event),
             EventKind::Service => self.note_service(event),
-            EventKind::Collector => {}
+            EventKind::Collector => {
+                let said = event.attributes.get(WATCHED).and_then(|nano| nano.parse().ok());
+                self.watched_nano = said.or(self.watched_nano);
+            }
         }
+    }
+
+    /// Notes that an inventory was compared, and that all differences are recorded.
+    pub fn note_comparison(&mut self, inventory: &Inventory) {
+        let Some(read_nano) = inventory
+            .read_nano
+            .filter(|_| !self.is_far_beyond(inventory.asked_at))
+        else {
+            return;
+        };
+        for (id, _) in &inventory.containers {
+            let container = self.containers.get_mut(id);
+            if let Some(container) = container.filter(|container| container.read <= inventory.asked_at) {
+                container.compared_nano = read_nano;
+            }
+        }
+        if inventory.whole {
+            let before = self.watched_nano.unwrap_or_default();
+            let each = self.containers.values();
+            let each = each.map(|container| container.compared_nano.max(container.last_nano).max(before));
+            self.watched_nano = each.chain([read_nano]).min();
+        }
+    }
+
+    /// Up to when the record of every known container is complete, apart from recorded gaps. By the engine's clock, in nanoseconds
+    /// since the Unix epoch. `None` before the first whole comparison.
+    pub fn watched_nano(&self) -> Option<i64> {
+        self.watched_nano
     }
 
     /// The event about this id that was noted last was the stream's of this number.
@@ -390,6 +427,7 @@ impl Container {
             finished: None,
             run: None,
             last_nano: 0,
+            compared_nano: 0,
             inferred,
             read: 0,
         }

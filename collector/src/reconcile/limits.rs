@@ -1,20 +1,19 @@
-//! Limits that were changed while nobody read.
+//! Limits that were changed while nobody read, or that could not be read before.
 
 use super::known::{Container, Known};
 use super::{Inspected, RunMark, wording};
 use crate::gap;
 use e2l_ledger::event::{Event, Facts};
 
-/// What is to be recorded if a container that runs may use something else than was recorded: a gap, within which it was changed, and the
-/// change. Otherwise the next start says it.
+/// The events to record if a running container's limits differ from the recorded ones: a gap, and an `update`.
+/// If none were recorded because inspection had failed, there is only the `update`. The limits of another run come with its `start`.
 pub fn changed(known: &Known, id: &str, seen: &Inspected, now_nano: i64) -> Vec<Event> {
-    let (Some(entry), Some(recorded), Some(now)) =
-        (known.container(id), known.limits().get(id), &seen.resources)
-    else {
+    let (Some(entry), Some(now)) = (known.container(id), &seen.resources) else {
         return Vec::new();
     };
+    let recorded = known.limits().get(id);
     let is_alive = entry.phase.is_alive() && seen.phase.is_alive();
-    if recorded == now || !is_alive || !is_same_run(entry, seen) {
+    if recorded == Some(now) || !is_alive || !is_same_run(entry, seen) {
         return Vec::new();
     }
     let facts = Facts {
@@ -23,10 +22,9 @@ pub fn changed(known: &Known, id: &str, seen: &Inspected, now_nano: i64) -> Vec<
         ..Facts::default()
     };
     let bounds = (entry.last_nano, now_nano);
-    vec![
-        gap::unproven(id, "limits were changed while it was not read", bounds),
-        wording::of_container(seen, ("update", now_nano), facts, now_nano),
-    ]
+    let gap = recorded.map(|_| gap::unproven(id, "limits were changed while it was not read", bounds));
+    let update = wording::of_container(seen, ("update", now_nano), facts, now_nano);
+    gap.into_iter().chain([update]).collect()
 }
 
 fn is_same_run(entry: &Container, seen: &Inspected) -> bool {

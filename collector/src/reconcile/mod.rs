@@ -11,10 +11,12 @@ mod known;
 mod limits;
 mod processes;
 mod services;
+mod watched;
 mod wording;
 
 pub use inventory::{Inspected, InspectedService, Inventory, Phase, RunMark};
 pub use known::{Container, Known, Limits};
+pub use watched::{WATCHED, narrow_gap};
 
 use e2l_ledger::event::{Event, Observation};
 use known::is_of_containerd;

@@ -72,6 +72,7 @@ impl Model {
                 state.exit_code = Some(0);
                 facts = Some(Facts {
                     started_nano: state.started_nano,
+                    resources: state.resources.clone(),
                     ..Facts::default()
                 });
             }
@@ -179,14 +180,6 @@ fn a_death_that_was_not_read_is_inferred_with_the_times_and_code_of_inspection()
 #[test]
 fn limits_that_were_changed_while_nobody_read_are_told_with_a_gap() {
     let (mut known, mut model) = life(&["start"], 2);
-    assert_eq!(missed_by(&known, &model), [], "what was never told is no change");
-    let facts = Facts {
-        started_nano: model.state.started_nano,
-        resources: model.state.resources.clone(),
-        ..Facts::default()
-    };
-    model.log("start", Some(facts));
-    known.note(&model.events[2]);
     assert_eq!(missed_by(&known, &model), []);
     model.state.resources = Some(Resources::default());
     let events = missed_by(&known, &model);
@@ -468,4 +461,30 @@ fn an_end_that_is_told_of_a_run_whose_start_was_not_brings_that_start_and_no_sec
     }
     // Of a container that the spool knows nothing of the comparison tells.
     assert_eq!(before(&Known::default(), last_end, now), []);
+}
+
+#[test]
+fn limits_that_inspection_had_failed_to_read_are_recorded_later() {
+    let (_, mut model) = life(&["start"], 2);
+    model.events[1].facts = None;
+    let events = missed_by(&known(&model.events), &model);
+    assert_eq!(told(&events), [("update", 10_000)]);
+    model.events.extend(events);
+    assert_eq!(missed_by(&known(&model.events), &model), []);
+}
+
+#[test]
+fn a_gap_begins_at_the_last_comparison_that_has_seen_the_container() {
+    let (mut known, mut model) = life(&["start"], 2);
+    let at = |second: i64, seen| Inventory {
+        read_nano: Some(second * SECOND),
+        whole: true,
+        ..seen
+    };
+    known.note_comparison(&at(5000, model.inventory()));
+    known.note_comparison(&at(6000, Inventory::default()));
+    model.step("pause");
+    let mut gap = missed_by(&known, &model).remove(0);
+    narrow_gap(&known, "a/collector/b", &mut gap);
+    assert_eq!(gap.attributes["from"], (5000 * SECOND).to_string());
 }

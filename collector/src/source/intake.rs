@@ -191,7 +191,10 @@ impl Intake {
     }
 
     /// Puts what the engine answered behind what waits.
-    pub fn answer(&self, asked: Asked) {
+    pub fn answer(&self, mut asked: Asked) {
+        let state = self.state.lock();
+        // The gap for lost events comes later, and must reach back to them.
+        asked.inventory.read_nano.take_if(|_| state.lost.is_some());
         let _ = self.queue.send(Waiting {
             given: Given::Inventory(Box::new(asked)),
             bytes: 0,

@@ -28,7 +28,7 @@ pub use returned::Returned;
 pub use stored::Prepared;
 
 use crate::recent::{Fingerprint, Recent};
-use crate::reconcile::Known;
+use crate::reconcile::{Inventory, Known};
 use bytes::Bytes;
 use e2l_ledger::event::Event;
 use e2l_ledger::{Digest, Member};
@@ -206,6 +206,11 @@ impl Spool {
     /// The event about this id that was taken last was the stream's of this number.
     pub fn touch(&mut self, id: &str, number: u64) {
         self.known.touch(id, number);
+    }
+
+    /// See [`Known::note_comparison`].
+    pub fn note_comparison(&mut self, inventory: &Inventory) {
+        self.known.note_comparison(inventory);
     }
 
     /// Its incarnation.

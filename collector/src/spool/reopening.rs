@@ -132,11 +132,10 @@ impl Spool {
         let now_nano = said.received_nano;
         new.take(&mut said, None, now_nano);
         new.put(&Record::GivenUp(self.given_up_for(&kept)));
-        if reopening.forgets_before.is_none() {
-            let limits = known.limits().clone();
-            new.put(&Record::Reopened(known));
-            new.put(&Record::Limits(limits));
-        }
+        // An older copy also forgets the events above. Readers end each run that is not recorded again after the gap.
+        let limits = known.limits().clone();
+        new.put(&Record::Reopened(known));
+        new.put(&Record::Limits(limits));
         new.commit()?;
         Ok(self.next_group)
     }

@@ -1,6 +1,7 @@
 //! What one collector has recorded of a container.
 
 use super::attributes::Attributes;
+use super::metering::Metering;
 use super::recorder::Recorder;
 use super::reused_ids::{Reuse, can_be_reused};
 use crate::budget::ENTRY;
@@ -184,6 +185,13 @@ impl Container {
     /// What describes it besides its name and image: its labels.
     pub fn labels(&self) -> impl Iterator<Item = (&str, &str)> {
         self.described.iter().filter(|(key, _)| !NO_LABELS.contains(key))
+    }
+
+    /// Sets the rules by which its life is put together.
+    pub(super) fn meter_by(&mut self, metering: Metering) {
+        if !metering.doubts_missing_facts {
+            self.told.assume_missing_facts();
+        }
     }
 
     /// Its life, without a copy of the events: afterwards nothing is left of them.

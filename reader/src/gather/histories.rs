@@ -2,7 +2,7 @@
 
 use super::{Container, Dating, EventRef, Gatherer, Recorder, reused_ids};
 use crate::budget::decoded_size;
-use crate::usage::{Interval, merged};
+use crate::usage::{Interval, is_sign_of_life, merged};
 use crate::verify::{Source, Unproven};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Index;
@@ -86,7 +86,7 @@ impl<S: Source> Gatherer<'_, S> {
 
     /// The containers that one collector has recorded under an id. They are charged to the budget.
     async fn containers(&self, recorder: Recorder, id: String) -> Result<Vec<Container>, S::Error> {
-        let of = |entries: &[LogEntry]| whole(recorder.clone(), id.clone(), entries, self.dating);
+        let of = |entries: &[LogEntry]| whole(recorder.clone(), id.clone(), entries, self.metering.dating);
         let charged = |container: Container| {
             self.budget
                 .charge(&recorder.actor, container.size)
@@ -102,7 +102,7 @@ impl<S: Source> Gatherer<'_, S> {
             entries = self.entries(&recorder, &id, &needed).await?;
             found = of(&entries)?;
         }
-        let parts = match self.splits_reused_ids && reused_ids::can_be_reused(&id) {
+        let parts = match self.metering.splits_reused_ids && reused_ids::can_be_reused(&id) {
             true => reused_ids::split(&entries)?,
             false => Vec::new(),
         };
@@ -167,6 +167,10 @@ fn whole(
     });
     let mut deciding: Vec<EventRef> = deciding.collect();
     deciding.sort_by_key(|event| event.time_nano);
+    let mut placed = events.iter().map(|(_, event)| event).zip(entries);
+    let last_sign = placed.rfind(|(event, _)| is_sign_of_life(&event.action));
+    let last_sign =
+        last_sign.map(|(event, entry)| ((entry.provenance.height, entry.provenance.index), event.time_nano));
     events.sort_by_key(|(day, _)| *day);
     let Some((entry, (_, first))) = entries.first().zip(events.first()) else {
         return Ok(None);
@@ -177,6 +181,7 @@ fn whole(
     if let (Dating::ByCollector, Some(last)) = (dating, entries.last()) {
         container.told.recorded_until(last.provenance.block_time_nano);
     }
+    container.told.last_sign(last_sign);
     container.deciding = deciding;
     container.skipped = entries
         .last()

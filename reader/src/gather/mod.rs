@@ -16,6 +16,7 @@ mod late_starts;
 mod long_names;
 #[cfg(test)]
 mod many_collectors;
+mod metering;
 mod period;
 mod recorder;
 mod reused_ids;
@@ -31,6 +32,7 @@ pub use container::{Container, EventRef};
 pub use dating::Dating;
 pub use day::{DAY, time_of};
 pub use key::{Filter, Key};
+pub use metering::Metering;
 pub use recorder::Recorder;
 pub use running::{Running, RunningNow};
 pub use search::{Object, Objects};
@@ -159,10 +161,9 @@ pub struct Gatherer<'a, S> {
     shelf: Option<&'a dyn Shelf>,
     /// What was recorded above this height is left out, and no older answer counts.
     up_to: Option<u64>,
-    dating: Dating,
+    metering: Metering,
     skips_routine: bool,
     reads_one_page_after: bool,
-    splits_reused_ids: bool,
     budget: Arc<Budget>,
     /// Is told the unit, how many are read, and how many there are.
     progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
@@ -188,10 +189,9 @@ impl<'a, S: Source> Gatherer<'a, S> {
             chaincode,
             shelf,
             up_to: None,
-            dating: Dating::ByCollector,
+            metering: Metering::CURRENT,
             skips_routine: true,
             reads_one_page_after: false,
-            splits_reused_ids: true,
             budget: Arc::new(Budget::new(ReadLimit::NONE)),
             progress,
             as_of: std::sync::Mutex::default(),
@@ -215,9 +215,9 @@ impl<'a, S: Source> Gatherer<'a, S> {
         Self { budget, ..self }
     }
 
-    /// Dates probes and collectors' statements by this rule, for questions that lists answer.
-    pub fn dating(self, dating: Dating) -> Self {
-        Self { dating, ..self }
+    /// Computes by these rules instead of the current ones.
+    pub fn metering(self, metering: Metering) -> Self {
+        Self { metering, ..self }
     }
 
     /// Reads routine events too. The usage is the same, but statements of the first rules carry the proofs of such a reading.
@@ -232,15 +232,6 @@ impl<'a, S: Source> Gatherer<'a, S> {
     pub fn reading_one_page_after(self) -> Self {
         Self {
             reads_one_page_after: true,
-            ..self
-        }
-    }
-
-    /// Says whether containers that had one id count separately. They do by default. Statements before the rules 4 and exports before
-    /// version 7 count them all as the first one.
-    pub fn splitting_reused_ids(self, splits_reused_ids: bool) -> Self {
-        Self {
-            splits_reused_ids,
             ..self
         }
     }
@@ -285,7 +276,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
         };
         seen.retain(|recorder| self.counts(recorder, question));
         let (mut containers, others) =
-            seen.split(|one| one.is_whole() && !(self.splits_reused_ids && one.has_reused_id));
+            seen.split(|one| one.is_whole() && !(self.metering.splits_reused_ids && one.has_reused_id));
         self.budget.charge_all(seen.costs())?;
         // Lists have only what was recorded. Inventories may name anything.
         let others = match &lists {
@@ -293,6 +284,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             None => self.recorded(others).await?,
         };
         containers.extend(self.histories(others).await?);
+        containers.iter_mut().for_each(|one| one.meter_by(self.metering));
         let watches = self.watches(&seen.recorders, &containers).await?;
         if let Some(filter) = question.of {
             containers.retain(|container| {

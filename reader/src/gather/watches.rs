@@ -77,8 +77,10 @@ impl<S: Source> Gatherer<'_, S> {
                 return Ok(());
             }
             let block_time_nano = entry.provenance.block_time_nano;
-            event.time_nano = event.time_nano.min(self.dating.latest_nano(block_time_nano));
-            if self.dating == Dating::ByCollector && event.action == "engine" {
+            event.time_nano = event
+                .time_nano
+                .min(self.metering.dating.latest_nano(block_time_nano));
+            if self.metering.dating == Dating::ByCollector && event.action == "engine" {
                 // The newest host must stay the last one, even if the collector's clock was put back.
                 engine_nano = engine_nano.max(event.time_nano);
                 event.time_nano = engine_nano;
@@ -95,7 +97,12 @@ impl<S: Source> Gatherer<'_, S> {
             }
             next_position = entry.position + 1;
             let before = watch.size();
-            watch.note_in_block(&event, block_time_nano, |id| ids.contains(id));
+            let place = (entry.provenance.height, entry.provenance.index);
+            // Above `height` it is not known which containers were recorded again.
+            let counts_losses = self.metering.doubts_missing_facts && entry.provenance.height <= height;
+            if !(counts_losses && watch.note_loss(&event, place)) {
+                watch.note_in_block(&event, block_time_nano, |id| ids.contains(id));
+            }
             self.budget.charge(&recorder.actor, watch.size() - before)
         };
         self.sparse_history(&recorder.own_log(), needed, note).await?;

@@ -150,11 +150,11 @@ impl Life {
     /// Its bounds at each of the ascending moments. What was told first holds for the time before, too.
     pub(super) fn bounds_at(&self, moments: &[i64]) -> Vec<Bounds> {
         let held = self.held_bounds();
-        let told = |moment: i64| {
-            held_at(&held, moment)
-                .copied()
-                .unwrap_or_else(|| Bounds::of(Share::unlimited()))
+        let untold = match self.has_unread_limits {
+            true => Bounds::unknown(),
+            false => Bounds::of(Share::unlimited()),
         };
+        let told = |moment: i64| held_at(&held, moment).copied().unwrap_or(untold);
         let unknown = self.unknown_limits.iter().enumerate();
         let mut unknown = Sweep::of(unknown.map(|(place, one)| (one.time, (place, one.time.to))));
         let said = self.other_limits.iter();

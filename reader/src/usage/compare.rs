@@ -58,6 +58,15 @@ impl Life {
         self.is_removed = other.is_removed;
     }
 
+    /// Takes the limits that another collector of the same actor has read, if this one has read none.
+    pub(crate) fn learn_limits(&mut self, other: &Self) {
+        if self.has_unread_limits && !other.has_unread_limits {
+            self.has_unread_limits = false;
+            self.resources.clone_from(&other.resources);
+            self.unknown_limits.extend_from_slice(&other.unknown_limits);
+        }
+    }
+
     /// Like [`go_on`](Self::go_on), but the later runs count only for the highest. The cost does not depend on the size of this life.
     pub(crate) fn may_go_on(&mut self, watch: &Watch, other: &Self, recorder: &str) {
         if let Some(last) = self.breaks_off(watch) {

@@ -60,6 +60,8 @@ pub enum Why {
     Gap(String),
     /// This other collector has recorded it otherwise.
     Contradicted(String),
+    /// No event has the container's limits.
+    LimitsNotRead,
 }
 
 impl Why {
@@ -70,6 +72,7 @@ impl Why {
             Self::NotTold => "not told".to_owned(),
             Self::Before => "before the collector".to_owned(),
             Self::ReadLate => "limits read late".to_owned(),
+            Self::LimitsNotRead => "limits not read".to_owned(),
             Self::Gap(reason) => format!("gap: {reason}"),
             Self::Contradicted(collector) => format!("contradicted by {collector}"),
         }
@@ -83,6 +86,7 @@ impl fmt::Display for Why {
             Self::NotTold => f.write_str("nothing tells when a run began or ended"),
             Self::Before => f.write_str("whether it was paused before its collector began is not known"),
             Self::ReadLate => f.write_str("limits were changed before they were read"),
+            Self::LimitsNotRead => f.write_str("a container's limits could not be read"),
             Self::Gap(reason) => f.write_str(reason),
             Self::Contradicted(collector) => write!(f, "{collector} has recorded it otherwise"),
         }
@@ -112,6 +116,8 @@ pub struct Life {
     pub runs_with_gaps: Vec<Interval>,
     /// What it might use from a moment on, ascending.
     pub resources: Vec<Held>,
+    /// Whether its limits were never read. They may then have been anything from nothing to the whole host.
+    pub has_unread_limits: bool,
     /// When it is not known what it might use, or when that was changed.
     pub unknown_limits: Vec<Unknown>,
     /// What other collectors say that it might use, where that differs.

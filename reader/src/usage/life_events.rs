@@ -4,6 +4,7 @@ use super::blocks::{Blocks, Place};
 use super::interval::{Interval, merged};
 use super::life::{End, Life, Run, Unknown, Why};
 use super::limits::LimitsTold;
+use super::losses::LedgerPlace;
 use super::watch::Watch;
 use crate::shortened::shortened;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe};
@@ -101,6 +102,14 @@ pub struct LifeEvents {
     recorded_until: Option<i64>,
     /// When its id meant this container, if others have had that id too.
     held_id: Option<RangeInclusive<i64>>,
+    /// Place and time of the last event that shows a process, if the whole history was read.
+    last_sign: Option<(LedgerPlace, i64)>,
+    /// Time of the last `die` in whose place there is only a gap.
+    lost_end: Option<i64>,
+    /// Moments at which a collector that had forgotten a run found it again. If it was paused then, a `pause` of that moment follows.
+    found_running: Vec<i64>,
+    /// Whether the rules from before `Metering::doubts_missing_facts` apply.
+    assumes_missing_facts: bool,
 }
 
 impl LifeEvents {
@@ -118,8 +127,9 @@ impl LifeEvents {
             self.first = Some(event.time_nano);
             self.is_from_creation = event.action == "create";
         }
+        let mut is_repeat = false;
         match event.action.as_str() {
-            "start" => self.begin(Moment::of(facts.started_nano, event)),
+            "start" => is_repeat = self.start(event, facts),
             "die" | "inspect" => self.end(event, facts),
             "pause" | "unpause" => self.pause(event),
             "update" => self.explain_gap(Doubt::Limits),
@@ -134,7 +144,7 @@ impl LifeEvents {
         if let Some(resources) = facts.resources.as_ref().filter(|_| !is_probe(&event.action)) {
             // What a run begins with holds from its first moment on.
             let since = facts.started_nano.unwrap_or(event.time_nano);
-            self.limits.note(event, resources, since);
+            self.limits.note(event, resources, since, is_repeat);
         }
         self.after_gap = false;
     }
@@ -149,9 +159,24 @@ impl LifeEvents {
         self.held_id = Some(time);
     }
 
+    /// Notes place and time of the last event that [shows a process](is_sign_of_life).
+    pub(crate) fn last_sign(&mut self, sign: Option<(LedgerPlace, i64)>) {
+        self.last_sign = sign;
+    }
+
+    /// Switches to the rules from before `Metering::doubts_missing_facts`. Call it after the last event.
+    pub(crate) fn assume_missing_facts(&mut self) {
+        self.assumes_missing_facts = true;
+        self.lost_end = None;
+        self.found_running.clear();
+    }
+
     fn note_gap(&mut self, event: &Event) {
         let attribute = |name: &str| event.attributes.get(name);
         let number = |name: &str| attribute(name).and_then(|text| text.parse::<i64>().ok());
+        if attribute("event.action").is_some_and(|action| action == "die") {
+            self.lost_end = Some(event.time_nano);
+        }
         // Of a single event that the ledger has not taken only the time is known.
         let (from, to) = (number("from"), number("to"));
         self.gaps.push(Gap {
@@ -199,6 +224,17 @@ impl LifeEvents {
         let mut runs: Vec<&Begun> = self.runs.iter().collect();
         runs.sort_by_key(|run| run.started.nano);
         runs
+    }
+
+    /// Notes a start. Returns whether a collector that had forgotten this run has recorded it again.
+    fn start(&mut self, event: &Event, facts: &Facts) -> bool {
+        let open = self.open;
+        self.begin(Moment::of(facts.started_nano, event));
+        let is_repeat = self.open == open && event.observation == Observation::Inferred;
+        if is_repeat {
+            self.found_running.push(event.received_nano);
+        }
+        is_repeat
     }
 
     fn begin(&mut self, started: Moment) {
@@ -319,6 +355,8 @@ impl LifeEvents {
     pub fn life(mut self, id: &str, watch: &Watch) -> Life {
         let held = self.held_id.take().unwrap_or(i64::MIN..=i64::MAX);
         self.extend_first_gap(watch);
+        self.pauses
+            .splice(..0, self.found_running.iter().map(|at| (*at, false)));
         self.pauses.sort_by_key(|(at, _)| *at);
         // No event tells of a pause that began before the collector did. Only an inventory does.
         let untold = watch
@@ -343,7 +381,11 @@ impl LifeEvents {
         }
         self.settle_gaps(&mut life);
         life.doubt_pauses(watch);
+        if !self.assumes_missing_facts {
+            self.limits.date_repeats();
+        }
         let (held, untold) = self.limits.held();
+        life.has_unread_limits = held.is_empty() && !self.assumes_missing_facts;
         life.resources = held;
         life.doubt_limits(untold);
         life
@@ -396,12 +438,13 @@ impl LifeEvents {
                 doubt(last, before, Why::NotTold);
                 (last, End::Unknown)
             }
-            (None, None) => {
-                let last = watch.last_word().unwrap_or(started);
-                let alive = self.last_alive((started, i64::MAX));
-                let alive = alive.min(self.recorded_until.unwrap_or(i64::MAX));
-                (last.max(alive).max(started), End::Open)
-            }
+            (None, None) => match self.missed_end(started, watch) {
+                Some(Unknown { time, why }) => {
+                    doubt(time.from, time.to, why);
+                    (time.from, End::Unknown)
+                }
+                None => (self.open_until(started, watch), End::Open),
+            },
         };
         let time = Interval::new(started, ended);
         Run {
@@ -411,6 +454,30 @@ impl LifeEvents {
             // No run outlasts the start of the next.
             pauses: self.pauses_within(Interval::new(time.from, next.unwrap_or(i64::MAX).min(time.to))),
         }
+    }
+
+    /// When the last run has ended, if its collector will never record that.
+    fn missed_end(&self, started: i64, watch: &Watch) -> Option<Unknown> {
+        if let Some(ended) = self.lost_end.filter(|ended| *ended >= started) {
+            return Some(Unknown {
+                time: Interval::new(ended.saturating_sub(TOLD_WITHIN).max(started), ended),
+                why: Why::NotTold,
+            });
+        }
+        let (place, alive) = self.last_sign?;
+        let loss = watch.loss_after(place)?;
+        let sure = loss.time.from.max(alive).min(self.open_until(started, watch));
+        Some(Unknown {
+            time: Interval::new(sure.max(started), loss.time.to),
+            why: Why::Gap(loss.reason.to_owned()),
+        })
+    }
+
+    /// Up to when a run counts that has not ended.
+    fn open_until(&self, started: i64, watch: &Watch) -> i64 {
+        let alive = self.last_alive((started, i64::MAX));
+        let alive = alive.min(self.recorded_until.unwrap_or(i64::MAX));
+        watch.last_word().unwrap_or(started).max(alive).max(started)
     }
 
     /// The last sign of life of a run that began at a moment, up to another.
@@ -495,6 +562,6 @@ impl LifeEvents {
 }
 
 /// Whether an engine tells this only of a container that has a process.
-fn is_sign_of_life(action: &str) -> bool {
+pub(crate) fn is_sign_of_life(action: &str) -> bool {
     matches!(action, "start" | "pause" | "unpause") || is_probe(action)
 }

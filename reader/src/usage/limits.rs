@@ -16,6 +16,8 @@ struct Told {
     read: i64,
     /// Whether the limits may have been others before this event. A start does not change them.
     is_change: bool,
+    /// Whether the event records a start again, long after it.
+    is_repeat: bool,
 }
 
 impl Told {
@@ -32,7 +34,7 @@ pub struct LimitsTold(Vec<Told>);
 
 impl LimitsTold {
     /// Takes what an event says; it holds since a moment.
-    pub fn note(&mut self, event: &Event, limits: &Resources, since: i64) {
+    pub fn note(&mut self, event: &Event, limits: &Resources, since: i64, is_repeat: bool) {
         let is_update = event.action == "update";
         if is_update {
             self.forget_read_after(event.time_nano);
@@ -42,6 +44,7 @@ impl LimitsTold {
             limits: Some(limits.clone()),
             read: event.received_nano,
             is_change: is_update || self.0.is_empty(),
+            is_repeat,
         });
     }
 
@@ -56,7 +59,15 @@ impl LimitsTold {
             limits: None,
             read: i64::MIN,
             is_change: true,
+            is_repeat: false,
         }));
+    }
+
+    /// A start that is recorded again has the limits of the moment when it was read. They did not hold from the start.
+    pub fn date_repeats(&mut self) {
+        for told in self.0.iter_mut().filter(|told| told.is_repeat) {
+            told.since = told.since.max(told.read);
+        }
     }
 
     /// What held when, ascending; and within which times it was changed without an event that tells it.

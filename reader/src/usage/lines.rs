@@ -69,6 +69,9 @@ impl Usage {
             .flatten();
         let reasons = unknown.filter(|unknown| concerned(unknown.time));
         group.reasons.extend(reasons.map(|unknown| unknown.why.clone()));
+        group
+            .reasons
+            .extend(life.has_unread_limits.then_some(Why::LimitsNotRead));
         let gaps = watch.index().gaps.reasons(&life.runs_with_gaps, self.period);
         group
             .reasons

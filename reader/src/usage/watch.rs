@@ -4,6 +4,7 @@ use super::capacity::{Capacity, elapsed};
 use super::gaps::{Gaps, NAMED_REASONS};
 use super::interval::{Interval, held_at};
 use super::life::Why;
+use super::losses::{LedgerPlace, Loss};
 use crate::budget::ENTRY;
 use crate::shortened::shortened;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -48,6 +49,8 @@ pub struct Watch {
     alive: BTreeMap<String, BTreeSet<i64>>,
     paused: BTreeMap<String, BTreeSet<i64>>,
     gaps: Vec<(Interval, String)>,
+    /// In the order of the ledger.
+    losses: Vec<Loss>,
     /// The collector, as its last gap names it.
     id: String,
     /// What the engine ran on from a moment on. The second part of the key keeps the order of the ledger within one moment.
@@ -108,11 +111,7 @@ impl Watch {
             let reason = attribute("reason").unwrap_or_default();
             let bounds = number(attribute("from")).zip(number(attribute("to")));
             if let Some((from, to)) = bounds.filter(|_| reason != NOTHING_LOST) {
-                let reason = shortened(reason).into_owned();
-                // The index has each gap again.
-                self.size += 2 * (ENTRY + reason.len() as u64);
-                self.gaps.push((Interval::new(from, to), reason));
-                self.id.clone_from(&event.actor_id);
+                self.note_gap(event, Interval::new(from, to), reason);
             }
             return;
         }
@@ -157,6 +156,32 @@ impl Watch {
             }
             _ => {}
         }
+    }
+
+    fn note_gap(&mut self, event: &Event, time: Interval, reason: &str) {
+        let reason = shortened(reason).into_owned();
+        // The index has each gap again.
+        self.size += 2 * (ENTRY + reason.len() as u64);
+        self.gaps.push((time, reason));
+        self.id.clone_from(&event.actor_id);
+        self.index.take();
+    }
+
+    /// Adds the next event if it reports the loss of the collector's spool, and says whether it does.
+    pub(crate) fn note_loss(&mut self, event: &Event, place: LedgerPlace) -> bool {
+        let Some(loss) = Loss::of(event, place, self.last) else {
+            return false;
+        };
+        self.note_gap(event, loss.time, loss.reason);
+        self.size += size_of::<Loss>() as u64;
+        self.losses.push(loss);
+        true
+    }
+
+    /// The first loss of its spool that was recorded after an event.
+    pub(super) fn loss_after(&self, event: LedgerPlace) -> Option<&Loss> {
+        self.losses
+            .get(self.losses.partition_point(|loss| loss.place <= event))
     }
 
     /// Bytes of memory, estimated.

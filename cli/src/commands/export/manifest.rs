@@ -12,7 +12,7 @@ use crate::strict_json;
 use e2l_ledger::Digest;
 use e2l_ledger::event::Day;
 use e2l_ledger::proof::{Anchor, FinalHeaderProof};
-use e2l_reader::{ReadLimit, time_of};
+use e2l_reader::{Metering, ReadLimit, time_of};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
@@ -21,8 +21,8 @@ use std::path::{Component, Path, PathBuf};
 pub const MANIFEST: &str = "manifest.json";
 /// Version 2 added `proofs`, version 3 `recorded_by`, version 4 `without`, and version 5 each file's `next_hour`.
 /// Version 6 stores the changes of the configuration once, and adds each file's `configuration_from`.
-/// Version 7 adds each file's `splits_reused_ids`.
-const VERSION: u32 = 7;
+/// Version 7 adds each file's `splits_reused_ids`, and version 8 its `doubts_missing_facts`.
+const VERSION: u32 = 8;
 
 /// The one word that tells a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,9 +95,23 @@ pub struct DayFile {
     /// Whether containers that had one id count separately. In older files they all count as the first one.
     #[serde(default)]
     pub splits_reused_ids: bool,
+    /// See [`Metering::doubts_missing_facts`].
+    #[serde(default)]
+    pub doubts_missing_facts: bool,
     /// First height of the newest configuration that was known when the day's proofs were fetched.
     #[serde(default)]
     pub configuration_from: u64,
+}
+
+impl DayFile {
+    /// The rules by which its rows were computed.
+    pub fn metering(&self) -> Metering {
+        Metering {
+            splits_reused_ids: self.splits_reused_ids,
+            doubts_missing_facts: self.doubts_missing_facts,
+            ..Metering::CURRENT
+        }
+    }
 }
 
 impl Manifest {
@@ -158,6 +172,11 @@ impl Manifest {
     /// Whether some rows count all containers that had one id as the first one. The exporter can choose that, so its reader must be told.
     pub fn merges_reused_ids(&self) -> bool {
         self.rows_of != What::Events && self.files.iter().any(|file| !file.splits_reused_ids)
+    }
+
+    /// Whether some rows count unread limits and lost ends in full. The exporter can choose that too.
+    pub fn assumes_missing_facts(&self) -> bool {
+        self.rows_of != What::Events && self.files.iter().any(|file| !file.doubts_missing_facts)
     }
 
     /// Leaves out the same actors as the export did, and limits no other.

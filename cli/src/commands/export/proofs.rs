@@ -243,7 +243,7 @@ pub async fn verify_day(
         let gatherer = Gatherer::new(&rows, &manifest.chaincode, None, &|_, _, _| {});
         let mut gatherer = gatherer
             .within(Arc::new(Budget::new(manifest.read_limit())))
-            .splitting_reused_ids(file.splits_reused_ids);
+            .metering(file.metering());
         if !file.next_hour {
             gatherer = gatherer.reading_one_page_after();
         }

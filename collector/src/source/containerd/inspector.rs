@@ -11,7 +11,7 @@ use crate::backoff::Backoff;
 use crate::clock::{Ahead, now_nano};
 use crate::reconcile::{Inspected, Inventory};
 use crate::source::Asked;
-use crate::source::intake::Intake;
+use crate::source::intake::{Intake, PUBLISHED_WITHIN};
 use crate::source::unknown::{Failures, Part, Unknown};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
@@ -118,7 +118,7 @@ impl Inspector {
             return Ok(());
         };
         let epoch = *self.epoch.borrow();
-        let asked_at = self.intake.number();
+        let (asked_at, asked_nano) = (self.intake.number(), now_nano());
         let client = Client::connect(&self.socket).await?;
         let seen = state::all(&client, &self.selection).await?;
         sleep(TOLD_LATER).await;
@@ -140,6 +140,7 @@ impl Inspector {
         self.intake.answer(Asked {
             inventory: Inventory {
                 asked_at,
+                read_nano: Some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),
                 containers,
                 listed: Some(listed),
                 whole,

@@ -74,7 +74,7 @@ impl Roster {
 
     /// A task is there, and no event has said so.
     pub fn is_there(&mut self, name: &str, pid: u32) {
-        if !self.tasks.contains_key(name) {
+        if self.task(name, pid).is_none() {
             self.started(name, pid, None);
         }
     }
@@ -118,5 +118,18 @@ impl Roster {
 
     fn task(&self, name: &str, pid: u32) -> Option<&Task> {
         self.tasks.get(name)?.of(pid)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_end_of_a_task_whose_start_was_missed_is_the_containers_end() {
+        let mut roster = Roster::default();
+        roster.started("web", 10, None);
+        roster.is_there("web", 11);
+        assert!(!roster.was_namesake("web", 11));
     }
 }

@@ -23,6 +23,9 @@ const TRIES: u32 = 60;
 /// After so long.
 const A_MOMENT: Duration = Duration::from_millis(50);
 
+/// Fewest billionths of a CPU that are a limit. The engine rounds fewer to a quota of 0 µs, which means no limit.
+const LEAST_NANO_CPUS: i64 = 10_000;
+
 /// Whether facts belong to this event.
 pub fn wanted(event: &Event) -> bool {
     event.kind == EventKind::Container && are_wanted_of(event.action.as_bytes())
@@ -152,7 +155,7 @@ impl From<HostConfig> for Resources {
     fn from(asked: HostConfig) -> Self {
         let asked_for = |value: Option<i64>| value.filter(|value| *value != 0);
         Self {
-            nano_cpus: asked_for(asked.nano_cpus),
+            nano_cpus: asked.nano_cpus.filter(|cpus| *cpus >= LEAST_NANO_CPUS),
             cpu_quota: asked_for(asked.cpu_quota),
             cpu_period: asked_for(asked.cpu_period),
             cpu_shares: asked_for(asked.cpu_shares),
@@ -278,6 +281,18 @@ mod tests {
                 (Some(2_000_000_000), Some(7))
             );
         }
+    }
+
+    #[test]
+    fn a_cpu_limit_that_the_engine_rounds_away_is_not_recorded() {
+        let recorded = |nano_cpus| {
+            Resources::from(HostConfig {
+                nano_cpus,
+                ..HostConfig::default()
+            })
+            .nano_cpus
+        };
+        assert_eq!([Some(9_999), Some(10_000)].map(recorded), [None, Some(10_000)]);
     }
 
     #[test]

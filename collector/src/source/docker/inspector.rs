@@ -5,7 +5,7 @@
 //! what is remembered and was not read is put into the queue, which also mends what the engine has skipped, and the
 //! answers behind it: whoever takes them there has taken every event that they can know of.
 
-use super::super::intake::{Intake, Offered, Origin};
+use super::super::intake::{Intake, Offered, Origin, PUBLISHED_WITHIN};
 use super::super::unknown::{Failures, Part, Unknown};
 use super::super::{Asked, EngineEvent};
 use super::dialect::Dialect;
@@ -189,6 +189,7 @@ impl Inspector {
         let mut before: Option<EngineEvent> = None;
         for _ in 0..TRIES {
             let asked_at = self.intake.number();
+            let asked_nano = now_nano().saturating_add(asking.engine.ahead.least_nano);
             let newest = self.intake.newest();
             let containers = inspect(&self.address, ids).await?;
             let services = match &listed {
@@ -225,6 +226,7 @@ impl Inspector {
             if complete {
                 let inventory = Inventory {
                     asked_at,
+                    read_nano: Some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),
                     containers,
                     whole: listed.is_some() && !asking.thrown.load(Ordering::Relaxed),
                     listed,

@@ -176,6 +176,7 @@ impl Source for DockerSource {
                 intake,
                 history,
                 resumed: resume.resumed,
+                quiet_nano: None,
                 identity: None,
                 epoch: Arc::new(epoch),
                 skips,

@@ -3,7 +3,7 @@
 
 use super::super::EngineEvent;
 use super::super::identity::EngineIdentity;
-use super::super::intake::{Intake, Origin};
+use super::super::intake::{Intake, Origin, PUBLISHED_WITHIN};
 use super::behind::Behind;
 use super::dialect::Dialect;
 use super::doubt::doubt;
@@ -59,6 +59,8 @@ pub struct Reader {
     pub history: History,
     /// Whether something may have been read before.
     pub resumed: bool,
+    /// Up to when the last subscription had brought everything, if it was given up only for being quiet. Nanoseconds since the Unix epoch.
+    pub quiet_nano: Option<i64>,
     /// What the engine was when it was last recorded.
     pub identity: Option<EngineIdentity>,
     /// Counts the subscriptions, and what makes the engine's state worth a comparison; even: there is none.
@@ -95,6 +97,7 @@ impl Reader {
                     // An engine of this machine cannot go without an end of the stream: nothing was missed, though there may be
                     // no event to prove it by.
                     self.resumed &= self.intake.newest().is_some() || !self.address.is_local();
+                    self.quiet_nano = self.address.is_local().then(|| now_nano() - PUBLISHED_WITHIN);
                     continue;
                 }
                 Ok(Ended::Doubtful) => continue,
@@ -234,11 +237,18 @@ impl Reader {
         // What was before the spool, by the engine's clock. Only of what surely is older: clocks step.
         let floor_nano = self.history.floor_nano(engine);
         let resumed = self.resumed.then_some(floor_nano);
+        let quiet_nano = self
+            .quiet_nano
+            .take()
+            .filter(|_| engine.dialect == Dialect::Docker);
         let older = match memory::continuity(engine.dialect, &remembered, newest, resumed) {
             Continuity::Proven(place) => place + 1,
             Continuity::Fresh => remembered.len(),
             Continuity::Broken(why) => {
-                let from_nano = self.history.read_nano(&self.intake, engine);
+                let from_nano = match quiet_nano {
+                    Some(quiet) => quiet.saturating_add(engine.ahead.least_nano),
+                    None => self.history.read_nano(&self.intake, engine),
+                };
                 let bounds = (from_nano, engine.nano(now_nano()));
                 doubt(&self.intake, &self.address, why, bounds);
                 // Said once: from here on there is nothing to be continuous with.

@@ -82,6 +82,8 @@ struct Trimmer {
     is_cut: bool,
     /// The character before is the first half of one.
     is_half: bool,
+    /// The current member of the outermost object is a list, such as a command's arguments.
+    is_outer_list: bool,
     /// What lies as deep as labels is a list.
     is_list: bool,
     /// Nothing is kept yet of the object that lies so deep.
@@ -98,6 +100,11 @@ struct Trimmer {
 }
 
 impl Trimmer {
+    /// The depth at which members are left out.
+    fn deep(&self) -> usize {
+        DEEP - usize::from(self.is_outer_list)
+    }
+
     fn push(&mut self, bytes: &[u8], kept: &mut BytesMut) {
         for byte in bytes {
             match self.place {
@@ -116,7 +123,7 @@ impl Trimmer {
             return self.skip(byte, kept);
         }
         match byte {
-            b',' if self.depth == DEEP && is_full => return self.leave_out(),
+            b',' if self.depth == self.deep() && is_full => return self.leave_out(),
             b'}' if self.depth == 1 && self.left_out > 0 => {
                 kept.extend_from_slice(format!(",\"{LEFT_OUT}\":{}", self.left_out).as_bytes());
                 self.left_out = 0;
@@ -129,11 +136,14 @@ impl Trimmer {
                 self.place = Place::Character;
                 (self.begins, self.safe) = (kept.len(), kept.len());
                 (self.is_cut, self.is_half) = (false, false);
-                self.is_empty &= self.depth != DEEP;
+                self.is_empty &= self.depth != self.deep();
             }
             b'{' | b'[' => {
                 self.depth += 1;
-                if self.depth == DEEP {
+                if self.depth == DEEP - 1 {
+                    self.is_outer_list = byte == b'[';
+                }
+                if self.depth == self.deep() {
                     (self.is_list, self.is_empty) = (byte == b'[', true);
                     if is_full {
                         self.leave_out();
@@ -183,7 +193,7 @@ impl Trimmer {
     /// Outside of strings, among members that are left out.
     fn skip(&mut self, byte: u8, kept: &mut BytesMut) {
         let ends = matches!(byte, b'}' | b']');
-        if ends && self.depth == DEEP {
+        if ends && self.depth == self.deep() {
             self.skips = false;
             self.depth -= 1;
             return kept.extend_from_slice(&[byte]);
@@ -194,7 +204,7 @@ impl Trimmer {
         match byte {
             b'"' => self.place = Place::Character,
             b'{' | b'[' => self.depth += 1,
-            b',' if self.depth == DEEP => self.leave_out(),
+            b',' if self.depth == self.deep() => self.leave_out(),
             _ if ends => self.depth -= 1,
             _ => {}
         }
@@ -236,7 +246,7 @@ impl Trimmer {
             return;
         }
         kept.extend_from_slice(&[byte]);
-        let is_one_of_many = self.depth >= DEEP || kept.starts_with(b"[");
+        let is_one_of_many = self.depth >= self.deep() || kept.starts_with(b"[");
         let longest = if self.begins > KEPT && is_one_of_many {
             LONGEST_WHEN_FULL
         } else {
@@ -360,6 +370,13 @@ mod tests {
             kept(&json!(vec![entry; 8]).to_string(), 4096)[7]["Status"],
             status
         );
+    }
+
+    #[test]
+    fn long_lists_of_a_container_are_cut() {
+        let many = vec!["x".repeat(100_000); 40];
+        let text = json!({ "Args": many, "Mounts": vec![json!({ "a": [1] }); 300_000], "State": { "Status": "running" } });
+        assert_eq!(kept(&text.to_string(), 4096)["State"], text["State"]);
     }
 
     #[test]

@@ -1,0 +1,110 @@
+//! Bills for containers whose limits or end the collector has missed.
+
+use super::old_rules::issue_unchecked;
+use super::{Office, PROJECT, TARIFF};
+use crate::usage::Scene;
+use e2l_event::{Event, Observation};
+
+#[test]
+fn a_customer_does_not_pay_the_whole_host_for_unread_limits() {
+    let scene = Scene::set();
+    let mut events = vec![scene.word("engine", 1000, &[("cpus", "64")])];
+    events.extend(scene.life("job", 900, 800, &[PROJECT]));
+    events[2].facts.as_mut().unwrap().resources = None;
+    let office = Office::set(&[events], scene);
+    office.agree_on(&TARIFF.replace("\"second\"", "\"cpu-second\""));
+    let network = &office.0.network;
+    let usage = &network.json("user", &["usage", "--since", "3h"])[0];
+    assert_eq!(usage["cpu_seconds"], "0", "{usage}");
+    assert_eq!(usage["cpu_seconds_most"], "6400", "{usage}");
+
+    // Only the start is left to pay. The older rules are still computed, but an issuer cannot bill more with them.
+    issue_unchecked(&office, 1, 4, office.height());
+    office.is_refused(
+        "user",
+        &["statement", "accept", "provider/shop/1"],
+        "64.11 EUR instead of 0.11",
+    );
+}
+
+/// Four containers start 1,000 s ago with half a CPU. The collector reports last 600 s ago, and is back without its spool 500 s ago.
+fn around_a_lost_spool(scene: &Scene) -> Vec<Event> {
+    let begun = |name| scene.life(name, 1000, 0, &[PROJECT]).into_iter().take(2);
+    let mut events = vec![scene.word("heartbeat", 2000, &[])];
+    events.extend(
+        ["ended", "resumed", "grown", "refused"]
+            .into_iter()
+            .flat_map(begun),
+    );
+    let with_a_cpu = |mut event: Event| {
+        event
+            .facts
+            .as_mut()
+            .unwrap()
+            .resources
+            .as_mut()
+            .unwrap()
+            .nano_cpus = Some(1_000_000_000);
+        event
+    };
+    let gap = |ago, attributes| Event {
+        observation: Observation::Gap,
+        ..scene.word("gap", ago, attributes)
+    };
+    let mut update = scene.life("grown", 900, 0, &[]).remove(1);
+    update.action = "update".to_owned();
+    events.extend([
+        with_a_cpu(update),
+        Event {
+            actor_id: scene.at("refused", "die", 0, (0, None)).actor_id,
+            ..gap(
+                800,
+                &[("reason", "event refused by the ledger"), ("event.action", "die")],
+            )
+        },
+        scene.at("resumed", "pause", 700, (1000, None)),
+        scene.word("heartbeat", 600, &[]),
+    ]);
+    events
+        .iter_mut()
+        .for_each(|event| event.received_nano = event.time_nano);
+    let lost = gap(500, &[("reason", "spool lost")]);
+    let received_nano = lost.time_nano;
+    let again = |name| Event {
+        observation: Observation::Inferred,
+        received_nano,
+        ..begun(name).nth(1).unwrap()
+    };
+    events.extend([lost, again("resumed"), with_a_cpu(again("grown"))]);
+    events
+}
+
+#[test]
+fn a_run_or_a_pause_whose_end_was_lost_does_not_go_on_for_ever() {
+    let scene = Scene::set();
+    let office = Office::set(&[around_a_lost_spool(&scene)], scene);
+    let usage = office
+        .0
+        .network
+        .json("user", &["usage", "--since", "3h", "--by", "container"]);
+    for (name, field, range) in [
+        ("ended", "run_seconds", ["400", "500"]),
+        ("refused", "run_seconds", ["199", "200"]),
+        ("resumed", "run_seconds", ["1000", "1000"]),
+        ("resumed", "paused_seconds", ["100", "200"]),
+        ("grown", "cpu_seconds", ["950", "950"]),
+    ] {
+        let mut lines = usage.as_array().unwrap().iter();
+        let line = lines
+            .find(|line| line["group"].as_str().unwrap().contains(name))
+            .unwrap();
+        assert_eq!([&line[field], &line[format!("{field}_most")]], range, "{line}");
+    }
+    office.agree_on(TARIFF);
+    issue_unchecked(&office, 1, 4, office.height());
+    office.is_refused(
+        "user",
+        &["statement", "accept", "provider/shop/1"],
+        "40.42 EUR instead of 26.41",
+    );
+}
