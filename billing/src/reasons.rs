@@ -28,7 +28,7 @@ impl<'a> Reasons<'a> {
             .flatten();
         let unknown = unknown.filter(|unknown| unknown.time.common(self.time).is_some());
         self.of_containers.extend(unknown.map(|unknown| &unknown.why));
-        if life.has_unread_limits && life.runs.iter().any(|run| run.is_within(self.time)) {
+        if life.has_unread_limits() && life.runs.iter().any(|run| run.is_within(self.time)) {
             self.of_containers.insert(&Why::LimitsNotRead);
         }
         let (_, runs) = self.runs.entry(recorder).or_insert((watch, Vec::new()));

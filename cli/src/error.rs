@@ -178,6 +178,10 @@ impl From<ClientError> for CliError {
                 Exit::Refused,
                 "ask another actor's peer with --actor NAME, or this one in a moment; `e2l incidents` lists what was found",
             ),
+            ClientError::NotFound { message, .. } if message.starts_with("no chaincode `billing`") => (
+                Exit::Refused,
+                "the actors must deploy it first: run `e2l chaincode propose billing`",
+            ),
             ClientError::NotFound { .. } => (Exit::Refused, "check the name or height that you asked for"),
             ClientError::Protocol { .. } => (
                 Exit::Usage,

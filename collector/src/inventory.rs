@@ -1,6 +1,6 @@
 //! What ran at a moment, signed: so that it can be shown later without trust in anybody's arithmetic over events.
 
-use crate::reconcile::{Container, Known, Phase};
+use crate::reconcile::{Container, Phase};
 use crate::statement::statement;
 use e2l_ledger::event::Event;
 use std::time::{Duration, Instant};
@@ -47,8 +47,13 @@ impl Inventories {
 
     /// The containers that have a process, as recorded and just compared with the engine, in parts. `unsettled` of them, or
     /// of others, changed meanwhile and are compared again.
-    pub fn state(&self, collector: &str, known: &Known, unsettled: usize, now_nano: i64) -> Vec<Event> {
-        let alive: Vec<(&String, &Container)> = known.running().collect();
+    pub fn state(
+        &self,
+        collector: &str,
+        alive: &[(&String, &Container)],
+        unsettled: usize,
+        now_nano: i64,
+    ) -> Vec<Event> {
         let named = |(id, container): &(&String, &Container)| match container.started {
             Some(started) => format!("{id}@{}", started.nano),
             None => (*id).clone(),
@@ -81,6 +86,7 @@ impl Inventories {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::reconcile::Known;
     use e2l_ledger::event::{EventKind, Facts, Observation};
 
     fn started(id: &str, nano: i64) -> Event {
@@ -126,7 +132,7 @@ mod tests {
         assert!(inventories.is_due(Duration::from_secs(3600), now + Duration::from_secs(60)));
 
         let mut known = Known::default();
-        let nothing = inventories.state("a/collector/c", &known, 0, 9);
+        let nothing = inventories.state("a/collector/c", &Vec::from_iter(known.running()), 0, 9);
         assert_eq!(nothing.len(), 1);
         assert_eq!(
             (
@@ -144,7 +150,7 @@ mod tests {
                 ..started(id, 1000)
             });
         }
-        let parts = inventories.state("a/collector/c", &known, 3, 9);
+        let parts = inventories.state("a/collector/c", &Vec::from_iter(known.running()), 3, 9);
         let of = |name: &str| {
             parts
                 .iter()

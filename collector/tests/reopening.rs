@@ -189,7 +189,7 @@ fn a_copy_of_a_spool_knows_that_the_ledger_is_ahead_and_uses_no_number_twice() {
     assert_eq!(spool.opened_nano(), 7);
     assert_eq!(
         spool.recorded().containers().count(),
-        2,
+        0,
         "what ran before is recorded again"
     );
     let batches = all(&mut spool, &collector);

@@ -24,8 +24,9 @@ fn gaps(reason: fn(i64) -> String) -> impl Iterator<Item = Event> {
     (0..MANY / 2).map(move |number| gap(2 * number + 1, 2 * number + 2, &reason(number)))
 }
 
+/// The start of a container without limits.
 fn start() -> Event {
-    inspected("start", 0, 0, None)
+    limited(inspected("start", 0, 0, None), 0)
 }
 
 fn limited(mut event: Event, cpus: i64) -> Event {

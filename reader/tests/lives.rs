@@ -308,6 +308,13 @@ fn limits_that_were_read_after_a_change_say_nothing_of_the_time_before() {
         end.clone(),
     ];
     assert_eq!(cpu_seconds(&unknown), (80, 80 + 80));
+    // The same if inspection had failed before the update.
+    let unread = [
+        inspected("start", 10, 10, None),
+        read(event("update", 20), 25, 4),
+        end.clone(),
+    ];
+    assert_eq!(cpu_seconds(&unread), (80, 80 + 80));
     // Nobody read, and a comparison found the change: it was some time within the gap.
     let inferred = [
         read(event("create", 9), 9, 1),

@@ -7,5 +7,6 @@ mod gather;
 mod learning;
 mod lives;
 mod long_texts;
+mod missing_facts;
 #[path = "../../ledger/tests/support/mod.rs"]
 mod support;

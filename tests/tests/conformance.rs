@@ -26,7 +26,7 @@ const FOREVER: [&str; 2] = ["/bin/sleep", "3600"];
 #[test]
 fn docker_conforms() {
     if let Some(engine) = PrivateEngine::start("docker_conforms") {
-        conforms(&engine);
+        ends_runs_that_a_lost_spool_has_forgotten(&mut conforms(&engine));
     }
 }
 
@@ -42,7 +42,67 @@ fn containerd_conforms() {
     if let Some(engine) = ContainerdEngine::start("containerd_conforms") {
         let mut scene = conforms(&engine);
         tells_containers_with_one_id_apart(&mut scene, &engine);
+        keeps_gaps_short_on_a_quiet_host(&mut scene);
+        ends_runs_that_a_lost_spool_has_forgotten(&mut scene);
     }
+}
+
+/// After a restart of the collector, no gap reaches back to the last event.
+fn keeps_gaps_short_on_a_quiet_host(scene: &mut Scene<'_>) {
+    let id = scene.create_and_start();
+    let quiet = e2l_tests::now_nano();
+    let gaps = scene.wait_for("a heartbeat names a later comparison", |ledger| {
+        let heartbeat = ledger.statements("heartbeat").next_back()?;
+        let watched: i64 = heartbeat.attributes.get("watched_nano")?.parse().unwrap();
+        (watched > quiet).then(|| ledger.gaps().count())
+    });
+    scene.kill_collector();
+    scene.pause(&id);
+    scene.start_collector();
+    scene.wait_for("the pause is inferred", |ledger| {
+        ledger.of(&id).find(|event| event.action == "pause").cloned()
+    });
+    let ledger = scene.ledger();
+    let starts: Vec<i64> = ledger
+        .gaps()
+        .skip(gaps)
+        .map(|gap| gap.attributes["from"].parse().unwrap())
+        .collect();
+    assert!(
+        starts.len() >= 2 && starts.iter().all(|from| *from > quiet),
+        "{starts:?}, {quiet}"
+    );
+    scene.unpause(&id);
+}
+
+/// One container ends while the spool is lost, and another runs on.
+fn ends_runs_that_a_lost_spool_has_forgotten(scene: &mut Scene<'_>) {
+    let [ended, alive] = ["fate=ended", "fate=alive"].map(|label| scene.create(&[label], &FOREVER));
+    let wait_for_starts = |scene: &Scene<'_>, count| {
+        scene.wait_for("the start is recorded", |ledger| {
+            (ledger.of(&alive).filter(|event| event.action == "start").count() == count).then_some(())
+        });
+    };
+    scene.start(&ended);
+    scene.start(&alive);
+    wait_for_starts(scene, 1);
+    scene.kill_collector();
+    scene.end(&ended);
+    std::fs::remove_dir_all(scene.network.collector_home(1).join("spool")).unwrap();
+    scene.start_collector();
+    wait_for_starts(scene, 2);
+    let usage = scene
+        .network
+        .json("developer", &["usage", "--since", "1h", "--by", "label:fate"]);
+    let open = ["ended", "alive"].map(|fate| {
+        let line = usage
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|line| line["group"] == fate);
+        line.unwrap()["open"].clone()
+    });
+    assert_eq!(open, [0, 1], "{usage}");
 }
 
 /// Three customers use one id in turn. The collector is away when the third takes it.

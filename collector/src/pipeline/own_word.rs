@@ -2,7 +2,7 @@
 
 use super::Pipeline;
 use crate::clock::{self, Ahead, Said, Watch, now_nano};
-use crate::reconcile::WATCHED;
+use crate::reconcile::{Inventory, WATCHED};
 use e2l_ledger::event::Event;
 use std::time::Duration;
 
@@ -107,7 +107,7 @@ impl Pipeline {
     }
 
     /// A comparison has come to its end: says what runs, if that is due.
-    pub(super) fn take_inventory(&mut self, unsettled: usize) {
+    pub(super) fn take_inventory(&mut self, seen: &Inventory, unsettled: usize) {
         let Some(inventories) = &mut self.inventories else {
             return;
         };
@@ -116,7 +116,8 @@ impl Pipeline {
             return;
         }
         let collector = self.spool.sender().to_string();
-        let parts = inventories.state(&collector, self.spool.recorded(), unsettled, now_nano());
+        let alive = self.spool.recorded().still_running(seen);
+        let parts = inventories.state(&collector, &alive, unsettled, now_nano());
         parts.into_iter().for_each(|part| self.say(part));
     }
 }

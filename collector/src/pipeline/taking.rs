@@ -58,7 +58,7 @@ impl Pipeline {
         if inventory.listed.is_some() {
             let unsettled = std::mem::take(&mut self.unsettled);
             if inventory.whole && !self.spool.recorded().is_far_beyond(inventory.asked_at) {
-                self.take_inventory(unsettled);
+                self.take_inventory(&inventory, unsettled);
             }
         }
         if !plan.again.is_empty() {
@@ -109,8 +109,8 @@ pub(super) fn take(
         let missed = Sourced::once(missed, since_nano);
         take((&mut *spool, &mut *recorder), options, stats, missed);
     }
-    if event.observation == Observation::Gap {
-        reconcile::narrow_gap(spool.recorded(), &spool.sender().to_string(), &mut event);
+    if event.kind == EventKind::Collector && event.actor_id == spool.sender().to_string() {
+        reconcile::narrow_gap(spool.recorded(), &mut event);
     }
     lack_of_memory::judge(&mut event);
     if !is_recorded(recorder, stats, &mut event) {

@@ -1,10 +1,13 @@
 //! Which transitions of a container were missed.
 
-use super::known::{Container, Moment, RUN};
+use super::known::{Container, LOGGED_WITHIN, Moment, RUN};
 use super::{Context, Inspected, Phase, RunMark};
 use super::{processes, wording};
 use crate::gap;
 use e2l_ledger::event::{Event, Facts};
+
+/// Docker gives this exit code to a container that it finds dead when it starts. The end then has the time of that start.
+const FOUND_DEAD: i64 = 255;
 
 /// What is to be recorded so that the record says what inspection says. `entry` is `None` for a container of which
 /// nothing was recorded.
@@ -101,10 +104,14 @@ impl Missed<'_> {
     fn same_run(&mut self, entry: &Container) {
         let seen = self.seen;
         match (entry.phase.is_alive(), seen.phase.is_alive()) {
-            (true, false) => self.death(),
+            (true, false) => self.death(entry.last_nano, entry.finished),
             (true, true) => self.pauses(entry.phase, entry.last_nano),
             (false, false) => {
-                if entry.phase == Phase::Dead && entry.finished.is_some_and(|moment| !moment.exact) {
+                if entry.phase == Phase::Dead
+                    && entry
+                        .finished
+                        .is_some_and(|moment| !moment.exact && !moment.inferred)
+                {
                     self.facts_of_last_run();
                 }
             }
@@ -145,14 +152,40 @@ impl Missed<'_> {
         if self.seen.phase.is_alive() {
             self.pauses(Phase::Runs, started.max(since));
         } else {
-            self.death();
+            self.death(started, None);
         }
     }
 
-    fn death(&mut self) {
-        if let Some(finished) = self.seen.finished_nano {
-            self.put("die", finished, self.run());
-        }
+    /// Records the end of a run that still went on at `alive_nano`. `earlier` is the recorded end of the run before it.
+    ///
+    /// After a power cut the engine does not know the end. Docker then names its own start, and Podman keeps the earlier end.
+    fn death(&mut self, alive_nano: i64, earlier: Option<Moment>) {
+        let started = self.seen.started_nano.unwrap_or_default();
+        // A short run can seem to end just before its start.
+        let is_earlier = |finished: i64| {
+            finished < started.saturating_sub(LOGGED_WITHIN)
+                || earlier.is_some_and(|moment| moment.is(finished))
+        };
+        let (found, facts) = match self
+            .seen
+            .finished_nano
+            .filter(|nano| *nano >= started || !is_earlier(*nano))
+        {
+            Some(finished) if self.seen.exit_code != Some(FOUND_DEAD) => {
+                return self.put("die", finished, self.run());
+            }
+            // With both of its times, readers would take the whole run for certain.
+            Some(found) => (
+                found,
+                Facts {
+                    started_nano: None,
+                    ..self.run()
+                },
+            ),
+            None => (self.now_nano, self.image_only()),
+        };
+        self.gap("the end of a run was not read", alive_nano.min(found), found);
+        self.put("die", found, facts);
     }
 
     /// Its death was recorded without facts, which are here now.

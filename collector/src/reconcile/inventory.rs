@@ -89,6 +89,8 @@ pub struct Inventory {
     pub containers: Vec<(String, Option<Inspected>)>,
     /// All containers that there were when the round began, at its end.
     pub listed: Option<BTreeSet<String>>,
+    /// Number of the last event that was read before they were listed.
+    pub listed_at: u64,
     /// Whether every part of the round was answered, at its end.
     pub whole: bool,
     /// All services, on a manager, at a round's end.

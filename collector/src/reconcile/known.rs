@@ -14,7 +14,7 @@ const REMOVED: usize = 2 * MOST_BETWEEN as usize;
 /// Most events between them: else it is too old to say anything.
 const MOST_BETWEEN: u64 = 1024;
 /// The stream's event comes at most so much after the moment that inspection gives, nanoseconds.
-const LOGGED_WITHIN: i64 = 10_000_000_000;
+pub(super) const LOGGED_WITHIN: i64 = 10_000_000_000;
 
 /// Attribute that tells a container's runs apart, where the moment of the start does not.
 pub const RUN: &str = "event2ledger.run";
@@ -256,6 +256,14 @@ impl Known {
         self.containers
             .iter()
             .filter(|(_, container)| container.phase.is_alive())
+    }
+
+    /// Like [`running`](Self::running), without those that the engine no longer lists. Their removal is recorded only after a second question.
+    pub fn still_running(&self, seen: &Inventory) -> Vec<(&String, &Container)> {
+        let is_listed = |id: &String| seen.listed.as_ref().is_none_or(|listed| listed.contains(id));
+        self.running()
+            .filter(|(id, container)| is_listed(id) || container.read > seen.listed_at)
+            .collect()
     }
 
     /// The highest engine's time of the last event of a container or service that is there, nanoseconds since the Unix epoch;

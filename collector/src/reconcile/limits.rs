@@ -6,14 +6,13 @@ use crate::gap;
 use e2l_ledger::event::{Event, Facts};
 
 /// The events to record if a running container's limits differ from the recorded ones: a gap, and an `update`.
-/// If none were recorded because inspection had failed, there is only the `update`. The limits of another run come with its `start`.
+/// If none were recorded because inspection had failed, there is only the `update`, also after the run. The limits of another run come with its `start`.
 pub fn changed(known: &Known, id: &str, seen: &Inspected, now_nano: i64) -> Vec<Event> {
     let (Some(entry), Some(now)) = (known.container(id), &seen.resources) else {
         return Vec::new();
     };
     let recorded = known.limits().get(id);
-    let is_alive = entry.phase.is_alive() && seen.phase.is_alive();
-    if recorded == Some(now) || !is_alive || !is_same_run(entry, seen) {
+    if recorded == Some(now) || (recorded.is_some() && !entry.phase.is_alive()) || !is_same_run(entry, seen) {
         return Vec::new();
     }
     let facts = Facts {
@@ -21,7 +20,9 @@ pub fn changed(known: &Known, id: &str, seen: &Inspected, now_nano: i64) -> Vec<
         resources: Some(now.clone()),
         ..Facts::default()
     };
-    let bounds = (entry.last_nano, now_nano);
+    // A later event, such as a health check, says nothing about limits.
+    let compared = known.watched_nano().unwrap_or(entry.last_nano);
+    let bounds = (compared.min(entry.last_nano), now_nano);
     let gap = recorded.map(|_| gap::unproven(id, "limits were changed while it was not read", bounds));
     let update = wording::of_container(seen, ("update", now_nano), facts, now_nano);
     gap.into_iter().chain([update]).collect()

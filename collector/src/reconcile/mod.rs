@@ -65,6 +65,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
             }),
         });
     }
+    watched::narrow_gaps(known, &mut plan.events);
     if let Some(listed) = &inventory.listed {
         let absent = known.containers().filter(|id| !listed.contains(*id));
         plan.again.extend(absent.cloned());
@@ -92,7 +93,9 @@ pub fn before(known: &Known, event: &Event, now_nano: i64) -> Vec<Event> {
             .map(|entry| containers::gone(id, entry, event.time_nano, now_nano)),
         _ => None,
     };
-    missed.unwrap_or_default()
+    let mut missed = missed.unwrap_or_default();
+    watched::narrow_gaps(known, &mut missed);
+    missed
 }
 
 #[cfg(test)]

@@ -413,7 +413,8 @@ fn whatever_was_not_read_the_record_agrees_afterwards_and_invents_no_time() {
         }
         // As it is read again after a restart.
         let bytes = borsh::to_vec(&known).unwrap();
-        let again: Known = borsh::from_slice(&bytes).unwrap();
+        let mut again: Known = borsh::from_slice(&bytes).unwrap();
+        again.set_limits(known.limits().clone());
         assert_eq!(missed_by(&again, &model), [], "seed {seed}");
     }
 }
@@ -484,7 +485,40 @@ fn a_gap_begins_at_the_last_comparison_that_has_seen_the_container() {
     known.note_comparison(&at(5000, model.inventory()));
     known.note_comparison(&at(6000, Inventory::default()));
     model.step("pause");
-    let mut gap = missed_by(&known, &model).remove(0);
-    narrow_gap(&known, "a/collector/b", &mut gap);
+    let gap = missed_by(&known, &model).remove(0);
     assert_eq!(gap.attributes["from"], (5000 * SECOND).to_string());
+}
+
+#[test]
+fn the_time_without_power_is_a_gap_and_ends_the_run() {
+    let docker = (Some(9000), 255, 9000);
+    let podman = [None, Some(1014)].map(|finished| (finished, 0, 10_000));
+    for (finished, code, found) in podman.into_iter().chain([docker]) {
+        let (mut known, mut model) = life(&["start", "die", "start"], 4);
+        model.state.phase = Phase::Dead;
+        model.state.finished_nano = finished.map(|second| second * SECOND);
+        model.state.exit_code = Some(code);
+        let events = missed_by(&known, &model);
+        assert_eq!(told(&events), [("gap", found), ("die", found)]);
+        assert_eq!(events[1].facts.as_ref().unwrap().started_nano, None);
+        events.iter().for_each(|event| known.note(event));
+        assert_eq!(missed_by(&known, &model), []);
+    }
+}
+
+#[test]
+fn a_container_that_is_not_listed_runs_only_if_it_came_after_the_list() {
+    let (mut known, model) = life(&["start"], 2);
+    known.touch(&model.state.id, 2);
+    let running = [1, 2].map(|listed_at| {
+        let listed = Some(BTreeSet::new());
+        known
+            .still_running(&Inventory {
+                listed,
+                listed_at,
+                ..Inventory::default()
+            })
+            .len()
+    });
+    assert_eq!(running, [1, 0]);
 }

@@ -4,14 +4,22 @@
 //! shows that nothing was missed before it, so no later gap reaches back beyond the last comparison.
 
 use super::Known;
-use e2l_ledger::event::Event;
+use e2l_ledger::event::{Event, Observation};
 
 /// Attribute of a heartbeat that has [`Known::watched_nano`]. The collector reads it from its spool after a restart.
 pub const WATCHED: &str = "watched_nano";
 
-/// Moves the start of a gap up to the last comparison, if the gap is about `collector` or about a known container.
-pub fn narrow_gap(known: &Known, collector: &str, event: &mut Event) {
-    if event.actor_id != collector && known.container(&event.actor_id).is_none() {
+/// Narrows the gaps of known containers. Of other containers, the last comparison has shown nothing.
+pub(super) fn narrow_gaps(known: &Known, events: &mut [Event]) {
+    let of_known = events
+        .iter_mut()
+        .filter(|event| known.container(&event.actor_id).is_some());
+    of_known.for_each(|event| narrow_gap(known, event));
+}
+
+/// Moves the start of a gap up to the last comparison. Other events stay as they are.
+pub fn narrow_gap(known: &Known, event: &mut Event) {
+    if event.observation != Observation::Gap {
         return;
     }
     let number = |name: &str| event.attributes.get(name)?.parse::<i64>().ok();

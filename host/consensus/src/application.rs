@@ -207,6 +207,11 @@ pub trait Application: Send + Sync + 'static {
         false
     }
 
+    /// Index of the newest entry whose block this node has, and another node says that it has executed. `None` if that is not known.
+    fn executed_index(&self, _node: u64) -> Option<u64> {
+        None
+    }
+
     /// Raft ids of the peers that order the block after the newest one.
     fn voters(&self) -> BTreeSet<u64>;
 

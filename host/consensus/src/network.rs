@@ -245,16 +245,15 @@ impl Connection {
             entries: Vec::new(),
             ..*request
         };
-        // Entries that are not final are always sent. The node compares their content, because a liar can give two entries one id.
-        let point = self.network.application.snapshot_point();
-        let final_index = point.map(|point| point.ordered.index);
+        // Entries that the node has not executed are always sent. It compares their content, because a liar can give two entries one id.
+        let executed = self.network.application.executed_index(self.target);
         let mut ids = request.entries.iter().map(|entry| entry.log_id);
-        let last_final = ids.rfind(|id| Some(id.index) <= final_index);
-        if last_final.is_some() && self.append(&after(last_final)).await?.is_success() {
-            return Ok(Some(AppendEntriesResponse::PartialSuccess(last_final)));
+        let last = ids.rfind(|id| Some(id.index) <= executed);
+        if last.is_some() && self.append(&after(last)).await?.is_success() {
+            return Ok(Some(AppendEntriesResponse::PartialSuccess(last)));
         }
         let answer = self.append(&after(request.prev_log_id)).await?;
-        Ok(answer.is_conflict().then_some(answer))
+        Ok(taken(request, &answer).is_none().then_some(answer))
     }
 
     async fn append_beside_heartbeats(

@@ -49,7 +49,7 @@ async fn order_survives_the_loss_of_the_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_new_leader_does_not_send_large_final_entries_again() {
+async fn a_new_leader_does_not_send_large_executed_entries_again() {
     let mut group = Group::found().await;
     let large = "x".repeat(1 << 20);
     for _ in 0..8 {

@@ -431,6 +431,13 @@ impl Application for LedgerApplication {
         })
     }
 
+    fn executed_index(&self, node: u64) -> Option<u64> {
+        let (link, newest) = (self.links.get(node)?, self.node.newest());
+        let claimed = self.node.with_finality(|finality| finality.claimed(&link.actor));
+        let proposal = newest.view.proposal_statement(claimed.min(newest.header.height));
+        Some(proposal.ok()??.header.raft_index)
+    }
+
     fn voters(&self) -> BTreeSet<u64> {
         let (before, decided) = (self.unfinal_voters(), voters(&self.node.config()));
         // A voter that leaves may be the only one that has executed the change. The others then need it to elect a leader.

@@ -68,7 +68,6 @@ fn compare(
     );
     if is_same_actor {
         life.go_on(watch, others_life);
-        life.learn_limits(others_life);
     }
     life.compare(watch, others_life, others_watch, &recorder);
     if !is_same_actor {

@@ -150,7 +150,7 @@ impl Life {
     /// Its bounds at each of the ascending moments. What was told first holds for the time before, too.
     pub(super) fn bounds_at(&self, moments: &[i64]) -> Vec<Bounds> {
         let held = self.held_bounds();
-        let untold = match self.has_unread_limits {
+        let untold = match self.has_unread_limits() {
             true => Bounds::unknown(),
             false => Bounds::of(Share::unlimited()),
         };

@@ -29,6 +29,7 @@ pub struct OtherLimits {
 impl Life {
     /// Goes on with what another collector of the same actor tells after this one's last word: it may have taken its place.
     pub fn go_on(&mut self, watch: &Watch, other: &Self) {
+        self.learn_limits(watch, other);
         let Some(last) = self.breaks_off(watch) else {
             return;
         };
@@ -54,24 +55,40 @@ impl Life {
                 None => {}
             }
         }
-        self.doubt_after(last, other.unknown.iter().cloned());
+        self.unknown.extend(after(last, other.unknown.iter().cloned()));
         self.is_removed = other.is_removed;
     }
 
-    /// Takes the limits that another collector of the same actor has read, if this one has read none.
-    pub(crate) fn learn_limits(&mut self, other: &Self) {
-        if self.has_unread_limits && !other.has_unread_limits {
-            self.has_unread_limits = false;
-            self.resources.clone_from(&other.resources);
-            self.unknown_limits.extend_from_slice(&other.unknown_limits);
-        }
+    /// Takes the limits that another collector of the same actor has read after this one's last word, or all if this one has read none.
+    fn learn_limits(&mut self, watch: &Watch, other: &Self) {
+        let last = match self.resources.last() {
+            Some((since, _)) => self.breaks_off(watch).map(|last| last.max(*since)),
+            None => Some(i64::MIN),
+        };
+        let Some(last) = last.filter(|_| self.doubts_missing_facts) else {
+            return;
+        };
+        let both = self.resources.last().zip(other.resources.first());
+        let handover = both
+            .filter(|(own, others)| own.1 != others.1)
+            .map(|(_, (since, _))| Unknown {
+                time: Interval::new(last, *since),
+                why: Why::ReadLate,
+            });
+        let doubts = handover.into_iter().chain(other.unknown_limits.iter().cloned());
+        self.unknown_limits.extend(after(last, doubts));
+        self.resources
+            .extend(other.resources.iter().filter(|(since, _)| *since > last));
     }
 
     /// Like [`go_on`](Self::go_on), but the later runs count only for the highest. The cost does not depend on the size of this life.
     pub(crate) fn may_go_on(&mut self, watch: &Watch, other: &Self, recorder: &str) {
         if let Some(last) = self.breaks_off(watch) {
             let doubts = other.contradicted_runs(recorder);
-            self.doubt_after(last, doubts.into_iter().chain(other.unknown.iter().cloned()));
+            self.unknown.extend(after(
+                last,
+                doubts.into_iter().chain(other.unknown.iter().cloned()),
+            ));
         }
     }
 
@@ -79,15 +96,6 @@ impl Life {
     fn breaks_off(&self, watch: &Watch) -> Option<i64> {
         let last = watch.last_word().max(self.runs.last().map(|run| run.time.to));
         last.filter(|_| !self.is_removed)
-    }
-
-    /// Adds the parts of the doubts that lie after a moment.
-    fn doubt_after(&mut self, moment: i64, doubts: impl Iterator<Item = Unknown>) {
-        let after = Interval::new(moment, i64::MAX);
-        self.unknown.extend(doubts.filter_map(|Unknown { time, why }| {
-            let time = time.common(after)?;
-            Some(Unknown { time, why })
-        }));
     }
 
     /// Compares this recording with another collector's. Where they contradict each other the container may have run, or may have been
@@ -196,6 +204,14 @@ impl Life {
         ];
         said.into_iter().flatten().max().unwrap_or(i64::MIN)
     }
+}
+
+/// The parts of the doubts that lie after a moment.
+fn after(moment: i64, doubts: impl Iterator<Item = Unknown>) -> impl Iterator<Item = Unknown> {
+    doubts.filter_map(move |Unknown { time, why }| {
+        let time = time.common(Interval::new(moment, i64::MAX))?;
+        Some(Unknown { time, why })
+    })
 }
 
 /// Whether a doubt is a contradiction by another actor than that of `recorder`. Collectors are named as `ACTOR/NAME`.

@@ -3,7 +3,7 @@
 use super::compare::OtherLimits;
 use super::interval::{Interval, merged};
 use super::life_events::LifeEvents;
-use super::limits::Held;
+use super::limits::{Held, LimitsTold};
 use super::watch::Watch;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::Event;
@@ -116,8 +116,8 @@ pub struct Life {
     pub runs_with_gaps: Vec<Interval>,
     /// What it might use from a moment on, ascending.
     pub resources: Vec<Held>,
-    /// Whether its limits were never read. They may then have been anything from nothing to the whole host.
-    pub has_unread_limits: bool,
+    /// See [`Metering::doubts_missing_facts`](crate::Metering::doubts_missing_facts).
+    pub doubts_missing_facts: bool,
     /// When it is not known what it might use, or when that was changed.
     pub unknown_limits: Vec<Unknown>,
     /// What other collectors say that it might use, where that differs.
@@ -146,8 +146,28 @@ impl Life {
         self.runs_with_gaps = runs;
     }
 
+    /// Whether its limits were never read. They may then have been anything from nothing to the whole host.
+    pub fn has_unread_limits(&self) -> bool {
+        self.doubts_missing_facts && self.resources.is_empty()
+    }
+
+    /// Takes what its events say about limits.
+    pub(super) fn set_limits(&mut self, mut told: LimitsTold, watch: &Watch) {
+        if self.doubts_missing_facts {
+            told.doubt_late_readings();
+        }
+        let (held, mut untold) = told.held();
+        for time in untold.iter_mut().filter(|_| self.doubts_missing_facts) {
+            // Before its first gap, the collector would have noticed the change.
+            let gap = watch.index().gaps.overlapping(*time).first();
+            time.from = gap.map_or(time.from, |gap| gap.from.max(time.from));
+        }
+        self.resources = held;
+        self.doubt_limits(untold);
+    }
+
     /// Notes when the limits are uncertain. `untold` are times within which they changed though no event says so.
-    pub(super) fn doubt_limits(&mut self, untold: Vec<Interval>) {
+    fn doubt_limits(&mut self, untold: Vec<Interval>) {
         let nexts = self.resources.iter().skip(1).map(|(since, _)| *since);
         let held = self.resources.iter().zip(nexts.chain([i64::MAX]));
         let unknown = held.filter(|((_, limits), _)| limits.is_none());

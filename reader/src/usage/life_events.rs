@@ -127,12 +127,14 @@ impl LifeEvents {
             self.first = Some(event.time_nano);
             self.is_from_creation = event.action == "create";
         }
-        let mut is_repeat = false;
         match event.action.as_str() {
-            "start" => is_repeat = self.start(event, facts),
+            "start" => self.start(event, facts),
             "die" | "inspect" => self.end(event, facts),
             "pause" | "unpause" => self.pause(event),
-            "update" => self.explain_gap(Doubt::Limits),
+            "update" => {
+                self.explain_gap(Doubt::Limits);
+                self.limits.note_update(event);
+            }
             "destroy" => self.removed = Some(event.time_nano),
             _ => {}
         }
@@ -144,7 +146,7 @@ impl LifeEvents {
         if let Some(resources) = facts.resources.as_ref().filter(|_| !is_probe(&event.action)) {
             // What a run begins with holds from its first moment on.
             let since = facts.started_nano.unwrap_or(event.time_nano);
-            self.limits.note(event, resources, since, is_repeat);
+            self.limits.note(event, resources, since);
         }
         self.after_gap = false;
     }
@@ -174,8 +176,10 @@ impl LifeEvents {
     fn note_gap(&mut self, event: &Event) {
         let attribute = |name: &str| event.attributes.get(name);
         let number = |name: &str| attribute(name).and_then(|text| text.parse::<i64>().ok());
-        if attribute("event.action").is_some_and(|action| action == "die") {
-            self.lost_end = Some(event.time_nano);
+        match attribute("event.action").map(String::as_str) {
+            Some("die") => self.lost_end = Some(event.time_nano),
+            Some("start") => self.lost_end = None,
+            _ => {}
         }
         // Of a single event that the ledger has not taken only the time is known.
         let (from, to) = (number("from"), number("to"));
@@ -226,15 +230,12 @@ impl LifeEvents {
         runs
     }
 
-    /// Notes a start. Returns whether a collector that had forgotten this run has recorded it again.
-    fn start(&mut self, event: &Event, facts: &Facts) -> bool {
+    fn start(&mut self, event: &Event, facts: &Facts) {
         let open = self.open;
         self.begin(Moment::of(facts.started_nano, event));
-        let is_repeat = self.open == open && event.observation == Observation::Inferred;
-        if is_repeat {
+        if self.open == open && event.observation == Observation::Inferred {
             self.found_running.push(event.received_nano);
         }
-        is_repeat
     }
 
     fn begin(&mut self, started: Moment) {
@@ -381,13 +382,8 @@ impl LifeEvents {
         }
         self.settle_gaps(&mut life);
         life.doubt_pauses(watch);
-        if !self.assumes_missing_facts {
-            self.limits.date_repeats();
-        }
-        let (held, untold) = self.limits.held();
-        life.has_unread_limits = held.is_empty() && !self.assumes_missing_facts;
-        life.resources = held;
-        life.doubt_limits(untold);
+        life.doubts_missing_facts = !self.assumes_missing_facts;
+        life.set_limits(self.limits, watch);
         life
     }
 
@@ -423,6 +419,14 @@ impl LifeEvents {
         // Whatever comes next, the run has ended before.
         let before = next.or(self.removed.filter(|removed| *removed >= started));
         let (ended, end) = match (run.ended, before) {
+            // That `die` belongs to a later run, whose start was missed.
+            (Some((ended, _)), Some(before))
+                if !self.assumes_missing_facts
+                    && !ended.is_exact
+                    && ended.nano.saturating_sub(before) > TOLD_WITHIN =>
+            {
+                (before, End::Unknown)
+            }
             (Some((ended, end)), _) => {
                 if !ended.is_exact {
                     doubt(
@@ -433,12 +437,7 @@ impl LifeEvents {
                 }
                 (ended.nano, end)
             }
-            (None, Some(before)) => {
-                let last = self.last_alive((started, before));
-                doubt(last, before, Why::NotTold);
-                (last, End::Unknown)
-            }
-            (None, None) => match self.missed_end(started, watch) {
+            (None, before) => match self.missed_end((started, before), watch) {
                 Some(Unknown { time, why }) => {
                     doubt(time.from, time.to, why);
                     (time.from, End::Unknown)
@@ -456,21 +455,25 @@ impl LifeEvents {
         }
     }
 
-    /// When the last run has ended, if its collector will never record that.
-    fn missed_end(&self, started: i64, watch: &Watch) -> Option<Unknown> {
-        if let Some(ended) = self.lost_end.filter(|ended| *ended >= started) {
-            return Some(Unknown {
-                time: Interval::new(ended.saturating_sub(TOLD_WITHIN).max(started), ended),
-                why: Why::NotTold,
-            });
+    /// When a run without a `die` has ended; `None` if it still goes on. `before` is the next start or the removal, if there is one.
+    fn missed_end(&self, (started, before): (i64, Option<i64>), watch: &Watch) -> Option<Unknown> {
+        let untold = |from, to| Unknown {
+            time: Interval::new(from, to),
+            why: Why::NotTold,
+        };
+        let of_run = started..=before.unwrap_or(i64::MAX);
+        if let Some(ended) = self.lost_end.filter(|ended| of_run.contains(ended)) {
+            return Some(untold(ended.saturating_sub(TOLD_WITHIN).max(started), ended));
         }
+        if let Some(before) = before {
+            let alive = self.last_alive((started, before));
+            let loss = watch.loss_within(Interval::new(alive, before));
+            return Some(loss.map_or_else(|| untold(alive, before), |loss| loss.end_of_run(alive..=before)));
+        }
+        // The inventories of an open run are not all read, so only its own events count.
         let (place, alive) = self.last_sign?;
         let loss = watch.loss_after(place)?;
-        let sure = loss.time.from.max(alive).min(self.open_until(started, watch));
-        Some(Unknown {
-            time: Interval::new(sure.max(started), loss.time.to),
-            why: Why::Gap(loss.reason.to_owned()),
-        })
+        Some(loss.end_of_run(alive.max(started)..=self.open_until(started, watch)))
     }
 
     /// Up to when a run counts that has not ended.

@@ -2,7 +2,11 @@
 
 use super::interval::Interval;
 use super::measure::Share;
-use e2l_ledger::event::{Event, Resources};
+use e2l_ledger::event::{Event, Observation, Resources};
+use std::collections::BTreeSet;
+
+/// How long before an inferred event its container was inspected, at most. In nanoseconds.
+const INSPECTED_WITHIN: i64 = 2_000_000_000;
 
 /// The container's own share from a moment on; `None`: that is not known.
 pub type Held = (i64, Option<Share>);
@@ -16,11 +20,21 @@ struct Told {
     read: i64,
     /// Whether the limits may have been others before this event. A start does not change them.
     is_change: bool,
-    /// Whether the event records a start again, long after it.
-    is_repeat: bool,
+    /// Whether the event is an inferred start, which may be read long after it.
+    is_late: bool,
 }
 
 impl Told {
+    fn unknown(since: i64) -> Self {
+        Self {
+            since,
+            limits: None,
+            read: i64::MIN,
+            is_change: true,
+            is_late: false,
+        }
+    }
+
     /// The time between this event and the next, if the limits changed in it and no event says so.
     fn untold_change(&self, next: &Self) -> Option<Interval> {
         let is_untold = !next.is_change && self.limits != next.limits;
@@ -30,56 +44,88 @@ impl Told {
 
 /// See the module. Takes the events in the order of the ledger.
 #[derive(Debug, Clone, Default)]
-pub struct LimitsTold(Vec<Told>);
+pub struct LimitsTold {
+    told: Vec<Told>,
+    /// The late ones again, dated when they were read.
+    late: Vec<Told>,
+    /// Time of the last `update` before which no limits had been read.
+    unread_until: Option<i64>,
+}
 
 impl LimitsTold {
     /// Takes what an event says; it holds since a moment.
-    pub fn note(&mut self, event: &Event, limits: &Resources, since: i64, is_repeat: bool) {
+    pub fn note(&mut self, event: &Event, limits: &Resources, since: i64) {
         let is_update = event.action == "update";
         if is_update {
             self.forget_read_after(event.time_nano);
         }
-        self.0.push(Told {
+        let told = Told {
             since,
             limits: Some(limits.clone()),
             read: event.received_nano,
-            is_change: is_update || self.0.is_empty(),
-            is_repeat,
-        });
+            is_change: is_update || self.told.is_empty(),
+            is_late: event.action == "start" && event.observation == Observation::Inferred,
+        };
+        self.late.extend(told.is_late.then(|| Told {
+            since: since.max(told.read),
+            is_change: false,
+            ..told.clone()
+        }));
+        self.told.push(told);
     }
 
     /// What was read after a change says nothing of the time before it.
     fn forget_read_after(&mut self, change: i64) {
         let mut unknown = None;
-        while let Some(last) = self.0.pop_if(|last| last.read >= change && last.since < change) {
+        while let Some(last) = self
+            .told
+            .pop_if(|last| last.read >= change && last.since < change)
+        {
             unknown = last.is_change.then_some(last.since).or(unknown);
         }
-        self.0.extend(unknown.map(|since| Told {
-            since,
-            limits: None,
-            read: i64::MIN,
-            is_change: true,
-            is_repeat: false,
-        }));
+        self.told.extend(unknown.map(Told::unknown));
     }
 
-    /// A start that is recorded again has the limits of the moment when it was read. They did not hold from the start.
-    pub fn date_repeats(&mut self) {
-        for told in self.0.iter_mut().filter(|told| told.is_repeat) {
-            told.since = told.since.max(told.read);
+    /// Takes an `update`, before its limits are noted.
+    pub fn note_update(&mut self, event: &Event) {
+        if self.told.is_empty() && event.observation == Observation::Observed {
+            self.unread_until = Some(event.time_nano);
+        }
+    }
+
+    /// Keeps limits that were read late from counting as certain for the time before.
+    pub fn doubt_late_readings(&mut self) {
+        self.told.retain(|told| !told.is_late);
+        let changes = self
+            .told
+            .iter()
+            .filter(|told| told.is_change && told.limits.is_some());
+        let changes: BTreeSet<i64> = changes.map(|told| told.since).collect();
+        // A change just before it may have come after the inspection.
+        self.late.retain(|late| {
+            changes
+                .range(late.since.saturating_sub(INSPECTED_WITHIN)..=late.since)
+                .next()
+                .is_none()
+        });
+        self.told.append(&mut self.late);
+        self.told.sort_by_key(|told| told.since);
+        if let (Some(update), Some(first)) = (self.unread_until, self.told.first_mut()) {
+            first.since = update;
+            self.told.insert(0, Told::unknown(0));
         }
     }
 
     /// What held when, ascending; and within which times it was changed without an event that tells it.
     pub fn held(mut self) -> (Vec<Held>, Vec<Interval>) {
-        self.0.sort_by_key(|told| told.since);
-        let pairs = self.0.iter().zip(self.0.iter().skip(1));
+        self.told.sort_by_key(|told| told.since);
+        let pairs = self.told.iter().zip(self.told.iter().skip(1));
         let untold = pairs
             .filter_map(|(told, next)| told.untold_change(next))
             .collect();
-        self.0.dedup_by(|next, before| next.limits == before.limits);
+        self.told.dedup_by(|next, before| next.limits == before.limits);
         // A set of CPUs can be a long text. It is parsed only here.
         let held = |told: &Told| (told.since, told.limits.as_ref().map(Share::own));
-        (self.0.iter().map(held).collect(), untold)
+        (self.told.iter().map(held).collect(), untold)
     }
 }

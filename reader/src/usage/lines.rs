@@ -69,9 +69,9 @@ impl Usage {
             .flatten();
         let reasons = unknown.filter(|unknown| concerned(unknown.time));
         group.reasons.extend(reasons.map(|unknown| unknown.why.clone()));
-        group
-            .reasons
-            .extend(life.has_unread_limits.then_some(Why::LimitsNotRead));
+        if life.has_unread_limits() && (measured.cpu.most > 0 || measured.memory.most > 0) {
+            group.reasons.insert(Why::LimitsNotRead);
+        }
         let gaps = watch.index().gaps.reasons(&life.runs_with_gaps, self.period);
         group
             .reasons

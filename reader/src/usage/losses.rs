@@ -1,7 +1,9 @@
 //! A collector that loses its spool forgets which containers ran. It records those again that still run, but never the end of the others.
 
 use super::interval::Interval;
+use super::life::{Unknown, Why};
 use e2l_ledger::event::{Event, Observation};
+use std::ops::RangeInclusive;
 
 /// Height and index of an event on the ledger.
 pub type LedgerPlace = (u64, u32);
@@ -23,6 +25,15 @@ pub struct Loss {
 }
 
 impl Loss {
+    /// When a run has ended that this loss has cut off. Its certain part ends within `bounds`.
+    pub fn end_of_run(&self, bounds: RangeInclusive<i64>) -> Unknown {
+        let certain = self.time.from.max(*bounds.start()).min(*bounds.end());
+        Unknown {
+            time: Interval::new(certain, self.time.to),
+            why: Why::Gap(self.reason.to_owned()),
+        }
+    }
+
     /// The loss that a collector's event reports, if any. `last_word` is when the collector had reported last before it.
     pub fn of(event: &Event, place: LedgerPlace, last_word: Option<i64>) -> Option<Self> {
         let said = event.attributes.get("reason");

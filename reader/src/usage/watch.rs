@@ -184,6 +184,12 @@ impl Watch {
             .get(self.losses.partition_point(|loss| loss.place <= event))
     }
 
+    /// The first loss of its spool that was reported within a time, its end included.
+    pub(super) fn loss_within(&self, time: Interval) -> Option<&Loss> {
+        let next = self.losses.partition_point(|loss| loss.time.to <= time.from);
+        self.losses.get(next).filter(|loss| loss.time.to <= time.to)
+    }
+
     /// Bytes of memory, estimated.
     pub(crate) fn size(&self) -> u64 {
         self.size

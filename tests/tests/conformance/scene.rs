@@ -33,7 +33,7 @@ impl<'a> Scene<'a> {
         let network = Network::start(1);
         // Often, so that a comparison that finds what is not so is found.
         network.configure_collector(1, |text| {
-            format!("reconcile_every_s = 1\ninventory_every_s = 1\n{text}")
+            format!("reconcile_every_s = 1\ninventory_every_s = 1\nheartbeat_every_s = 1\n{text}")
         });
         let mut scene = Self {
             collector: None,

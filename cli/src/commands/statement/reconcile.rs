@@ -5,6 +5,7 @@ use super::file::write_file;
 use super::issue::{file_of, reader};
 use super::show::event_objects;
 use crate::commands::billing::Wanted;
+use crate::commands::events::moment;
 use crate::commands::usage::month;
 use crate::error::{CliError, CliResult};
 use crate::output::{
@@ -17,9 +18,11 @@ use e2l_billing::{
     BilledRow, Biller, Difference, Draft, Exact, Statement, Until, exact, parse_exact, reconcile, shortened,
 };
 use e2l_reader::{EVENTS_CONTRACT, Interval, rfc3339};
+use parquet::basic::Repetition;
 use parquet::errors::ParquetError;
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::Field;
+use parquet::schema::types::Type;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -53,11 +56,14 @@ pub struct ReconcileArgs {
     #[command(flatten)]
     tariff: Wanted,
     /// Compare with this statement, as ISSUER/TARIFF/NUMBER [default: with the next one, which is not issued yet]
-    #[arg(long, value_name = "STATEMENT", conflicts_with_all = ["tariff", "tariff_option", "month"])]
+    #[arg(long, value_name = "STATEMENT", conflicts_with_all = ["tariff", "tariff_option", "month", "until"])]
     statement: Option<StatementName>,
     /// Of the next statement: up to the end of this month, such as 2026-11
     #[arg(long, value_name = "YEAR-MONTH", value_parser = month)]
     month: Option<i64>,
+    /// Of the next statement: up to this moment, as for `e2l events`
+    #[arg(long, value_name = "MOMENT", value_parser = moment, conflicts_with = "month")]
+    until: Option<i64>,
     /// Which column says what [default: those of FOCUS: container=ResourceId, line=ChargeDescription, started=ChargePeriodStart,
     /// ended=ChargePeriodEnd, quantity=PricingQuantity, price=ListUnitPrice, amount=BilledCost, currency=BillingCurrency]
     #[arg(long, value_name = "WHAT=COLUMN", value_delimiter = ',', value_parser = column)]
@@ -74,7 +80,7 @@ fn column(text: &str) -> Result<(String, String), String> {
     match COLUMNS.iter().any(|(known, _)| *known == what) {
         true => Ok((what.to_owned(), column.to_owned())),
         false => Err(format!(
-            "`{what}` is none of {}",
+            "`{what}` is not one of {}",
             COLUMNS.map(|(known, _)| known).join(", ")
         )),
     }
@@ -97,7 +103,7 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
         Some(statement) => biller.again(&record, statement.number).await?,
         None => {
             let draft = Draft {
-                until: args.month.map_or(Until::Reported, Until::Moment),
+                until: args.month.or(args.until).map_or(Until::Reported, Until::Moment),
                 height: record.height,
                 extras: Vec::new(),
             };
@@ -111,7 +117,7 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
                 "{awaited} has not reported up to {} so far: what is missing would look like a difference",
                 statement.until
             ),
-            "wait for its next heartbeat, or leave --month out",
+            "wait for its next heartbeat, or leave --month and --until out",
         ));
     }
     if let Some(other) = currencies
@@ -354,11 +360,15 @@ fn read(path: &Path, named: &[(String, String)]) -> CliResult<(Vec<BilledRow>, B
 fn parquet_records(content: Vec<u8>, allowed: usize) -> Result<Vec<Vec<String>>, ParquetError> {
     let mut room = allowed.max(content.len().saturating_mul(MOST_PACKED));
     let file = SerializedFileReader::new(Bytes::from(content))?;
-    // Not its leaves: a column may be a list or a map.
-    let columns = file.metadata().file_metadata().schema_descr().root_schema();
-    let columns = columns.get_fields().iter();
-    let mut rows = vec![columns.map(|column| column.name().to_owned()).collect()];
-    for row in file.get_row_iter(None)? {
+    let root = file.metadata().file_metadata().schema_descr().root_schema();
+    // Lists and maps are not read. No field of a bill is one, and a single one can unpack to any size.
+    let columns = root.get_fields().iter();
+    let columns = columns.filter(|column| {
+        column.is_primitive() && column.get_basic_info().repetition() != Repetition::REPEATED
+    });
+    let mut rows = vec![columns.clone().map(|column| column.name().to_owned()).collect()];
+    let projection = Type::group_type_builder(root.name()).with_fields(columns.cloned().collect());
+    for row in file.get_row_iter(Some(projection.build()?))? {
         let row: Vec<String> = row?.get_column_iter().map(|(_, field)| text_of(field)).collect();
         let size = row.iter().fold(size_of::<BilledRow>(), |size, text| {
             size + size_of_val(text) + text.len()
@@ -404,22 +414,34 @@ mod tests {
     use parquet::file::writer::SerializedFileWriter;
     use parquet::schema::parser::parse_message_type;
 
-    #[test]
-    fn a_small_parquet_file_cannot_fill_the_memory() {
-        let schema = parse_message_type("message bill { required binary text (UTF8); }").unwrap();
+    /// A file whose only column has 2,000 equal values. A repeated column has them all in one row.
+    fn packed(repetition: &str) -> Vec<u8> {
+        let schema =
+            parse_message_type(&format!("message bill {{ {repetition} binary text (UTF8); }}")).unwrap();
         let mut writer = SerializedFileWriter::new(Vec::new(), schema.into(), Default::default()).unwrap();
         let mut group = writer.next_row_group().unwrap();
         let mut column = group.next_column().unwrap().unwrap();
         let values = vec![ByteArray::from(vec![b'a'; 1000]); 2000];
+        let repeats: Vec<i16> = (0..2000).map(|number| number.min(1)).collect();
         column
             .typed::<ByteArrayType>()
-            .write_batch(&values, None, None)
+            .write_batch(&values, Some(&[1; 2000]), Some(&repeats))
             .unwrap();
         column.close().unwrap();
         group.close().unwrap();
-        let file = writer.into_inner().unwrap();
-        assert!(parquet_records(file.clone(), 1 << 20).is_err());
-        assert_eq!(parquet_records(file, 4 << 20).unwrap().len(), 2001);
+        writer.into_inner().unwrap()
+    }
+
+    #[test]
+    fn a_small_parquet_file_cannot_fill_the_memory() {
+        assert!(parquet_records(packed("required"), 1 << 20).is_err());
+        assert_eq!(parquet_records(packed("required"), 4 << 20).unwrap().len(), 2001);
+        assert!(
+            parquet_records(packed("repeated"), 4 << 20)
+                .unwrap()
+                .concat()
+                .is_empty()
+        );
     }
 
     #[test]

@@ -140,9 +140,10 @@ impl Inspector {
         self.intake.answer(Asked {
             inventory: Inventory {
                 asked_at,
-                read_nano: Some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),
+                read_nano: (!epoch.is_multiple_of(2)).then_some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),
                 containers,
                 listed: Some(listed),
+                listed_at: asked_at,
                 whole,
                 services: None,
             },

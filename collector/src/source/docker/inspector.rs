@@ -69,6 +69,8 @@ struct Asking<'a> {
     engine: &'a Engine,
     again: &'a mpsc::UnboundedSender<Vec<String>>,
     epoch: u64,
+    /// Number of the last event that was read before the round.
+    begun_at: u64,
     /// Whether a part was thrown away.
     thrown: AtomicBool,
 }
@@ -170,6 +172,7 @@ impl Inspector {
             engine,
             again,
             epoch,
+            begun_at: self.intake.number(),
             thrown: AtomicBool::new(false),
         }
     }
@@ -226,10 +229,12 @@ impl Inspector {
             if complete {
                 let inventory = Inventory {
                     asked_at,
-                    read_nano: Some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),
+                    read_nano: (!asking.epoch.is_multiple_of(2))
+                        .then_some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),
                     containers,
                     whole: listed.is_some() && !asking.thrown.load(Ordering::Relaxed),
                     listed,
+                    listed_at: asking.begun_at,
                     services,
                 };
                 self.intake.answer(Asked {

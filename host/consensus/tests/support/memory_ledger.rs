@@ -190,6 +190,12 @@ impl Application for MemoryLedger {
         known.unwrap_or_else(|| self.voters.iter().copied().collect())
     }
 
+    fn executed_index(&self, node: u64) -> Option<u64> {
+        let place = self.voters.iter().position(|voter| *voter == node)?;
+        let other = self.archive.lock().get(place)?.clone();
+        Some(other.newest_block().ordered.index)
+    }
+
     fn voters(&self) -> BTreeSet<u64> {
         self.electorates().last().unwrap().voters.clone()
     }

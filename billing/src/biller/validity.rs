@@ -1,0 +1,112 @@
+//! Checks what an issuer has chosen: the rules and the height of a statement.
+
+use super::{Billed, Biller, Draft, Until};
+use crate::error::BillingError;
+use crate::money::parse;
+use crate::record::Record;
+use crate::statement::{FIRST_RULES, RULES, Statement, metering_of};
+use billing_terms::Extra;
+use e2l_reader::{Gatherer, Recorder, Source, rfc3339};
+
+impl<S: Source> Biller<'_, S> {
+    /// Computes a statement that was issued again from the ledger. If its issuer was honest, the result is the same.
+    ///
+    /// # Errors
+    /// As for [`record`](Self::record); there is no such statement; it is not accepted yet, and its older rules bill more than the current ones;
+    /// it treats a collector as silent that had reported more.
+    pub async fn again(&self, record: &Record, number: u32) -> Result<Statement, BillingError<S::Error>> {
+        let (billed, extras) = self.as_issued(record, number)?;
+        let statement = self.checked_statement(record, number, billed, extras).await?;
+        // An issuer may give up waiting for a silent collector. It may not make one look silent by choosing an old height.
+        if let Some((_, said)) = record.issued(number)
+            && !is_accepted(record, number)
+            && record.not_waited_for(&statement).is_none()
+            && self.has_reported_since(&statement, said.height).await?
+        {
+            return Err(BillingError::Invalid(format!(
+                "statement {number} leaves out what collectors had reported before it was issued"
+            )));
+        }
+        Ok(statement)
+    }
+
+    /// Whether a collector that had not reached a statement's end has reported more up to `height`.
+    pub(super) async fn has_reported_since(
+        &self,
+        statement: &Statement,
+        height: u64,
+    ) -> Result<bool, BillingError<S::Error>> {
+        let gatherer = Gatherer::new(self.verifier, self.events, None, &|_, _, _| {}).up_to(height);
+        for awaited in statement.reporting.iter().filter(|one| one.is_awaited) {
+            let (actor, name) = awaited.collector.split_once('/').unwrap_or_default();
+            let last = gatherer.last_report(Recorder {
+                actor: actor.to_owned(),
+                name: name.to_owned(),
+            });
+            if last.await.map_err(BillingError::Source)?.map(rfc3339) != awaited.until {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Computes a statement. Its issuer chooses the rules, so older rules must not bill more than the current ones, unless the customer has accepted that.
+    pub(super) async fn checked_statement(
+        &self,
+        record: &Record,
+        number: u32,
+        billed: Billed,
+        extras: &[Extra],
+    ) -> Result<Statement, BillingError<S::Error>> {
+        let statement = self.statement(record, number, billed, extras).await?;
+        let metering = metering_of(RULES);
+        if billed.metering == metering || is_accepted(record, number) {
+            return Ok(statement);
+        }
+        // Only the metering changes, so the proofs in a statement's file are enough.
+        let current = self
+            .statement(record, number, Billed { metering, ..billed }, extras)
+            .await?;
+        if parse(&statement.total) <= parse(&current.total) {
+            return Ok(statement);
+        }
+        let Statement {
+            rules,
+            total,
+            currency,
+            ..
+        } = statement;
+        Err(BillingError::Invalid(format!(
+            "version {rules} of the rules makes statement {number} too high: {total} {currency} instead of {} {currency}",
+            current.total
+        )))
+    }
+
+    /// Computes what a statement that somebody shows must be: as it was issued, or else the next one up to its end.
+    ///
+    /// # Errors
+    /// As for [`again`](Self::again).
+    pub async fn check(
+        &self,
+        record: &Record,
+        shown: &Statement,
+    ) -> Result<Statement, BillingError<S::Error>> {
+        if record.issued(shown.number).is_some() {
+            return self.again(record, shown.number).await;
+        }
+        let time = shown.time();
+        let time = time.ok_or_else(|| BillingError::Question("it bills no time".to_owned()))?;
+        let draft = Draft {
+            until: Until::Moment(time.to),
+            height: shown.height,
+            extras: shown.extras.clone(),
+        };
+        self.draft_by(shown.rules.clamp(FIRST_RULES, RULES), record, &draft)
+            .await
+    }
+}
+
+/// An accepted statement cannot be cancelled, so its issuer's choice of rules and height is not judged any more.
+fn is_accepted(record: &Record, number: u32) -> bool {
+    record.state(number).is_some_and(|state| state.is_accepted)
+}
