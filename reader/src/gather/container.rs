@@ -212,6 +212,8 @@ fn kept_size(event: &Event) -> u64 {
     match event.observation {
         Observation::Gap => 4 * ENTRY,
         _ if is_probe(&event.action) => 16,
-        _ => ENTRY + cpus.map_or(0, String::len) as u64,
+        // The limits of an inferred start are kept twice.
+        Observation::Inferred => 2 * (ENTRY + cpus.map_or(0, String::len) as u64),
+        Observation::Observed => ENTRY + cpus.map_or(0, String::len) as u64,
     }
 }
