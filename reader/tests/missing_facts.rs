@@ -62,3 +62,15 @@ fn an_end_without_a_start_does_not_prolong_an_earlier_run() {
         (15, 30)
     );
 }
+
+#[test]
+fn a_start_with_lower_limits_does_not_lower_those_of_the_run_before() {
+    let watch = watch(&[heartbeat(0), gap(30, 40, "long ago")]);
+    let history = [
+        with_memory(inspected("start", 10, 10, None), 4),
+        inspected("die", 1010, 10, Some(1010)),
+        with_memory(inspected("start", 1011, 1011, None), 1),
+    ];
+    let measured = Life::of(ID, &history, &watch).measure(ALWAYS, &watch);
+    assert_eq!(seconds(measured.memory), (4000, 4000));
+}

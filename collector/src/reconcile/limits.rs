@@ -5,14 +5,14 @@ use super::{Inspected, RunMark, wording};
 use crate::gap;
 use e2l_ledger::event::{Event, Facts};
 
-/// The events to record if a running container's limits differ from the recorded ones: a gap, and an `update`.
-/// If none were recorded because inspection had failed, there is only the `update`, also after the run. The limits of another run come with its `start`.
+/// The events to record if a container's limits differ from the recorded ones: a gap, and an `update`.
+/// If none were recorded because inspection had failed, there is only the `update`. The limits of another run come with its `start`.
 pub fn changed(known: &Known, id: &str, seen: &Inspected, now_nano: i64) -> Vec<Event> {
     let (Some(entry), Some(now)) = (known.container(id), &seen.resources) else {
         return Vec::new();
     };
     let recorded = known.limits().get(id);
-    if recorded == Some(now) || (recorded.is_some() && !entry.phase.is_alive()) || !is_same_run(entry, seen) {
+    if recorded == Some(now) || !is_same_run(entry, seen) {
         return Vec::new();
     }
     let facts = Facts {

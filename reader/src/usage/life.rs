@@ -9,6 +9,9 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::Event;
 use std::fmt;
 
+/// A collector that reads its engine compares limits at least this often: ten minutes, in nanoseconds.
+const COMPARED_WITHIN: i64 = 600_000_000_000;
+
 /// How a run ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
@@ -156,11 +159,14 @@ impl Life {
         if self.doubts_missing_facts {
             told.doubt_late_readings();
         }
+        let has_unread_update = told.has_unread_update;
         let (held, mut untold) = told.held();
         for time in untold.iter_mut().filter(|_| self.doubts_missing_facts) {
-            // Before its first gap, the collector would have noticed the change.
-            let gap = watch.index().gaps.overlapping(*time).first();
-            time.from = gap.map_or(time.from, |gap| gap.from.max(time.from));
+            // The collector would have recorded an earlier change. Without a gap or an unread update, the start itself has made it.
+            let lately = Interval::new(time.to.saturating_sub(COMPARED_WITHIN), time.to);
+            let gap = watch.index().gaps.overlapping(lately).first();
+            let earliest = if has_unread_update { lately.from } else { time.to };
+            time.from = time.from.max(gap.map_or(earliest, |gap| gap.from.min(earliest)));
         }
         self.resources = held;
         self.doubt_limits(untold);

@@ -50,6 +50,8 @@ pub struct LimitsTold {
     late: Vec<Told>,
     /// Time of the last `update` before which no limits had been read.
     unread_until: Option<i64>,
+    /// Whether an `update` came without limits.
+    pub has_unread_update: bool,
 }
 
 impl LimitsTold {
@@ -88,6 +90,7 @@ impl LimitsTold {
 
     /// Takes an `update`, before its limits are noted.
     pub fn note_update(&mut self, event: &Event) {
+        self.has_unread_update |= event.facts.as_ref().is_none_or(|facts| facts.resources.is_none());
         if self.told.is_empty() && event.observation == Observation::Observed {
             self.unread_until = Some(event.time_nano);
         }
