@@ -102,9 +102,16 @@ impl Record {
         }
     }
 
-    /// A collector for which the issuer of a statement should have waited. `None` if the statement is not issued.
+    /// Whether a statement is accepted. It cannot be cancelled then, so its issuer's choice of rules, height and time is not judged any more.
+    pub(crate) fn is_accepted(&self, number: u32) -> bool {
+        self.state(number).is_some_and(|state| state.is_accepted)
+    }
+
+    /// A collector for which the issuer of a statement should have waited. `None` if the statement is not issued, or is accepted.
     pub fn not_waited_for<'s>(&self, statement: &'s Statement) -> Option<&'s str> {
-        let (_, said) = self.issued(statement.number)?;
+        let (_, said) = self
+            .issued(statement.number)
+            .filter(|_| !self.is_accepted(statement.number))?;
         // A leader can backdate the block by half a day.
         statement
             .awaited_at(said.time_nano.saturating_add(DAY / 2))

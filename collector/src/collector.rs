@@ -1,5 +1,6 @@
 //! A collector, put together.
 
+use crate::accepted_loss::AcceptedLoss;
 use crate::clock::now_nano;
 use crate::error::CollectorError;
 use crate::followers::{follow_configuration, rotate};
@@ -96,6 +97,7 @@ impl Collector {
             });
         }
         let tls = client_config(&identity, anchor.clone(), ExpectedPeer::Any)?;
+        let accepted_loss = AcceptedLoss::find(&options.spool_dir)?;
         let saved_changes = SavedChanges::load(&options.spool_dir, &anchor);
         let prefer = [options.peers.as_slice(), std::slice::from_ref(&member.actor)].concat();
         let peers = peers_in_order(&config, &prefer);
@@ -155,10 +157,20 @@ impl Collector {
         });
         let is_placed = !resumed || place.is_some();
         let head = place.map(|place| place.head);
+        let most = BatchLimits::new(&anchor.newest().limits, options.batch.max_events).event_bytes;
         if let Some(head) = head.filter(|head| !spool.has_signed(head) || !spool.can_follow(head)) {
             let reason = Reason::of(&spool, &head, None, started_nano);
-            let most = BatchLimits::new(&anchor.newest().limits, options.batch.max_events).event_bytes;
             Renewal::after(head, reason).renew(&mut spool, (&mut recorder, most), &stats)?;
+        }
+        if let Some(accepted) = accepted_loss {
+            let head = settled_place(&client, &anchor, &owner.sender).await?.head;
+            if spool.is_ahead_of(&head) {
+                let reason = Reason::LostBatches {
+                    since_nano: started_nano,
+                };
+                Renewal::after(head, reason).renew(&mut spool, (&mut recorder, most), &stats)?;
+            }
+            accepted.use_up()?;
         }
         stats.change(|stats| {
             stats.component = code_name(component);

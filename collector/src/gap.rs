@@ -9,8 +9,17 @@ const MAX_TEXT: usize = 256;
 
 /// The spool was lost: events between the last batch on the ledger and now may be missing.
 pub fn spool_lost(sender: &Member, head: &SenderHead, now_nano: i64) -> Event {
+    after_head("spool lost", sender, head, now_nano)
+}
+
+/// The ledger has lost the final batches after `head`.
+pub fn ledger_lost(sender: &Member, head: &SenderHead, now_nano: i64) -> Event {
+    after_head("ledger lost batches", sender, head, now_nano)
+}
+
+fn after_head(reason: &str, sender: &Member, head: &SenderHead, now_nano: i64) -> Event {
     let attributes = [
-        ("reason", "spool lost".to_owned()),
+        ("reason", reason.to_owned()),
         ("last.incarnation", head.incarnation.to_string()),
         ("last.sequence", head.sequence.to_string()),
         ("last.digest", head.digest.to_string()),

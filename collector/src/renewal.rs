@@ -33,6 +33,11 @@ pub enum Reason {
         /// Batches of this incarnation wait at peers, and have not come on the ledger: the new one is a later one. 0 for none.
         above: u64,
     },
+    /// The ledger has lost final batches, and the operator has accepted that.
+    LostBatches {
+        /// As for an older copy.
+        since_nano: i64,
+    },
 }
 
 impl Reason {
@@ -100,8 +105,14 @@ impl Renewal {
         let (forgets_before, above) = match self.reason {
             Reason::NotTaken => (None, 0),
             Reason::OlderCopy { since_nano, above } => (Some(since_nano), above),
+            Reason::LostBatches { since_nano } => (Some(since_nano), 0),
         };
+        // Readers begin such a gap at the report before it, so one must come before the waiting events too.
+        let waiting = spool
+            .oldest_unfinal_nano()
+            .filter(|_| matches!(self.reason, Reason::LostBatches { .. }));
         let reopening = Reopening {
+            preface: waiting.map(|nano| gap::ledger_lost(&sender, &self.head, nano)),
             head: &self.head,
             component: recorder.component(),
             forgets_before,
@@ -139,6 +150,14 @@ impl Renewal {
                         "peers do not take what this collector has signed: its events are recorded anew in another incarnation"
                     );
                     gap::recorded_anew(&sender, old, (recorded, left_out, refused), now_nano())
+                }
+                Reason::LostBatches { .. } => {
+                    tracing::error!(
+                        alarm = true,
+                        recorded,
+                        "the ledger has lost batches of this collector: a gap is recorded"
+                    );
+                    gap::ledger_lost(&sender, &self.head, now_nano())
                 }
                 Reason::OlderCopy { .. } => {
                     tracing::error!(

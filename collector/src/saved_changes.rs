@@ -30,6 +30,9 @@ pub struct SavedChanges {
 }
 
 impl SavedChanges {
+    /// The names of all its files.
+    pub const FILES: [&str; 3] = [FILE, FORMER_FILE, HEADER_FILE];
+
     /// Reads the file in a spool's directory, and gives its changes to `anchor`.
     pub fn load(spool: &Path, anchor: &Anchor) -> Self {
         let (path, former) = (spool.join(FILE), spool.join(FORMER_FILE));

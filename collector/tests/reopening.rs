@@ -60,6 +60,7 @@ fn reopened(collector: &Collector) -> (Spool, Digest) {
         failed: 0,
     };
     let reopening = Reopening {
+        preface: None,
         head: &head,
         component: NEW,
         forgets_before: None,
@@ -123,6 +124,7 @@ fn an_incarnation_of_which_nothing_is_on_the_ledger_is_not_used_again() {
     spool.cut(&limits(3), &collector.signer, 10).unwrap().unwrap();
     let head = SenderHead::default();
     let reopening = Reopening {
+        preface: None,
         head: &head,
         component: None,
         forgets_before: None,
@@ -178,6 +180,7 @@ fn a_copy_of_a_spool_knows_that_the_ledger_is_ahead_and_uses_no_number_twice() {
     );
     assert!(spool.can_follow(&SenderHead::default()));
     let reopening = Reopening {
+        preface: None,
         head: &second,
         component: None,
         forgets_before: Some(7),
@@ -230,6 +233,7 @@ fn a_crash_on_the_way_leaves_the_old_spool_or_the_new_one_whole() {
     take(&mut spool, &["a", "b"]);
     let head = SenderHead::default();
     let reopening = Reopening {
+        preface: None,
         head: &head,
         component: NEW,
         forgets_before: None,
@@ -317,6 +321,7 @@ fn sent_after_late_batches(failed: u64) -> [String; 2] {
     let reopen = |head| {
         let mut spool = collector.open().unwrap();
         let reopening = Reopening {
+            preface: None,
             head: &head,
             component: NEW,
             forgets_before: None,
@@ -371,6 +376,7 @@ fn a_spool_that_ended_on_a_full_disk_can_begin_a_new_incarnation() {
     let collector = Collector::new();
     let (mut spool, head) = ended_on_a_full_disk(&collector);
     let reopening = Reopening {
+        preface: None,
         head: &head,
         component: NEW,
         forgets_before: None,

@@ -6,5 +6,5 @@ mod inventory;
 #[path = "../../collector/src/reconcile/known.rs"]
 mod known;
 
-pub use inventory::Phase;
+pub use inventory::{Inventory, Phase};
 pub use known::{Known, Limits};

@@ -19,7 +19,7 @@ impl<S: Source> Biller<'_, S> {
         let statement = self.checked_statement(record, number, billed, extras).await?;
         // An issuer may give up waiting for a silent collector. It may not make one look silent by choosing an old height.
         if let Some((_, said)) = record.issued(number)
-            && !is_accepted(record, number)
+            && !record.is_accepted(number)
             && record.not_waited_for(&statement).is_none()
             && self.has_reported_since(&statement, said.height).await?
         {
@@ -28,6 +28,47 @@ impl<S: Source> Biller<'_, S> {
             )));
         }
         Ok(statement)
+    }
+
+    /// Checks that the issuer has not left out a credit by choosing an old height. A later statement would bring it, but may never come.
+    ///
+    /// # Errors
+    /// As for [`record`](Self::record); the total would have been lower when it was issued.
+    pub async fn check_height(
+        &self,
+        record: &Record,
+        statement: &Statement,
+    ) -> Result<(), BillingError<S::Error>> {
+        let Statement {
+            number,
+            total,
+            currency,
+            ..
+        } = statement;
+        let Some((_, said)) = record.issued(*number).filter(|_| !record.is_accepted(*number)) else {
+            return Ok(());
+        };
+        let (billed, extras) = self.as_issued(record, *number)?;
+        let height = self.billable_height(&self.versions(record, *number)?, said.height);
+        let then = self
+            .statement(
+                record,
+                *number,
+                Billed {
+                    height,
+                    metering: metering_of(RULES),
+                    ..billed
+                },
+                extras,
+            )
+            .await?;
+        if parse(total) <= parse(&then.total) {
+            return Ok(());
+        }
+        Err(BillingError::Invalid(format!(
+            "statement {number} leaves out events that were recorded before it was issued: it has {total} {currency} instead of {} {currency}",
+            then.total
+        )))
     }
 
     /// Whether a collector that had not reached a statement's end has reported more up to `height`.
@@ -60,7 +101,7 @@ impl<S: Source> Biller<'_, S> {
     ) -> Result<Statement, BillingError<S::Error>> {
         let statement = self.statement(record, number, billed, extras).await?;
         let metering = metering_of(RULES);
-        if billed.metering == metering || is_accepted(record, number) {
+        if billed.metering == metering || record.is_accepted(number) {
             return Ok(statement);
         }
         // Only the metering changes, so the proofs in a statement's file are enough.
@@ -104,9 +145,4 @@ impl<S: Source> Biller<'_, S> {
         self.draft_by(shown.rules.clamp(FIRST_RULES, RULES), record, &draft)
             .await
     }
-}
-
-/// An accepted statement cannot be cancelled, so its issuer's choice of rules and height is not judged any more.
-fn is_accepted(record: &Record, number: u32) -> bool {
-    record.state(number).is_some_and(|state| state.is_accepted)
 }

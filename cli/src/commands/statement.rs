@@ -183,6 +183,10 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
         Deed::Accept { .. } => {
             let computed = computed(session, name).await?;
             is_as_issued(name, &computed)?;
+            biller(session)?
+                .of(&name.tariff)
+                .check_height(&computed.0, &computed.1)
+                .await?;
             check_earlier(session, name, &computed.0).await?;
             said = Some(amounts(&computed.1));
             for line in answered_lines(&computed.0, name.number) {

@@ -159,6 +159,7 @@ impl Missed<'_> {
     /// Records the end of a run that still went on at `alive_nano`. `earlier` is the recorded end of the run before it.
     ///
     /// After a power cut the engine does not know the end. Docker then names its own start, and Podman keeps the earlier end.
+    /// A failed restart erases the exit code, so an end without one is doubted too.
     fn death(&mut self, alive_nano: i64, earlier: Option<Moment>) {
         let started = self.seen.started_nano.unwrap_or_default();
         // A short run can seem to end just before its start.
@@ -171,7 +172,7 @@ impl Missed<'_> {
             .finished_nano
             .filter(|nano| *nano >= started || !is_earlier(*nano))
         {
-            Some(finished) if self.seen.exit_code != Some(FOUND_DEAD) => {
+            Some(finished) if self.seen.exit_code.is_some_and(|code| code != FOUND_DEAD) => {
                 return self.put("die", finished, self.run());
             }
             // With both of its times, readers would take the whole run for certain.

@@ -1,6 +1,6 @@
 //! What was recorded of each container and service: a fold over the recorded events.
 
-use super::{Inventory, Phase, WATCHED};
+use super::{Inventory, Phase};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
 use std::collections::{BTreeMap, VecDeque};
@@ -18,6 +18,9 @@ pub(super) const LOGGED_WITHIN: i64 = 10_000_000_000;
 
 /// Attribute that tells a container's runs apart, where the moment of the start does not.
 pub const RUN: &str = "event2ledger.run";
+
+/// Attribute of a heartbeat that has [`Known::watched_nano`]. The collector reads it from its spool after a restart.
+pub const WATCHED: &str = "watched_nano";
 
 /// Whether this is an id of containerd, which a later container can take.
 pub fn is_of_containerd(id: &str) -> bool {

@@ -15,8 +15,8 @@ mod watched;
 mod wording;
 
 pub use inventory::{Inspected, InspectedService, Inventory, Phase, RunMark};
-pub use known::{Container, Known, Limits};
-pub use watched::{WATCHED, narrow_gap};
+pub use known::{Container, Known, Limits, WATCHED};
+pub use watched::narrow_gap;
 
 use e2l_ledger::event::{Event, Observation};
 use known::is_of_containerd;

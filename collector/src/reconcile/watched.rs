@@ -6,9 +6,6 @@
 use super::Known;
 use e2l_ledger::event::{Event, Observation};
 
-/// Attribute of a heartbeat that has [`Known::watched_nano`]. The collector reads it from its spool after a restart.
-pub const WATCHED: &str = "watched_nano";
-
 /// Narrows the gaps of known containers. Of other containers, the last comparison has shown nothing.
 pub(super) fn narrow_gaps(known: &Known, events: &mut [Event]) {
     let of_known = events

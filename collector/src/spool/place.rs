@@ -26,6 +26,12 @@ impl Spool {
         is_on_ledger || first.map_or(self.head.head_digest, |first| first.header.previous) == head.digest
     }
 
+    /// Whether a ledger with this head lacks batches that were proven to be final.
+    pub fn is_ahead_of(&self, head: &SenderHead) -> bool {
+        self.head.final_batch > 0
+            && (head.incarnation, head.sequence) < (self.head.incarnation, self.head.final_batch)
+    }
+
     /// The last of this spool's batches that is on the ledger if the collector stands there; 0 for none.
     pub(super) fn reached_by(&self, head: &SenderHead) -> u64 {
         let last = self.head.head_sequence;

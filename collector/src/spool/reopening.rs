@@ -34,6 +34,8 @@ pub struct Reopening<'a> {
     pub forgets_before: Option<i64>,
     /// The new incarnation is a later one than this, too: its numbers are used.
     pub above: u64,
+    /// An event that comes before those that are recorded anew.
+    pub preface: Option<Event>,
 }
 
 impl Spool {
@@ -114,6 +116,10 @@ impl Spool {
         // Names of segments tell old and new apart.
         new.next_group = self.next_group;
         new.rotate()?;
+        if let Some(mut event) = reopening.preface.clone() {
+            let since_nano = event.received_nano;
+            new.take(&mut event, None, since_nano);
+        }
         let delivered = self.events_delivered_by(reopening.head);
         let (mut kept, mut left_out) = (Vec::new(), 0);
         for (at, stored) in (0_u64..).zip(&self.events).filter(|(at, _)| *at >= delivered) {
@@ -146,6 +152,7 @@ impl Spool {
             component,
             forgets_before,
             above,
+            ..
         } = reopening;
         let last = self.head.incarnation.max(head.incarnation).max(*above);
         Checkpoint {

@@ -31,6 +31,7 @@ use crate::scrubber::scrub;
 use crate::short_proofs::shorten_proofs;
 use crate::silence::watch_silence;
 use crate::stale::drop_expired;
+use crate::take_part::Start;
 use crate::unfinal_changes::finalize_changes;
 use crate::votes_in::now_nano;
 use crate::withheld::fetch_withheld;
@@ -106,9 +107,12 @@ impl Peer {
             data_dir: &options.data_dir,
         };
         marks.note_if_empty()?;
-        marks.if_loss_is_accepted(|| opening.accept_loss())?;
+        let accepts_loss = marks.if_loss_is_accepted(|| opening.accept_loss())?;
         let mut ledger = opening.open()?;
         let mut log = ledger.compare_log(options, decisions.rejoin)?;
+        if accepts_loss {
+            marks.note_loss_accepted()?;
+        }
         if let Some(why) = &ledger.restoring {
             tracing::error!(%why, "this peer's ledger is restored from the other peers; it serves nothing until then");
         }
@@ -224,7 +228,11 @@ impl Peer {
         ));
         node.run(mend_log(node.clone(), raft.clone(), links.clone(), chain.clone()));
         node.run(tell_engines(node.clone(), options.releases.clone()));
-        let role = serve_in_role(node.clone(), raft.clone(), links, chain, log.rejoining);
+        let start = Start {
+            rejoining: log.rejoining,
+            accepts_loss,
+        };
+        let role = serve_in_role(node.clone(), raft.clone(), links, chain, start);
         Ok(Self {
             in_role: tokio::spawn(role),
             node,

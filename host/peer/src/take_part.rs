@@ -29,6 +29,15 @@ const NOT_VOTING: &str = "not voting";
 const FOUNDING_PAUSE: Duration = Duration::from_millis(20);
 const FOUNDING_TRIES: usize = 100;
 
+/// What a peer knows about its Raft log when it starts.
+#[derive(Debug, Clone, Copy)]
+pub struct Start {
+    /// The log has lost promises.
+    pub rejoining: bool,
+    /// The operator has accepted a loss. Most peers may have one, so there may be no leader to wait for.
+    pub accepts_loss: bool,
+}
+
 /// Finds out whether this peer's log is the one it had, and lets it take part; returns when it votes and all the others
 /// have been heard. Who does not answer for a while is not waited for, and compared with when it does.
 ///
@@ -38,18 +47,18 @@ pub async fn take_part(
     node: Arc<Node>,
     raft: Arc<RaftNode>,
     links: Arc<Links>,
-    rejoining: bool,
+    start: Start,
 ) -> Result<(), ConsensusError> {
     let mut answers = ask_until(&node, &links, PATIENCE).await;
     drop_retired(&node, &links, &mut answers).await;
     let lost = compare(&node, &raft, &answers)?;
-    if rejoining || lost {
-        follow_until_whole(&node, &raft, &links).await?;
+    if start.rejoining || lost {
+        follow_until_whole(&node, &raft, &links, start).await?;
     }
     raft.participate(Participation::Voting)?;
     wait_for_voters(&node, &raft, &links).await;
     raft.initialize().await?;
-    hear_the_late(&node, &raft, &links, &answers).await
+    hear_the_late(&node, &raft, &links, &answers, start).await
 }
 
 /// Remembers what others show that this peer has signed; says whether it has lost anything.
@@ -70,6 +79,7 @@ async fn hear_the_late(
     raft: &RaftNode,
     links: &Links,
     answers: &[Standing],
+    start: Start,
 ) -> Result<(), ConsensusError> {
     let mut heard: BTreeSet<String> = answers.iter().map(|answer| answer.actor.clone()).collect();
     while heard.len() < links.count() {
@@ -81,7 +91,7 @@ async fn hear_the_late(
             .collect();
         drop_retired(node, links, &mut late).await;
         if compare(node, raft, &late)? {
-            follow_until_whole(node, raft, links).await?;
+            follow_until_whole(node, raft, links, start).await?;
             raft.participate(Participation::Voting)?;
         }
     }
@@ -164,7 +174,12 @@ fn not_voting(why: &str) -> String {
 
 /// Appends and executes without voting until all the others have answered since this peer's start, so that its term
 /// is above any it may have voted in, and its log holds all that the leader's held then.
-async fn follow_until_whole(node: &Node, raft: &RaftNode, links: &Links) -> Result<(), ConsensusError> {
+async fn follow_until_whole(
+    node: &Node,
+    raft: &RaftNode,
+    links: &Links,
+    start: Start,
+) -> Result<(), ConsensusError> {
     node.alarms.tell_first(NOT_VOTING, not_voting(""));
     raft.participate(Participation::Following)?;
     loop {
@@ -174,7 +189,11 @@ async fn follow_until_whole(node: &Node, raft: &RaftNode, links: &Links) -> Resu
         // Several peers may rejoin at once, if a majority has kept its logs.
         let voting = others.iter().filter(|answer| answer.voting).count();
         let are_enough = others.len() == answers.len() || voting > majority_of_others(node);
-        if answers.len() < links.count() || !are_enough {
+        let has_heard_all = answers.len() >= links.count();
+        if has_heard_all && !are_enough && start.accepts_loss && has_their_blocks(node, &answers) {
+            break;
+        }
+        if !has_heard_all || !are_enough {
             continue;
         }
         if needs_every_vote(node, &answers) {
@@ -216,10 +235,14 @@ fn needs_every_vote(node: &Node, answers: &[Standing]) -> bool {
         .signed()
         .endorsement
         .is_some_and(|(signed, _)| signed <= height);
-    let is_current = (!answers.is_empty() || has_all_signed)
-        && height > 0
-        && answers.iter().all(|answer| answer.final_height <= height);
+    let is_current = (!answers.is_empty() || has_all_signed) && height > 0 && has_their_blocks(node, answers);
     (left_out > 0 || is_current) && node.config().voters().count() - left_out == majority_of_others(node) + 1
+}
+
+/// Whether no answer names a final block that this peer lacks.
+fn has_their_blocks(node: &Node, answers: &[Standing]) -> bool {
+    let height = node.newest().header.height;
+    answers.iter().all(|answer| answer.final_height <= height)
 }
 
 /// Whatever was lost of the log is here again.

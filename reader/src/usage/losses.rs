@@ -12,6 +12,8 @@ pub type LedgerPlace = (u64, u32);
 const LOST: &str = "spool lost";
 /// The reason of a gap after which it has given up an older copy of its spool.
 const OLDER_COPY: &str = "spool restored from an older copy";
+/// The reason of a gap after which it has begun anew because the ledger had lost its batches. This gap names no times either.
+const LEDGER_LOST: &str = "ledger lost batches";
 
 /// One loss of a spool.
 #[derive(Debug, Clone, Copy)]
@@ -38,7 +40,9 @@ impl Loss {
     pub fn of(event: &Event, place: LedgerPlace, last_word: Option<i64>) -> Option<Self> {
         let said = event.attributes.get("reason");
         let said = said.filter(|_| event.observation == Observation::Gap)?;
-        let reason = [LOST, OLDER_COPY].into_iter().find(|reason| reason == said)?;
+        let reason = [LOST, OLDER_COPY, LEDGER_LOST]
+            .into_iter()
+            .find(|reason| reason == said)?;
         let from = event.attributes.get("from").and_then(|from| from.parse().ok());
         let from = from.or(last_word).unwrap_or(event.time_nano);
         Some(Self {

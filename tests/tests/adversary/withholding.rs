@@ -128,6 +128,7 @@ fn give_up_batches(stage: &Stage) -> u64 {
     let directory = Directory::lock(&stage.network.collector_home(1).join("spool")).unwrap();
     let mut spool = Spool::open(directory, &owner).unwrap().ok().unwrap();
     let reopening = Reopening {
+        preface: None,
         head: &SenderHead::default(),
         component: None,
         forgets_before: None,

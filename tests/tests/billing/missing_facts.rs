@@ -1,8 +1,9 @@
 //! Bills for containers whose limits or end the collector has missed.
 
-use super::old_rules::issue_unchecked;
+use super::old_rules::{issue_unchecked, say_unchecked};
 use super::{Office, PROJECT, TARIFF};
 use crate::usage::Scene;
+use e2l_billing::Statement;
 use e2l_event::{Event, Observation};
 
 #[test]
@@ -106,5 +107,28 @@ fn a_run_or_a_pause_whose_end_was_lost_does_not_go_on_for_ever() {
         "user",
         &["statement", "accept", "provider/shop/1"],
         "40.42 EUR instead of 26.41",
+    );
+}
+
+#[test]
+fn an_issuer_cannot_hide_a_late_end_by_choosing_an_old_height() {
+    let scene = Scene::set();
+    let mut life = scene.life("web", 1000, 900, &[PROJECT]);
+    let end = life.split_off(2);
+    let mut office = Office::set(&[life], scene);
+    office.agree_on(TARIFF);
+    let draft = office.0.network.json("provider", &["statement", "draft"]);
+    let draft: Statement = serde_json::from_value(draft["statement"].clone()).unwrap();
+    office.record(end);
+    say_unchecked(
+        &office,
+        "provider",
+        1,
+        serde_json::json!({ "issue": draft.issued() }),
+    );
+    office.is_refused(
+        "user",
+        &["statement", "accept", "provider/shop/1"],
+        "10.11 EUR instead of 1.11",
     );
 }

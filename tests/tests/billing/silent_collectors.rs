@@ -78,3 +78,22 @@ fn a_day_after_its_end_a_statement_waits_for_no_collector() {
         "is NOT what the ledger gives",
     );
 }
+
+#[test]
+fn an_accepted_statement_is_not_refused_for_the_time_of_its_block() {
+    let scene = Scene::set();
+    let mut office = Office::set(&[scene.life("shop-1", 400, 100, &[PROJECT])], scene);
+    office.agree_on(TARIFF);
+    office.0.now += 1;
+    issue_unchecked(&office, 1, 5, office.height());
+    let show = ["statement", "show", "provider/shop/1"];
+    office.is_refused("user", &show, "was issued before");
+    say_unchecked(
+        &office,
+        "user",
+        1,
+        serde_json::json!({ "accept": { "statement": 1 } }),
+    );
+    // Only its made-up total is still wrong.
+    office.is_refused("user", &show, "is NOT what the ledger gives");
+}

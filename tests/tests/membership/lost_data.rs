@@ -248,23 +248,37 @@ fn a_peer_notices_an_older_or_empty_ledger_and_deleted_write_ahead_logs() {
     change_label(&network, "tenant");
 }
 
+/// Runs the collector until some new events are final.
+fn collect(network: &Network) {
+    let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
+    assert!(wait_until("the events are final", PATIENCE, || collector.try_wait().unwrap()).success());
+}
+
 #[test]
 fn peers_that_have_all_lost_their_newest_blocks_go_on_if_the_operators_accept_that() {
     let mut network = Network::start(1);
+    network.configure_synthetic(1, 1000.0, 10);
     for actor in Network::actors() {
-        // A start moves the write-ahead log into table files.
+        // A start moves the write-ahead log into table files. So each peer falls back to another height.
         network.stop_peer(actor);
         network.start_peer(actor);
+        collect(&network);
     }
     change_label(&network, "team");
     let marks = Network::actors().map(|actor| {
         network.stop_peer(actor);
         let data = network.root().join(format!("actors/{actor}/peer/data"));
-        delete_write_ahead_logs(&data.join("ledger"));
+        delete_write_ahead_logs(&data);
         std::fs::write(data.join("accept-loss"), "").unwrap();
         data.join("accept-loss")
     });
     network.start_peers();
     change_label(&network, "project");
     assert!(!marks.iter().any(|mark| mark.exists()));
+
+    // The collector's last batches are lost too.
+    std::fs::write(network.collector_home(1).join("spool/accept-loss"), "").unwrap();
+    collect(&network);
+    let mut events = network.events("provider").into_iter();
+    assert!(events.any(|event| event["attributes"]["reason"] == "ledger lost batches"));
 }

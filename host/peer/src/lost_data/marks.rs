@@ -48,11 +48,11 @@ impl Marks<'_> {
             .with_context(|| self.unreadable())
     }
 
-    /// Calls `accept` if the operator has accepted a loss of data. That decision is used up when `accept` succeeds.
-    pub fn if_loss_is_accepted(&self, accept: impl FnOnce() -> Result<()>) -> Result<()> {
+    /// Calls `accept` if the operator has accepted a loss of data, and says whether that is so.
+    pub fn if_loss_is_accepted(&self, accept: impl FnOnce() -> Result<()>) -> Result<bool> {
         let file = self.data_dir.join(ACCEPT_LOSS_FILE);
         if !file.try_exists().with_context(|| self.unreadable())? {
-            return Ok(());
+            return Ok(false);
         }
         accept().with_context(|| {
             format!(
@@ -60,6 +60,11 @@ impl Marks<'_> {
                 file.display()
             )
         })?;
+        Ok(true)
+    }
+
+    /// Uses up the operator's acceptance of a loss.
+    pub fn note_loss_accepted(&self) -> Result<()> {
         self.remove(ACCEPT_LOSS_FILE)
     }
 
