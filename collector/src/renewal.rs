@@ -107,12 +107,20 @@ impl Renewal {
             Reason::OlderCopy { since_nano, above } => (Some(since_nano), above),
             Reason::LostBatches { since_nano } => (Some(since_nano), 0),
         };
-        // Readers begin such a gap at the report before it, so one must come before the waiting events too.
-        let waiting = spool
-            .oldest_unfinal_nano()
-            .filter(|_| matches!(self.reason, Reason::LostBatches { .. }));
+        let preface = match self.reason {
+            Reason::NotTaken => None,
+            Reason::OlderCopy { .. } => Some(gap::older_copy(
+                &sender,
+                &self.head,
+                (read_nano, now_nano()),
+                (0, 0),
+            )),
+            Reason::LostBatches { .. } => spool
+                .oldest_unfinal_nano()
+                .map(|nano| gap::ledger_lost(&sender, &self.head, nano)),
+        };
         let reopening = Reopening {
-            preface: waiting.map(|nano| gap::ledger_lost(&sender, &self.head, nano)),
+            preface,
             head: &self.head,
             component: recorder.component(),
             forgets_before,

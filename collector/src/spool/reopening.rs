@@ -10,7 +10,7 @@ use super::record::{Checkpoint, Record};
 use super::reserve::{FullDisk, Reserve};
 use super::{Owner, Spool, segment};
 use crate::reconcile::Known;
-use e2l_ledger::event::Event;
+use e2l_ledger::event::{Event, EventKind};
 use e2l_ledger::{Digest, SenderHead};
 use std::fs::File;
 use std::io::{self, Write};
@@ -34,7 +34,8 @@ pub struct Reopening<'a> {
     pub forgets_before: Option<i64>,
     /// The new incarnation is a later one than this, too: its numbers are used.
     pub above: u64,
-    /// An event that comes before those that are recorded anew.
+    /// A gap to put before the first of the collector's own waiting events. Readers begin a loss at the report before its gap,
+    /// so that event would hide the loss.
     pub preface: Option<Event>,
 }
 
@@ -116,14 +117,14 @@ impl Spool {
         // Names of segments tell old and new apart.
         new.next_group = self.next_group;
         new.rotate()?;
-        if let Some(mut event) = reopening.preface.clone() {
-            let since_nano = event.received_nano;
-            new.take(&mut event, None, since_nano);
-        }
+        let mut preface = reopening.preface.clone();
         let delivered = self.events_delivered_by(reopening.head);
         let (mut kept, mut left_out) = (Vec::new(), 0);
         for (at, stored) in (0_u64..).zip(&self.events).filter(|(at, _)| *at >= delivered) {
             let mut event = self.event_of(stored)?;
+            if let Some(mut gap) = preface.take_if(|_| event.kind == EventKind::Collector) {
+                new.take(&mut gap, None, stored.since_nano);
+            }
             if anew(&mut event) {
                 new.take(&mut event, None, stored.since_nano);
                 kept.push(at);

@@ -43,8 +43,9 @@ impl Loss {
         let reason = [LOST, OLDER_COPY, LEDGER_LOST]
             .into_iter()
             .find(|reason| reason == said)?;
+        // An older copy names its own age, but the ledger is complete up to the last report.
         let from = event.attributes.get("from").and_then(|from| from.parse().ok());
-        let from = from.or(last_word).unwrap_or(event.time_nano);
+        let from = from.max(last_word).unwrap_or(event.time_nano);
         Some(Self {
             place,
             time: Interval::new(from, event.time_nano),

@@ -28,7 +28,7 @@ fn a_customer_does_not_pay_the_whole_host_for_unread_limits() {
     );
 }
 
-/// Four containers start 1,000 s ago with half a CPU. The collector reports last 600 s ago, and is back without its spool 500 s ago.
+/// Four containers start 1,000 s ago with half a CPU. The collector reports last 600 s ago, and is back with an old spool 500 s ago.
 fn around_a_lost_spool(scene: &Scene) -> Vec<Event> {
     let begun = |name| scene.life(name, 1000, 0, &[PROJECT]).into_iter().take(2);
     let mut events = vec![scene.word("heartbeat", 2000, &[])];
@@ -69,7 +69,10 @@ fn around_a_lost_spool(scene: &Scene) -> Vec<Event> {
     events
         .iter_mut()
         .for_each(|event| event.received_nano = event.time_nano);
-    let lost = gap(500, &[("reason", "spool lost")]);
+    let lost = gap(
+        500,
+        &[("reason", "spool restored from an older copy"), ("from", "1")],
+    );
     let received_nano = lost.time_nano;
     let again = |name| Event {
         observation: Observation::Inferred,

@@ -85,7 +85,7 @@ fn an_accepted_statement_is_not_refused_for_the_time_of_its_block() {
     let mut office = Office::set(&[scene.life("shop-1", 400, 100, &[PROJECT])], scene);
     office.agree_on(TARIFF);
     office.0.now += 1;
-    issue_unchecked(&office, 1, 5, office.height());
+    issue_unchecked(&office, 1, 4, office.height());
     let show = ["statement", "show", "provider/shop/1"];
     office.is_refused("user", &show, "was issued before");
     say_unchecked(
