@@ -441,7 +441,10 @@ async fn open_spool(
         let now = now_nano();
         spool.take(&mut gap::spool_lost(&owner.sender, &head, now), None, now);
         spool.commit()?;
-        stats.change(|stats| stats.taken += 1);
+        stats.change(|stats| {
+            stats.taken += 1;
+            stats.gaps += 1;
+        });
     }
     Ok((spool, false))
 }

@@ -184,6 +184,7 @@ impl Renewal {
         let (recorded, left_out) = counts;
         stats.change(|stats| {
             stats.recorded_anew += recorded;
+            stats.gaps += u64::from(forgets_before.is_some());
             stats.left_out += left_out;
             stats.component_failures += failures;
             stats.gaps += 1;

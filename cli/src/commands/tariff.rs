@@ -4,7 +4,7 @@ use crate::commands::billing::{Wanted, Whose, biller, caller, say, sole, tariff_
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
 use crate::session::Session;
-use e2l_billing::contract::{Deed, Tariff};
+use e2l_billing::contract::{Bills, Deed, Tariff};
 use e2l_billing::{Record, TariffName, Terms, unit_name};
 use e2l_ledger::Role;
 use e2l_reader::Filter;
@@ -141,6 +141,9 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
         prices(&terms)
     ));
     session.note(&format!("it bills {}", sanitise(&tariff.containers.join(", "))));
+    if tariff.bills == Bills::Highest {
+        session.note("where usage is not known exactly, it bills the HIGHEST possible amount");
+    }
     Ok(())
 }
 

@@ -103,8 +103,13 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
             Cell::new(&line.amount, if is_range { Style::Warn } else { Style::Plain }),
         ]);
         if is_range {
+            let end = if line.amount == line.lowest {
+                "lowest"
+            } else {
+                "highest"
+            };
             notes.push(format!(
-                "line {} may be {} to {}: {}",
+                "line {} bills the {end} of {} to {}: {}",
                 line.number,
                 line.lowest,
                 line.highest,
@@ -233,6 +238,9 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
         table,
     };
     listing.print(session.format())?;
+    if parts.iter().any(|part| part.time.is_none() && part.run.is_none()) {
+        session.note("not known: further time in which the container may have run");
+    }
     session.note(
         "`e2l tariff show` says what paused time and short runs count; `e2l history ID` shows the events of a container",
     );

@@ -130,7 +130,7 @@ fn explain(session: &Session, lines: &[Line]) {
     let is_unlimited =
         |line: &&Line| line.measured.without_cpu_limit > 0 || line.measured.without_memory_limit > 0;
     if lines.iter().any(|line| is_unlimited(&line)) {
-        session.note("*: some containers have no limit, and count with all CPUs or all memory of their host");
+        session.note("*: containers without a known limit count with all CPUs or memory of their host");
     }
     let mut actors: BTreeMap<&str, u64> = BTreeMap::new();
     for (actor, containers) in lines.iter().flat_map(|line| &line.recorded_by) {
@@ -144,24 +144,31 @@ fn explain(session: &Session, lines: &[Line]) {
     if !actors.is_empty() {
         session.note(&format!("recorded by {}", actors.join(", ")));
     }
-    let mut groups: BTreeMap<Vec<String>, Vec<&str>> = BTreeMap::new();
-    let ranges = lines.iter();
-    let ranges = ranges.filter(|line| is_range(line.measured.run) || is_range(line.measured.paused));
-    for line in ranges {
-        groups.entry(reasons(line)).or_default().push(&line.group);
+    let mut groups: BTreeMap<(&str, Vec<String>), Vec<&str>> = BTreeMap::new();
+    for line in lines {
+        let used = &line.measured;
+        let quantities = [
+            ("run time", used.run),
+            ("CPU", used.cpu),
+            ("memory", used.memory),
+            ("paused time", used.paused),
+        ];
+        if let Some((what, _)) = quantities.into_iter().find(|(_, range)| is_range(*range)) {
+            groups.entry((what, reasons(line))).or_default().push(&line.group);
+        }
     }
     let contradicts = |line: &Line| line.reasons.iter().any(|why| matches!(why, Why::Contradicted(_)));
     if lines.iter().any(contradicts) {
         session.note("collectors contradict each other: `--recorded-by ACTOR` says whom you believe");
     }
-    for (reasons, groups) in groups {
+    for ((what, reasons), groups) in groups {
         let more = match groups.len().saturating_sub(NAMED) {
             0 => String::new(),
             more => format!(" and {more} more"),
         };
         let named = groups[..groups.len().min(NAMED)].join(", ");
         session.note(&format!(
-            "{}{more}: a range, because {}",
+            "{}{more}: {what} is not exact: {}",
             sanitise(&named),
             reasons.join("; ")
         ));
@@ -217,9 +224,13 @@ fn table_of_runs(gathered: &Gathered, by: &Key, runs: &[(&Container, Run)]) -> T
             Cell::from(stamp(run.time.from)),
             Cell::from(match run.end {
                 End::Open => "-".to_owned(),
-                _ => stamp(run.time.to),
+                End::Unknown => format!(">{}", stamp(run.time.to)),
+                End::Ended { .. } => stamp(run.time.to),
             }),
-            Cell::from(clock(run.time.length().into())),
+            Cell::from(match run.end {
+                End::Unknown => format!(">{}", clock(run.time.length().into())),
+                _ => clock(run.time.length().into()),
+            }),
             Cell::from(clock(paused(run))),
             Cell::new(end(run.end), if failed { Style::Bad } else { Style::Plain }),
             Cell::new(container.recorder.to_string(), Style::Dim),

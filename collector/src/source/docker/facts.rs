@@ -23,8 +23,8 @@ const TRIES: u32 = 60;
 /// After so long.
 const A_MOMENT: Duration = Duration::from_millis(50);
 
-/// Fewest billionths of a CPU that are a limit. The engine rounds fewer to a quota of 0 µs, which means no limit.
-const LEAST_NANO_CPUS: i64 = 10_000;
+/// Fewest billionths of a CPU that are a limit. The kernel refuses a smaller quota, unless the engine has rounded it to 0: no limit.
+const LEAST_NANO_CPUS: i64 = 10_000_000;
 
 /// Whether facts belong to this event.
 pub fn wanted(event: &Event) -> bool {
@@ -153,9 +153,13 @@ struct HostConfig {
 
 impl From<HostConfig> for Resources {
     fn from(asked: HostConfig) -> Self {
+        // A negative quota means no limit, and overrides a number of CPUs.
+        let is_lifted = asked.cpu_quota.is_some_and(i64::is_negative);
         let asked_for = |value: Option<i64>| value.filter(|value| *value != 0);
         Self {
-            nano_cpus: asked.nano_cpus.filter(|cpus| *cpus >= LEAST_NANO_CPUS),
+            nano_cpus: asked
+                .nano_cpus
+                .filter(|cpus| *cpus >= LEAST_NANO_CPUS && !is_lifted),
             cpu_quota: asked_for(asked.cpu_quota),
             cpu_period: asked_for(asked.cpu_period),
             cpu_shares: asked_for(asked.cpu_shares),
@@ -284,15 +288,17 @@ mod tests {
     }
 
     #[test]
-    fn a_cpu_limit_that_the_engine_rounds_away_is_not_recorded() {
-        let recorded = |nano_cpus| {
+    fn a_cpu_limit_that_is_not_in_force_is_not_recorded() {
+        let recorded = |(nano_cpus, cpu_quota)| {
             Resources::from(HostConfig {
-                nano_cpus,
+                nano_cpus: Some(nano_cpus),
+                cpu_quota: Some(cpu_quota),
                 ..HostConfig::default()
             })
             .nano_cpus
         };
-        assert_eq!([Some(9_999), Some(10_000)].map(recorded), [None, Some(10_000)]);
+        let asked = [(9_999, 0), (10_000_000, -1), (10_000_000, 0)];
+        assert_eq!(asked.map(recorded), [None, None, Some(10_000_000)]);
     }
 
     #[test]
