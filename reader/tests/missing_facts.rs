@@ -74,3 +74,13 @@ fn a_start_with_lower_limits_does_not_lower_those_of_the_run_before() {
     let measured = Life::of(ID, &history, &watch).measure(ALWAYS, &watch);
     assert_eq!(seconds(measured.memory), (4000, 4000));
 }
+
+#[test]
+fn a_run_that_is_found_again_after_its_removal_goes_on() {
+    let watch = watch(&[0, 50].map(heartbeat));
+    let history = [found(10, 1), event("destroy", 20), found(30, 1)];
+    assert_eq!(
+        seconds(Life::of(ID, &history, &watch).measure(ALWAYS, &watch).run),
+        (40, 40)
+    );
+}

@@ -44,6 +44,7 @@ fn containerd_conforms() {
         tells_containers_with_one_id_apart(&mut scene, &engine);
         keeps_gaps_short_on_a_quiet_host(&mut scene);
         ends_runs_that_a_lost_spool_has_forgotten(&mut scene);
+        ends_containers_that_it_no_longer_selects(&mut scene);
     }
 }
 
@@ -103,6 +104,20 @@ fn ends_runs_that_a_lost_spool_has_forgotten(scene: &mut Scene<'_>) {
         line.unwrap()["open"].clone()
     });
     assert_eq!(open, [0, 1], "{usage}");
+}
+
+fn ends_containers_that_it_no_longer_selects(scene: &mut Scene<'_>) {
+    let id = scene.create_and_start();
+    let has = |action: &str, ledger: &ledger::Ledger| {
+        ledger.of(&id).any(|event| event.action == action).then_some(())
+    };
+    scene.wait_for("the start is recorded", |ledger| has("start", ledger));
+    scene.kill_collector();
+    scene
+        .network
+        .configure_collector(1, |text| format!("containerd.namespaces = [\"other\"]\n{text}"));
+    scene.start_collector();
+    scene.wait_for("it counts as gone", |ledger| has("destroy", ledger));
 }
 
 /// Three customers use one id in turn. The collector is away when the third takes it.

@@ -356,6 +356,9 @@ impl LifeEvents {
     pub fn life(mut self, id: &str, watch: &Watch) -> Life {
         let held = self.held_id.take().unwrap_or(i64::MIN..=i64::MAX);
         self.extend_first_gap(watch);
+        // A collector that reads the wrong engine for a while infers removals that have not happened.
+        self.removed
+            .take_if(|removed| self.found_running.iter().any(|found| found > removed));
         self.pauses
             .splice(..0, self.found_running.iter().map(|at| (*at, false)));
         self.pauses.sort_by_key(|(at, _)| *at);

@@ -128,9 +128,8 @@ impl Inspector {
         }
         let listed: Names = seen.iter().map(|seen| seen.name.clone()).collect();
         let whole = seen.iter().all(|seen| seen.there.is_some());
-        let gone = names
-            .iter()
-            .filter(|name| !listed.contains(*name) && self.selection.selects_name(name));
+        // A container that is no longer selected counts as gone too. Otherwise it would be billed for ever.
+        let gone = names.iter().filter(|name| !listed.contains(*name));
         let mut containers: Vec<_> = gone.map(|name| (name.clone(), None)).collect();
         containers.extend(seen.into_iter().filter_map(|seen| {
             let there = self.with_start(seen.there?, seen.pid);

@@ -23,11 +23,6 @@ impl ContainerdOptions {
             false => self.namespaces.iter().any(|named| named == namespace),
         }
     }
-
-    /// Whether this is the name of a container that is meant.
-    pub fn selects_name(&self, name: &str) -> bool {
-        split(name).is_some_and(|(namespace, _)| self.selects(namespace))
-    }
 }
 
 /// What a container is called on the ledger: its id is unique in its namespace only.
@@ -56,8 +51,6 @@ mod tests {
             namespaces: vec!["moby".to_owned()],
         };
         assert_eq!(["default", "moby"].map(|name| named.selects(name)), [false, true]);
-        assert!(named.selects_name("moby/abc") && !named.selects_name("default/abc"));
-        assert!(!all.selects_name(&"a".repeat(64)), "an id of another engine");
         assert_eq!(split(&name("k8s.io", "a")), Some(("k8s.io", "a")));
     }
 
@@ -66,6 +59,5 @@ mod tests {
         let name = name("default", "collector");
         assert_eq!(Subject::of(&name), Some(Subject::Container("default/collector")));
         assert_eq!(split(&name), Some(("default", "collector")));
-        assert!(ContainerdOptions::default().selects_name(&name));
     }
 }
