@@ -308,7 +308,7 @@ fn limits_that_were_read_after_a_change_say_nothing_of_the_time_before() {
         end.clone(),
     ];
     assert_eq!(cpu_seconds(&unknown), (80, 80 + 80));
-    // The same if inspection had failed before the update.
+    // Inspection failed at the start, so the limits before the update are unknown.
     let unread = [
         inspected("start", 10, 10, None),
         read(event("update", 20), 25, 4),

@@ -261,7 +261,7 @@ impl Known {
             .filter(|(_, container)| container.phase.is_alive())
     }
 
-    /// Like [`running`](Self::running), without those that the engine no longer lists. Their removal is recorded only after a second question.
+    /// Like [`running`](Self::running), without those that the engine no longer lists. Their removal is recorded only after another inspection.
     pub fn still_running(&self, seen: &Inventory) -> Vec<(&String, &Container)> {
         let is_listed = |id: &String| seen.listed.as_ref().is_none_or(|listed| listed.contains(id));
         self.running()

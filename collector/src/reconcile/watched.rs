@@ -6,7 +6,7 @@
 use super::Known;
 use e2l_ledger::event::{Event, Observation};
 
-/// Narrows the gaps of known containers. Of other containers, the last comparison has shown nothing.
+/// Narrows the gaps of known containers. The last comparison did not cover other containers.
 pub(super) fn narrow_gaps(known: &Known, events: &mut [Event]) {
     let of_known = events
         .iter_mut()

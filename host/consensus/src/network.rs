@@ -38,7 +38,7 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 /// last.
 const PAUSES: [u64; 5] = [100, 100, 200, 400, 1000];
 
-/// Entries of more bytes are sent only to a follower that is known to need them. This is a second of the slowest line.
+/// Before it sends more bytes than this, a leader checks that the follower needs them. The slowest line takes a second for them.
 const LARGE: usize = 32 << 10;
 
 /// A pointer on its way.
@@ -324,7 +324,7 @@ impl RaftNetwork<TypeConfig> for Connection {
         (self.network.followers).refuses(self.target, &rpc.vote, refuses, Instant::now());
         if let Some(taken) = taken {
             self.window.note(taken, rpc.entries.len());
-            // A probe never gives a whole success.
+            // `probe` never returns `Success`, so that answer means the entries were sent.
             let was_needed = is_large(&rpc) && answer.as_ref().is_ok_and(AppendEntriesResponse::is_success);
             if was_needed || self.continues(&rpc) {
                 let last_taken = rpc.entries.iter().take(taken).next_back();
