@@ -1,5 +1,6 @@
 //! Tariffs and statements: agreed on, issued, checked with no peer, disputed and accepted.
 
+mod duplicates;
 mod foreign;
 mod fractions;
 mod later_changes;

@@ -24,7 +24,7 @@ use columns::{FileFormat, What};
 use e2l_client::Verifier;
 use e2l_ledger::StateKey;
 use e2l_ledger::event::Day;
-use e2l_reader::{Checkpoint, DAY, EVENTS_CONTRACT, Gatherer};
+use e2l_reader::{Checkpoint, DAY, EVENTS_CONTRACT, Gatherer, Metering};
 use manifest::{DayFile, MANIFEST};
 use proofs::{ExportSource, HEAD, ROWS, check_age, events_on};
 use staged::Staged;
@@ -411,8 +411,9 @@ impl Export<'_> {
             events,
             settled: true,
             next_hour: true,
-            splits_reused_ids: true,
-            doubts_missing_facts: true,
+            splits_reused_ids: Metering::CURRENT.splits_reused_ids,
+            doubts_missing_facts: Metering::CURRENT.doubts_missing_facts,
+            ignores_duplicates: Metering::CURRENT.ignores_duplicates,
             configuration_from: 0,
         })
     }

@@ -172,7 +172,7 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
             "valid": true, "kind": manifest.kind, "files": manifest.files.len(), "as_of": claim,
             "rows_proven": manifest.proofs, "chaincode": manifest.chaincode, "days": manifest.days(),
             "recorded_by": manifest.recorded_by, "without": manifest.without, "merges_reused_ids": manifest.merges_reused_ids(),
-            "assumes_missing_facts": manifest.assumes_missing_facts(),
+            "assumes_missing_facts": manifest.assumes_missing_facts(), "counts_duplicates": manifest.counts_duplicates(),
         });
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
@@ -198,17 +198,22 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
     if let Some(recorder) = &manifest.recorded_by {
         writeln!(out, "rows      ONLY what {} has recorded", quoted(recorder))?;
     }
-    if manifest.merges_reused_ids() {
-        writeln!(
-            out,
-            "rows      by OLDER rules: a reused containerd id counts as its first container"
-        )?;
-    }
-    if manifest.assumes_missing_facts() {
-        writeln!(
-            out,
-            "rows      by OLDER rules: unread limits and lost ends count in full"
-        )?;
+    let older_rules = [
+        (
+            manifest.merges_reused_ids(),
+            "a reused containerd id counts as its first container",
+        ),
+        (
+            manifest.assumes_missing_facts(),
+            "unread limits and lost ends count in full",
+        ),
+        (
+            manifest.counts_duplicates(),
+            "events that were recorded twice count twice",
+        ),
+    ];
+    for (_, rule) in older_rules.iter().filter(|(applies, _)| *applies) {
+        writeln!(out, "rows      by OLDER rules: {rule}")?;
     }
     for actor in &manifest.without {
         writeln!(out, "rows      WITHOUT what {} has recorded", quoted(actor))?;

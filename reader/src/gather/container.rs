@@ -1,6 +1,7 @@
 //! What one collector has recorded of a container.
 
 use super::attributes::Attributes;
+use super::duplicates::Suspicion;
 use super::metering::Metering;
 use super::recorder::Recorder;
 use super::reused_ids::{Reuse, can_be_reused};
@@ -48,7 +49,8 @@ pub struct Container {
     is_from_start: bool,
     reuse: Reuse,
     /// Whether the events are those of several containers with this id.
-    pub(super) has_reused_id: bool,
+    has_reused_id: bool,
+    pub(super) duplicates: Suspicion,
     /// Replaces its own doubtful times. Of several containers with one id, the first has those of the whole history, and the others none.
     pub(super) doubts_of_history: Option<Vec<Interval>>,
     /// How many events tell of it.
@@ -76,6 +78,7 @@ impl Container {
             begun,
             reuse: Reuse::default(),
             has_reused_id: false,
+            duplicates: Suspicion::default(),
             doubts_of_history: None,
             events: 0,
             probes: 0,
@@ -89,6 +92,7 @@ impl Container {
     pub(super) fn note(&mut self, event: &Event) {
         self.told.note(event);
         self.has_reused_id |= self.reuse.begins_another(event) && can_be_reused(&self.id);
+        self.duplicates.note(event);
         self.events += 1;
         self.size += kept_size(event);
         if event.kind != EventKind::Container {
@@ -111,6 +115,19 @@ impl Container {
             self.size += name.len() as u64;
             self.names.push(name.into_owned());
         }
+    }
+
+    /// Takes the next event if it only repeats an earlier one.
+    pub(super) fn note_duplicate(&mut self) {
+        self.told.note_duplicate();
+        self.events += 1;
+        self.size += ENTRY;
+    }
+
+    /// Whether these rules can only be applied to its whole history, and not event by event.
+    pub(super) fn needs_history(&self, metering: Metering) -> bool {
+        metering.splits_reused_ids && self.has_reused_id
+            || metering.ignores_duplicates && self.duplicates.is_raised
     }
 
     /// Whether all is known from its creation on, and later events can change nothing of its runs.

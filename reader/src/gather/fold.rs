@@ -155,7 +155,9 @@ impl FoldedDay {
         metering: Metering,
     ) -> Option<(Container, Life, &'w Watch)> {
         let recorder = self.rest.recorder(told.recorder)?.clone();
-        let mut container = told.container(recorder).filter(Container::is_over)?;
+        let mut container = told
+            .container(recorder)
+            .filter(|one| one.is_over() && !one.needs_history(metering))?;
         let watch = &**watches.get(told.recorder as usize)?;
         container.meter_by(metering);
         let life = container.take_life(watch);

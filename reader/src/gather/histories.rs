@@ -1,6 +1,6 @@
 //! Reads the histories of single containers.
 
-use super::{Container, Dating, EventRef, Gatherer, Recorder, reused_ids};
+use super::{Container, Dating, EventRef, Gatherer, Recorder, duplicates, reused_ids};
 use crate::budget::decoded_size;
 use crate::usage::{Interval, is_sign_of_life, merged};
 use crate::verify::{Source, Unproven};
@@ -86,32 +86,48 @@ impl<S: Source> Gatherer<'_, S> {
 
     /// The containers that one collector has recorded under an id. They are charged to the budget.
     async fn containers(&self, recorder: Recorder, id: String) -> Result<Vec<Container>, S::Error> {
-        let of = |entries: &[LogEntry]| whole(recorder.clone(), id.clone(), entries, self.metering.dating);
+        let of = |entries: &[LogEntry], duplicates: &BTreeSet<u64>| {
+            whole(
+                recorder.clone(),
+                id.clone(),
+                entries,
+                duplicates,
+                self.metering.dating,
+            )
+        };
         let charged = |container: Container| {
             self.budget
                 .charge(&recorder.actor, container.size)
                 .map(|()| container)
         };
         let mut entries = self.entries(&recorder, &id, &[]).await?;
-        let mut found = of(&entries)?;
-        // The whole history decides what is read, so a statement needs the same proofs whether it is split or not.
+        let mut found = of(&entries, &BTreeSet::new())?;
+        // The whole history decides what is read, so a statement needs the same proofs under all rules.
         let skipping = found.iter().filter(|one| one.skipped > 0);
         let needed = merged(skipping.flat_map(Container::doubtful_times).collect());
         if !needed.is_empty() {
             drop(entries);
             entries = self.entries(&recorder, &id, &needed).await?;
-            found = of(&entries)?;
+            found = of(&entries, &BTreeSet::new())?;
         }
-        let parts = match self.metering.splits_reused_ids && reused_ids::can_be_reused(&id) {
-            true => reused_ids::split(&entries)?,
-            false => Vec::new(),
+        let is_suspect = found.as_ref().is_some_and(|all| all.duplicates.is_raised);
+        let duplicates = match self.metering.ignores_duplicates && is_suspect {
+            true => duplicates::positions(&entries)?,
+            false => BTreeSet::new(),
         };
-        if parts.len() < 2 {
+        let parts = match self.metering.splits_reused_ids && reused_ids::can_be_reused(&id) {
+            true => reused_ids::split(&entries, &duplicates)?,
+            false => vec![reused_ids::Part {
+                entries: &entries,
+                held: i64::MIN..=i64::MAX,
+            }],
+        };
+        if parts.len() < 2 && duplicates.is_empty() {
             return Ok(Vec::from_iter(found.map(charged).transpose()?));
         }
         let (mut containers, mut doubts) = (Vec::new(), found.map(|all| all.doubtful_times()));
         for part in parts {
-            if let Some(mut container) = of(part.entries)? {
+            if let Some(mut container) = of(part.entries, &duplicates)? {
                 container.told.held_id(part.held);
                 container.doubts_of_history = Some(doubts.take().unwrap_or_default());
                 containers.push(charged(container)?);
@@ -142,10 +158,12 @@ impl<S: Source> Gatherer<'_, S> {
 }
 
 /// A container as its whole history tells it, in the order in which the days have it; `None` if there is no history.
+/// The events at the positions in `duplicates` are left out. They can still show that a restored collector knows the run.
 fn whole(
     recorder: Recorder,
     id: String,
     entries: &[LogEntry],
+    duplicates: &BTreeSet<u64>,
     dating: Dating,
 ) -> Result<Option<Container>, Unproven> {
     let events = entries.iter().map(|entry| {
@@ -155,7 +173,7 @@ fn whole(
             dating.limit_probe(event, entry.provenance.block_time_nano),
         ))
     });
-    let mut events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
+    let events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
     let deciding = events
         .iter()
         .zip(entries)
@@ -171,13 +189,19 @@ fn whole(
     let last_sign = placed.rfind(|(event, _)| is_sign_of_life(&event.action));
     let last_sign =
         last_sign.map(|(event, entry)| ((entry.provenance.height, entry.provenance.index), event.time_nano));
-    events.sort_by_key(|(day, _)| *day);
-    let Some((entry, (_, first))) = entries.first().zip(events.first()) else {
+    let mut events = Vec::from_iter(events.iter().zip(entries));
+    events.sort_by_key(|((day, _), _)| *day);
+    let Some((entry, ((_, first), _))) = entries.first().zip(events.first()) else {
         return Ok(None);
     };
     let begun = (entry.provenance.height, entry.provenance.index);
     let mut container = Container::new(recorder, id, first, begun);
-    events.iter().for_each(|(_, event)| container.note(event));
+    for ((_, event), entry) in &events {
+        match duplicates.contains(&entry.position) {
+            true => container.note_duplicate(),
+            false => container.note(event),
+        }
+    }
     if let (Dating::ByCollector, Some(last)) = (dating, entries.last()) {
         container.told.recorded_until(last.provenance.block_time_nano);
     }

@@ -12,6 +12,8 @@ pub struct Metering {
     /// Whether facts that a collector has missed give a range. Otherwise limits that were never read count as the whole host,
     /// and a run or a pause whose end was lost goes on for ever.
     pub doubts_missing_facts: bool,
+    /// Whether an event that was recorded twice counts once.
+    pub ignores_duplicates: bool,
 }
 
 impl Metering {
@@ -20,5 +22,6 @@ impl Metering {
         dating: Dating::ByCollector,
         splits_reused_ids: true,
         doubts_missing_facts: true,
+        ignores_duplicates: true,
     };
 }

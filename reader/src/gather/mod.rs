@@ -8,6 +8,7 @@ mod compared;
 mod container;
 mod dating;
 mod day;
+mod duplicates;
 mod fold;
 mod histories;
 mod key;
@@ -275,8 +276,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             None => self.of_period(question).await?,
         };
         seen.retain(|recorder| self.counts(recorder, question));
-        let (mut containers, others) =
-            seen.split(|one| one.is_whole() && !(self.metering.splits_reused_ids && one.has_reused_id));
+        let (mut containers, others) = seen.split(|one| one.is_whole() && !one.needs_history(self.metering));
         self.budget.charge_all(seen.costs())?;
         // Lists have only what was recorded. Inventories may name anything.
         let others = match &lists {

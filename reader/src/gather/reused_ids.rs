@@ -3,6 +3,7 @@
 use crate::verify::Unproven;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::{Event, EventKind, Subject};
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 /// Whether a later container can have this id too.
@@ -38,15 +39,19 @@ pub(super) struct Part<'a> {
 }
 
 /// Splits a history into its containers. Their times do not overlap, so each inventory counts for only one of them.
+/// The events at the positions in `duplicates` neither begin nor end a container.
 ///
 /// # Errors
 /// An entry is not an event.
-pub(super) fn split(entries: &[LogEntry]) -> Result<Vec<Part<'_>>, Unproven> {
+pub(super) fn split<'a>(
+    entries: &'a [LogEntry],
+    duplicates: &BTreeSet<u64>,
+) -> Result<Vec<Part<'a>>, Unproven> {
     let (mut parts, mut reuse) = (Vec::new(), Reuse::default());
     let (mut first, mut since) = (0, i64::MIN);
     for (index, entry) in entries.iter().enumerate() {
         let event = Event::decode(&entry.value)?;
-        if reuse.begins_another(&event) {
+        if !duplicates.contains(&entry.position) && reuse.begins_another(&event) {
             parts.push(Part {
                 entries: &entries[first..index],
                 held: since..=event.time_nano.saturating_sub(1),

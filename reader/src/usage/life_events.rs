@@ -12,7 +12,7 @@ use std::ops::RangeInclusive;
 
 /// How much later than something happened an engine tells it at most, nanoseconds. 0.66 s were seen. It matters where inspection has not said
 /// the exact time.
-pub(super) const TOLD_WITHIN: i64 = 1_000_000_000;
+pub(crate) const TOLD_WITHIN: i64 = 1_000_000_000;
 
 /// An inventory within this time of a pause event is ignored, nanoseconds. The event says the same more exactly, and the two have the times of
 /// different clocks.
@@ -148,6 +148,11 @@ impl LifeEvents {
             let since = facts.started_nano.unwrap_or(event.time_nano);
             self.limits.note(event, resources, since);
         }
+        self.after_gap = false;
+    }
+
+    /// Takes the next event if it only repeats an earlier one.
+    pub(crate) fn note_duplicate(&mut self) {
         self.after_gap = false;
     }
 

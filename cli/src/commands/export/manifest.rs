@@ -21,8 +21,8 @@ use std::path::{Component, Path, PathBuf};
 pub const MANIFEST: &str = "manifest.json";
 /// Version 2 added `proofs`, version 3 `recorded_by`, version 4 `without`, and version 5 each file's `next_hour`.
 /// Version 6 stores the changes of the configuration once, and adds each file's `configuration_from`.
-/// Version 7 adds each file's `splits_reused_ids`, and version 8 its `doubts_missing_facts`.
-const VERSION: u32 = 8;
+/// Version 7 adds each file's `splits_reused_ids`, version 8 its `doubts_missing_facts`, and version 9 its `ignores_duplicates`.
+const VERSION: u32 = 9;
 
 /// The one word that tells a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -98,6 +98,9 @@ pub struct DayFile {
     /// See [`Metering::doubts_missing_facts`].
     #[serde(default)]
     pub doubts_missing_facts: bool,
+    /// See [`Metering::ignores_duplicates`].
+    #[serde(default)]
+    pub ignores_duplicates: bool,
     /// First height of the newest configuration that was known when the day's proofs were fetched.
     #[serde(default)]
     pub configuration_from: u64,
@@ -109,6 +112,7 @@ impl DayFile {
         Metering {
             splits_reused_ids: self.splits_reused_ids,
             doubts_missing_facts: self.doubts_missing_facts,
+            ignores_duplicates: self.ignores_duplicates,
             ..Metering::CURRENT
         }
     }
@@ -177,6 +181,11 @@ impl Manifest {
     /// Whether some rows count unread limits and lost ends in full. The exporter can choose that too.
     pub fn assumes_missing_facts(&self) -> bool {
         self.rows_of != What::Events && self.files.iter().any(|file| !file.doubts_missing_facts)
+    }
+
+    /// Whether some rows count an event twice that was recorded twice. The exporter can choose that too.
+    pub fn counts_duplicates(&self) -> bool {
+        self.rows_of != What::Events && self.files.iter().any(|file| !file.ignores_duplicates)
     }
 
     /// Leaves out the same actors as the export did, and limits no other.

@@ -1,0 +1,52 @@
+//! Events that a restored spool has recorded again.
+
+use super::old_rules::issue_unchecked;
+use super::{Office, PROJECT, TARIFF};
+use crate::usage::Scene;
+use e2l_event::{Event, Observation};
+
+/// Records the events, and expects that they cost as much as two runs of 400 s in all.
+fn bills_two_runs(events: &[Vec<Event>], scene: Scene) {
+    let office = Office::set(events, scene);
+    office.agree_on(TARIFF);
+    let network = &office.0.network;
+    assert_eq!(
+        network.json("user", &["statement", "draft"])["statement"]["total"],
+        "4.21"
+    );
+    let usage = network.json("user", &["usage", "--since", "3h", "--by", "project"]);
+    assert_eq!(usage[0]["run_seconds"], "400", "{usage}");
+
+    // Rules 5 bill more.
+    issue_unchecked(&office, 1, 5, office.height());
+    office.is_refused(
+        "user",
+        &["statement", "accept", "provider/shop/1"],
+        "instead of 4.21",
+    );
+}
+
+#[test]
+fn a_removed_container_of_containerd_is_billed_once() {
+    let scene = Scene::set();
+    let lives = [(4000, 3900), (900, 600)].map(|(from, to)| {
+        let mut life = scene.life("web", from, to, &[PROJECT]);
+        life.push(scene.at("web", "destroy", to, (from, Some(to))));
+        life.iter_mut()
+            .for_each(|event| event.actor_id = "default/web".to_owned());
+        life
+    });
+    bills_two_runs(&[lives.concat(), lives.concat()], scene);
+}
+
+#[test]
+fn an_old_end_that_docker_reports_again_does_not_close_a_later_run() {
+    let scene = Scene::set();
+    let mut first = scene.life("web", 4000, 3900, &[PROJECT]);
+    first.push(scene.at("web", "start", 900, (900, None)));
+    let mut again = first.clone();
+    first[2].observation = Observation::Inferred;
+    again[2].facts = None;
+    let end = vec![scene.at("web", "die", 600, (900, Some(600)))];
+    bills_two_runs(&[first, again, end], scene);
+}
