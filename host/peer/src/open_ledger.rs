@@ -96,8 +96,8 @@ impl Opening<'_> {
             if !is_database(dir)? {
                 bail!("there is no database in {}", dir.display());
             }
-            accept_lost_writes(dir)?;
         }
+        accept_lost_writes(&ledger)?;
         let store = LedgerStore::open(&ledger, &self.options.store.options())?;
         if store.tip()?.height == 0 && store.restoring()?.is_some() {
             bail!(
@@ -106,6 +106,8 @@ impl Opening<'_> {
             );
         }
         store.set_restoring(None)?;
+        // If the ledger cannot go on, a later start must still notice that the Raft log has lost votes.
+        accept_lost_writes(&raft)?;
         RaftLog::open(&raft)?.note_executed(0, 0)?;
         tracing::warn!("the operator has accepted that this peer has lost its newest data");
         Ok(())

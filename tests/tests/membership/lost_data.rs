@@ -238,6 +238,12 @@ fn a_peer_notices_an_older_or_empty_ledger_and_deleted_write_ahead_logs() {
 
     copy_dir(&newer, &network.lose_data("provider"));
     delete_write_ahead_logs(&data);
+    // A failed attempt to accept the loss does not hide it.
+    std::fs::write(data.join("ledger/CURRENT"), "damaged").unwrap();
+    std::fs::write(data.join("accept-loss"), "").unwrap();
+    let refused = network.try_start_peer("provider", &[]).unwrap_err();
+    assert!(refused.contains("cannot follow"), "{refused}");
+    std::fs::remove_file(data.join("accept-loss")).unwrap();
     let refused = network.try_start_peer("provider", &[]).unwrap_err();
     assert!(
         refused.contains("*.log") && refused.contains("--rejoin"),
@@ -269,6 +275,7 @@ fn peers_that_have_all_lost_their_newest_blocks_go_on_if_the_operators_accept_th
         network.stop_peer(actor);
         let data = network.root().join(format!("actors/{actor}/peer/data"));
         delete_write_ahead_logs(&data);
+        std::fs::write(data.join("unconfirmed"), "").unwrap();
         std::fs::write(data.join("accept-loss"), "").unwrap();
         data.join("accept-loss")
     });

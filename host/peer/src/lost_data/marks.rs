@@ -63,8 +63,9 @@ impl Marks<'_> {
         Ok(true)
     }
 
-    /// Uses up the operator's acceptance of a loss.
+    /// Uses up the operator's acceptance of a loss. It takes the place of the other voters' confirmation.
     pub fn note_loss_accepted(&self) -> Result<()> {
+        self.note_confirmed()?;
         self.remove(ACCEPT_LOSS_FILE)
     }
 
