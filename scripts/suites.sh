@@ -15,6 +15,8 @@ suites=$(sed -n 's/::.*//p' <<<"$tests" | sort -u)
 exclusive='bench|collectors|demo|docker_engine|swarm'
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+# Otherwise each peer of each test would compile the same contracts (docs/decisions/0005-compiled-code-cache.md).
+export E2L_TEST_CODE_CACHE=$work/compiled-code
 
 lane() { # its number, its suites: runs each suite that the other lane has not taken
     local suite of_suite

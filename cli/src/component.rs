@@ -31,7 +31,7 @@ impl Component {
     /// # Errors
     /// Peers would refuse it.
     pub fn admit(bytes: Vec<u8>, place: &str) -> CliResult<Self> {
-        let runtime = Runtime::new()
+        let runtime = Runtime::with_test_cache(std::env::var_os(e2l_runtime::TEST_CACHE_VARIABLE))
             .map_err(|error| CliError::usage(error, "use a processor and system that wasmtime supports"))?;
         let description = describe(&runtime, &bytes).map_err(|why| {
             CliError::refused(

@@ -42,7 +42,7 @@ use e2l_identity::{
     CurrentIdentity, ExpectedPeer, Wanted, client_config, introduction_config, server_config,
 };
 use e2l_ledger::{Genesis, GenesisFile, Role, Signer};
-use e2l_runtime::Runtime;
+use e2l_runtime::{Runtime, TEST_CACHE_VARIABLE};
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -100,7 +100,7 @@ impl Peer {
             options,
             genesis: &genesis,
             identity: identity.clone(),
-            runtime: Arc::new(Runtime::new()?),
+            runtime: runtime()?,
             components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),
         };
         let marks = Marks {
@@ -313,7 +313,7 @@ pub fn open_ledger(options: &PeerOptions) -> Result<OpenLedger> {
         options,
         genesis: &read_genesis(options)?,
         identity: CurrentIdentity::new(options.identity_in_files()?),
-        runtime: Arc::new(Runtime::new()?),
+        runtime: runtime()?,
         components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),
     };
     opening.open()
@@ -368,4 +368,15 @@ fn warn_if_not_trusted(node: &Node) {
             "this peer's certificate is not trusted as far as it knows: if the others say the same, renew it"
         );
     }
+}
+
+/// The engine that runs contracts.
+fn runtime() -> Result<Arc<Runtime>> {
+    let directory = std::env::var_os(TEST_CACHE_VARIABLE);
+    if directory.is_some() {
+        tracing::warn!(
+            "this peer runs native code from files: unset {TEST_CACHE_VARIABLE} unless this is a test"
+        );
+    }
+    Ok(Arc::new(Runtime::with_test_cache(directory)?))
 }

@@ -10,6 +10,35 @@ use wasmtime::{Cache, CacheConfig, Engine};
 /// come to the same end.
 const STACK: usize = 512 << 10;
 
+/// The environment variable with which tests name a directory for [`Runtime::with_test_cache`]. Never set it in production.
+pub const TEST_CACHE_VARIABLE: &str = "E2L_TEST_CODE_CACHE";
+
+impl Runtime {
+    /// As [`Runtime::new`], but shares compiled code through `directory`, if one is given. Results are the same.
+    ///
+    /// This is for tests, which start thousands of peers. Whoever can write to the directory can run any code in this process.
+    ///
+    /// # Errors
+    /// This machine cannot run the engine, or the path is not absolute.
+    pub fn with_test_cache(directory: Option<impl AsRef<Path>>) -> Result<Self, RuntimeError> {
+        let mut config = config().map_err(failed)?;
+        config.cache(directory.map(|path| cache_in(path.as_ref())).transpose()?);
+        Ok(Self::of(Engine::new(&config).map_err(failed)?))
+    }
+}
+
+fn cache_in(directory: &Path) -> Result<Cache, RuntimeError> {
+    let mut settings = CacheConfig::new();
+    settings.with_directory(directory);
+    // Compressing it again would take a lot of memory.
+    settings.with_optimized_compression_usage_counter_threshold(u64::MAX);
+    Cache::new(settings).map_err(failed)
+}
+
+fn failed(error: wasmtime::Error) -> RuntimeError {
+    RuntimeError::Engine(format!("{error:#}"))
+}
+
 /// A [`Runtime`] for programs that are no peers: code that was compiled once, by this program or another, is found in a
 /// directory. That code is native and trusted: the directory must be this program's alone
 /// (docs/decisions/0030-collector-code-under-governance.md).
@@ -26,10 +55,7 @@ impl CachedRuntime {
     /// # Errors
     /// This machine cannot run it, or the directory's path is not absolute.
     pub fn new(directory: &Path) -> Result<Self, RuntimeError> {
-        let failed = |error: wasmtime::Error| RuntimeError::Engine(format!("{error:#}"));
-        let mut settings = CacheConfig::new();
-        settings.with_directory(directory);
-        let cache = Cache::new(settings).map_err(failed)?;
+        let cache = cache_in(directory)?;
         let mut config = config().map_err(failed)?;
         config
             .max_wasm_stack(STACK)

@@ -297,7 +297,8 @@ impl Peer {
 }
 
 pub fn executor(store: &LedgerStore, shelf: Shelf) -> Executor {
-    let runtime = Arc::new(Runtime::new().unwrap());
+    let cache = concat!(env!("CARGO_TARGET_TMPDIR"), "/compiled");
+    let runtime = Arc::new(Runtime::with_test_cache(Some(cache)).unwrap());
     Executor::new(
         store,
         runtime,
