@@ -169,6 +169,10 @@ impl Collector {
                     since_nano: started_nano,
                 };
                 Renewal::after(head, reason).renew(&mut spool, (&mut recorder, most), &stats)?;
+            } else {
+                tracing::warn!(
+                    "a peer has proven all final batches of this collector, so `accept-loss` changes nothing"
+                );
             }
             accepted.use_up()?;
         }

@@ -219,6 +219,14 @@ impl RaftNode {
         self.lasting.participation.get()
     }
 
+    /// Whether the log has lost promises, and this node has not voted again since.
+    ///
+    /// # Errors
+    /// The log cannot be read.
+    pub fn is_rejoining(&self) -> Result<bool, ConsensusError> {
+        Ok(self.lasting.log.is_rejoining()?)
+    }
+
     /// Changes how far this node takes part. That it is on its way back is durable on return.
     ///
     /// # Errors
@@ -226,7 +234,7 @@ impl RaftNode {
     pub fn participate(&self, participation: Participation) -> Result<(), ConsensusError> {
         if participation != Participation::Waiting {
             let rejoining = participation == Participation::Following;
-            if self.lasting.log.is_rejoining()? != rejoining {
+            if self.is_rejoining()? != rejoining {
                 self.lasting.log.set_rejoining(rejoining)?;
             }
         }

@@ -8,7 +8,7 @@ use crate::inquiry::inquire;
 use crate::join::{fetch_new, no_peer_since, observe};
 use crate::links::{Link, Links};
 use crate::node::Node;
-use crate::take_part::{Start, take_part};
+use crate::take_part::take_part;
 use crate::unfinal::learn_finality;
 use e2l_consensus::{Leadership, RaftNode};
 use std::collections::BTreeMap;
@@ -138,7 +138,7 @@ pub async fn serve_in_role(
     raft: Arc<RaftNode>,
     links: Arc<Links>,
     chain: ChainThread,
-    start: Start,
+    accepts_loss: bool,
 ) -> anyhow::Result<()> {
     let observing = async {
         let mut config = node.configs.watch_next();
@@ -150,12 +150,15 @@ pub async fn serve_in_role(
         }
     };
     let voting = async {
+        // The operator's decision does not hold for a vote that this peer gets later.
+        let mut accepts_loss = accepts_loss && node.is_voter();
         loop {
             until(&node, || node.is_voter()).await;
             tokio::select! {
-                Err(error) = take_part(node.clone(), raft.clone(), links.clone(), start) => return Err(error.into()),
+                Err(error) = take_part(node.clone(), raft.clone(), links.clone(), accepts_loss) => return Err(error.into()),
                 () = until(&node, || !node.is_voter()) => raft.resign().await,
             }
+            accepts_loss = false;
         }
     };
     tokio::select! {

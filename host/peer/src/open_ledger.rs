@@ -109,7 +109,9 @@ impl Opening<'_> {
         // If the ledger cannot go on, a later start must still notice that the Raft log has lost votes.
         accept_lost_writes(&raft)?;
         RaftLog::open(&raft)?.note_executed(0, 0)?;
-        tracing::warn!("the operator has accepted that this peer has lost its newest data");
+        tracing::warn!(
+            "the operator has accepted that this peer has lost its newest data: renew all peers' keys now, and revoke the old ones (docs/operations/recovery.md)"
+        );
         Ok(())
     }
 

@@ -31,7 +31,6 @@ use crate::scrubber::scrub;
 use crate::short_proofs::shorten_proofs;
 use crate::silence::watch_silence;
 use crate::stale::drop_expired;
-use crate::take_part::Start;
 use crate::unfinal_changes::finalize_changes;
 use crate::votes_in::now_nano;
 use crate::withheld::fetch_withheld;
@@ -110,6 +109,15 @@ impl Peer {
         let accepts_loss = marks.if_loss_is_accepted(|| opening.accept_loss())?;
         let mut ledger = opening.open()?;
         let mut log = ledger.compare_log(options, decisions.rejoin)?;
+        if let Some(height) = decisions.accept_dispute {
+            ledger.node.accept_dispute(height)?;
+            tracing::warn!(
+                height,
+                "the operator has decided that this peer goes on on its own chain"
+            );
+        }
+        // If another release takes over here, it must still find the operator's files.
+        ledger.node.engine.check(&ledger.node.config())?;
         if accepts_loss {
             marks.note_loss_accepted()?;
         }
@@ -123,19 +131,11 @@ impl Peer {
             let until = e2l_reader::rfc3339(nano);
             tracing::warn!(until, "the operator has accepted block times ahead of the clock");
         }
-        if let Some(height) = decisions.accept_dispute {
-            ledger.node.accept_dispute(height)?;
-            tracing::warn!(
-                height,
-                "the operator has decided that this peer goes on on its own chain"
-            );
-        }
         let OpenLedger {
             node,
             executor,
             restoring,
         } = ledger;
-        node.engine.check(&node.config())?;
         warn_if_not_trusted(&node);
         let queries = QueryThreads::new(Arc::new(executor.query_runner()), node.clone());
         let chain = ChainThread::start(Chain::new(node.clone(), executor)?)?;
@@ -228,11 +228,7 @@ impl Peer {
         ));
         node.run(mend_log(node.clone(), raft.clone(), links.clone(), chain.clone()));
         node.run(tell_engines(node.clone(), options.releases.clone()));
-        let start = Start {
-            rejoining: log.rejoining,
-            accepts_loss,
-        };
-        let role = serve_in_role(node.clone(), raft.clone(), links, chain, start);
+        let role = serve_in_role(node.clone(), raft.clone(), links, chain, accepts_loss);
         Ok(Self {
             in_role: tokio::spawn(role),
             node,

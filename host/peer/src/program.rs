@@ -6,7 +6,7 @@ use crate::{Decisions, Engine, GRACE, PeerOptions, serve, wait_until_closed};
 use anyhow::{Context, Result};
 use clap::Parser;
 use e2l_client::start_log;
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::io::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -49,6 +49,24 @@ struct Arguments {
     /// looks backdated, and nothing becomes final: see docs/operations/recovery.md.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     accept_time: Option<i64>,
+}
+
+impl Arguments {
+    /// The options that also hold for a release that takes over. `--rejoin` and `--accept-dispute` have been carried out by then.
+    fn lasting(&self) -> Vec<OsString> {
+        let mut options = vec!["--config".into(), self.config.clone().into_os_string()];
+        options.extend(
+            self.exit_with_parent
+                .then(|| OsString::from("--exit-with-parent")),
+        );
+        for actor in &self.without {
+            options.push(format!("--without={actor}").into());
+        }
+        if let Some(nano) = self.accept_time {
+            options.push(format!("--accept-time={}", e2l_reader::rfc3339(nano)).into());
+        }
+        options
+    }
 }
 
 /// Reads a time of RFC 3339 as nanoseconds since the Unix epoch.
@@ -122,7 +140,7 @@ pub fn program(engine: Engine) -> Result<()> {
     let decisions = Decisions {
         rejoin: arguments.rejoin,
         accept_dispute: arguments.accept_dispute,
-        without: arguments.without.into_iter().collect(),
+        without: arguments.without.iter().cloned().collect(),
         accept_time_nano: arguments.accept_time,
     };
     let served = serve(&options, arguments.exit_with_parent, decisions);
@@ -131,13 +149,8 @@ pub fn program(engine: Engine) -> Result<()> {
     };
     tracing::warn!(%demanded, "the network executes with another engine: the release that has it takes over, if it is installed");
     drop(log);
-    // What the operator has decided was done.
-    let mut again: Vec<&OsStr> = vec!["--config".as_ref(), arguments.config.as_os_str()];
-    again.extend(
-        arguments
-            .exit_with_parent
-            .then_some(OsStr::new("--exit-with-parent")),
-    );
+    let lasting = arguments.lasting();
+    let again: Vec<&OsStr> = lasting.iter().map(OsString::as_os_str).collect();
     match take_over(&options.releases, demanded, &again) {
         Some(error) => Err(error).context("the release that has the network's engine cannot be started"),
         None => served,

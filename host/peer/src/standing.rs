@@ -135,7 +135,7 @@ pub async fn ask_until(node: &Node, links: &Links, patience: Duration) -> Vec<St
         for answer in ask_all(node, links).await {
             heard.insert(answer.actor.clone(), answer);
         }
-        let all = heard.len() == links.count();
+        let all = links.all().iter().all(|link| heard.contains_key(&link.actor));
         if all || (began.elapsed() >= patience && heard.len() >= majority_of_others(node)) {
             break;
         }

@@ -29,17 +29,10 @@ const NOT_VOTING: &str = "not voting";
 const FOUNDING_PAUSE: Duration = Duration::from_millis(20);
 const FOUNDING_TRIES: usize = 100;
 
-/// What a peer knows about its Raft log when it starts.
-#[derive(Debug, Clone, Copy)]
-pub struct Start {
-    /// The log has lost promises.
-    pub rejoining: bool,
-    /// The operator has accepted a loss. Most peers may have one, so there may be no leader to wait for.
-    pub accepts_loss: bool,
-}
-
-/// Finds out whether this peer's log is the one it had, and lets it take part; returns when it votes and all the others
-/// have been heard. Who does not answer for a while is not waited for, and compared with when it does.
+/// Checks whether this peer has lost promises, and lets it vote. Returns when it votes and has heard all the others.
+/// It does not wait long for a silent peer, but checks that peer's answer when it comes.
+///
+/// With `accepts_loss`, most peers may have gone back to older copies. This peer then waits for all others, because any of them may have the newest copy.
 ///
 /// # Errors
 /// The log or the ledger cannot be written.
@@ -47,18 +40,21 @@ pub async fn take_part(
     node: Arc<Node>,
     raft: Arc<RaftNode>,
     links: Arc<Links>,
-    start: Start,
+    accepts_loss: bool,
 ) -> Result<(), ConsensusError> {
-    let mut answers = ask_until(&node, &links, PATIENCE).await;
+    if accepts_loss {
+        stop_voting(&node, &raft)?;
+    }
+    let patience = if accepts_loss { Duration::MAX } else { PATIENCE };
+    let mut answers = ask_until(&node, &links, patience).await;
     drop_retired(&node, &links, &mut answers).await;
-    let lost = compare(&node, &raft, &answers)?;
-    if start.rejoining || lost {
-        follow_until_whole(&node, &raft, &links, start).await?;
+    if compare(&node, &raft, &answers)? || raft.is_rejoining()? {
+        follow_until_whole(&node, &raft, &links, accepts_loss).await?;
     }
     raft.participate(Participation::Voting)?;
     wait_for_voters(&node, &raft, &links).await;
     raft.initialize().await?;
-    hear_the_late(&node, &raft, &links, &answers, start).await
+    hear_the_late(&node, &raft, &links, &answers).await
 }
 
 /// Remembers what others show that this peer has signed; says whether it has lost anything.
@@ -79,7 +75,6 @@ async fn hear_the_late(
     raft: &RaftNode,
     links: &Links,
     answers: &[Standing],
-    start: Start,
 ) -> Result<(), ConsensusError> {
     let mut heard: BTreeSet<String> = answers.iter().map(|answer| answer.actor.clone()).collect();
     while heard.len() < links.count() {
@@ -91,7 +86,7 @@ async fn hear_the_late(
             .collect();
         drop_retired(node, links, &mut late).await;
         if compare(node, raft, &late)? {
-            follow_until_whole(node, raft, links, start).await?;
+            follow_until_whole(node, raft, links, false).await?;
             raft.participate(Participation::Voting)?;
         }
     }
@@ -172,16 +167,21 @@ fn not_voting(why: &str) -> String {
     format!("this peer does not vote until it has caught up and heard every other voting peer{why}")
 }
 
+/// Stops voting, also after a restart, and raises the alarm.
+fn stop_voting(node: &Node, raft: &RaftNode) -> Result<(), ConsensusError> {
+    node.alarms.tell_first(NOT_VOTING, not_voting(""));
+    raft.participate(Participation::Following)
+}
+
 /// Appends and executes without voting until all the others have answered since this peer's start, so that its term
 /// is above any it may have voted in, and its log holds all that the leader's held then.
 async fn follow_until_whole(
     node: &Node,
     raft: &RaftNode,
     links: &Links,
-    start: Start,
+    accepts_loss: bool,
 ) -> Result<(), ConsensusError> {
-    node.alarms.tell_first(NOT_VOTING, not_voting(""));
-    raft.participate(Participation::Following)?;
+    stop_voting(node, raft)?;
     loop {
         tokio::time::sleep(PAUSE).await;
         let answers = ask_all(node, links).await;
@@ -190,10 +190,14 @@ async fn follow_until_whole(
         let voting = others.iter().filter(|answer| answer.voting).count();
         let are_enough = others.len() == answers.len() || voting > majority_of_others(node);
         let has_heard_all = answers.len() >= links.count();
-        if has_heard_all && !are_enough && start.accepts_loss && has_their_blocks(node, &answers) {
+        if !has_heard_all || accepts_loss && !has_their_blocks(node, &answers) {
+            continue;
+        }
+        let others_can_elect = are_enough && answers.len() > 1;
+        if accepts_loss && !others_can_elect {
             break;
         }
-        if !has_heard_all || !are_enough {
+        if !are_enough {
             continue;
         }
         if needs_every_vote(node, &answers) {

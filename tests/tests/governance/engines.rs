@@ -51,4 +51,11 @@ async fn another_release_takes_over_where_its_engine_comes_into_force() {
     ledger.check_receipts(&receipts).unwrap();
     let output = network.e2l("user", &["audit"]);
     assert!(output.status.success(), "{}", said(&output));
+
+    // The first release hands over at each start, with the operator's options.
+    network.stop_peer("user");
+    let options = ["--without", "developer", "--accept-time", "2026-01-31T12:00:00Z"];
+    network.try_start_peer("user", &options).unwrap();
+    let status = said(&network.e2l("user", &["peer", "status", "-o", "json"]));
+    assert!(status.contains("left out developer"), "{status}");
 }

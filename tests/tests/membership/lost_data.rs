@@ -289,3 +289,90 @@ fn peers_that_have_all_lost_their_newest_blocks_go_on_if_the_operators_accept_th
     let mut events = network.events("provider").into_iter();
     assert!(events.any(|event| event["attributes"]["reason"] == "ledger lost batches"));
 }
+
+fn is_rejoining(network: &Network, actor: &str) -> bool {
+    status(network, actor)["alarms"]
+        .to_string()
+        .contains("does not vote")
+}
+
+#[test]
+fn peers_that_accept_a_loss_wait_for_the_one_with_the_newest_backup() {
+    let mut network = Network::start(1);
+    change_label(&network, "team");
+    let early = ["provider", "developer"];
+    let backups = tempfile::tempdir().unwrap();
+    early.iter().for_each(|actor| network.stop_peer(actor));
+    for actor in early {
+        copy_dir(
+            &network.root().join(format!("actors/{actor}/peer/data")),
+            &backups.path().join(actor),
+        );
+        network.start_peer(actor);
+    }
+    change_label(&network, "project");
+    let height = status(&network, "provider")["final_height"].as_u64();
+    wait_until("the user's peer has the last block", PATIENCE, || {
+        (status(&network, "user")["final_height"].as_u64() >= height).then_some(())
+    });
+    Network::actors()
+        .iter()
+        .for_each(|actor| network.stop_peer(actor));
+    for actor in early {
+        let data = network.lose_data(actor);
+        copy_dir(&backups.path().join(actor), &data);
+        std::fs::write(data.join("accept-loss"), "").unwrap();
+        network.start_peer(actor);
+    }
+    let alone = network.e2l(
+        "provider",
+        &["--timeout", "6s", "proposal", "create", "labels", "early"],
+    );
+    assert!(!alone.status.success(), "two peers have begun another chain");
+    assert!(early.iter().all(|actor| is_rejoining(&network, actor)));
+
+    std::fs::write(network.root().join("actors/user/peer/data/accept-loss"), "").unwrap();
+    network.start_peer("user");
+    change_label(&network, "tenant");
+    network.run("user", &["audit"]);
+}
+
+#[test]
+fn a_peer_that_has_rejoined_does_not_rejoin_again_when_it_regains_its_vote() {
+    let mut network = Network::start(1);
+    change_label(&network, "team");
+    network.stop_peer("user");
+    network.try_start_peer("user", &["--rejoin"]).unwrap();
+    let rejoins = |network: &Network| {
+        network
+            .peer_log("user")
+            .matches("has caught up and votes again")
+            .count()
+    };
+    wait_until("it has rejoined", PATIENCE, || {
+        (rejoins(&network) == 1).then_some(())
+    });
+    network.decide(&["proposal", "create", "vote", "user", "no"]);
+    let wait_for_changes = |count| {
+        for actor in ["provider", "developer"] {
+            wait_until("the voters have changed", PATIENCE, || {
+                (network
+                    .peer_log(actor)
+                    .matches("the Raft group has the voters")
+                    .count()
+                    >= count)
+                    .then_some(())
+            });
+        }
+    };
+    wait_for_changes(1);
+    let id = network.run("provider", &["proposal", "create", "vote", "user", "yes"]);
+    network.run("developer", &["proposal", "approve", &id]);
+    wait_for_changes(2);
+    change_label(&network, "tenant");
+    network.stop_peer("developer");
+    network.stop_peer("provider");
+    network.start_peer("provider");
+    change_label(&network, "project");
+    assert_eq!(rejoins(&network), 1);
+}
