@@ -11,6 +11,7 @@ use crate::standing::{ask_all, majority_of_others};
 use anyhow::{Result, bail};
 use e2l_ledger::governance::function;
 use futures::future::join_all;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -103,14 +104,20 @@ pub async fn observe(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Re
     Ok(())
 }
 
-/// Executes what the others have more, as far as they prove it.
-pub async fn fetch_new(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Result<(), ChainError> {
+/// Executes the final blocks that other peers have and prove. Returns, by actor, why a peer's next block was not taken.
+pub async fn fetch_new(
+    node: &Arc<Node>,
+    links: &Links,
+    chain: &ChainThread,
+) -> Result<BTreeMap<String, String>, ChainError> {
+    let mut failures = BTreeMap::new();
     for link in links.quickest_first() {
         if let Err(why) = fetch_up_to(node, (links, &link), chain, None).await? {
             tracing::debug!(peer = %link.actor, %why, "no more blocks from this peer");
+            failures.insert(link.actor.clone(), why);
         }
     }
-    Ok(())
+    Ok(failures)
 }
 
 /// Whether a majority of those that vote have hardly more than this peer.

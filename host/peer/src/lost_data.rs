@@ -17,6 +17,7 @@ use crate::standing::{Standing, ask_all, lower_to_proven};
 use crate::take_part::note_loss;
 use anyhow::{Result, bail};
 use e2l_consensus::{LogStanding, begin_rejoining};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -123,10 +124,28 @@ async fn ask_and_fetch(
     let config = node.config();
     links.follow_configuration();
     let mut answers = ask_all(node, links).await;
-    fetch_new(node, links, chain).await?;
+    let height = node.newest().header.height;
+    let failures = fetch_new(node, links, chain).await?;
+    if node.newest().header.height == height {
+        warn_of_unusable_blocks(&answers, &failures, height);
+    }
     lower_to_proven(node, links, &mut answers).await;
     node.count_stored_votes();
     Ok((*config == *node.config()).then_some(answers))
+}
+
+/// Logs each voter that claims blocks above `height` and sends none that this peer can use. A liar may have led this peer onto an abandoned chain.
+fn warn_of_unusable_blocks(answers: &[Standing], failures: &BTreeMap<String, String>, height: u64) {
+    for answer in answers.iter().filter(|answer| answer.final_height > height) {
+        if let Some(why) = failures.get(&answer.actor) {
+            tracing::warn!(
+                peer = %answer.actor,
+                why = format!("{why:.400}"),
+                "this peer cannot take that voter's next block. If the network has ever given up blocks, see \"An abandoned chain\" in \
+                 docs/operations/recovery.md"
+            );
+        }
+    }
 }
 
 /// Remembers the votes of this peer that others show. If it has cast one under its present Raft id, it must rejoin.

@@ -296,14 +296,16 @@ fn is_rejoining(network: &Network, actor: &str) -> bool {
         .contains("does not vote")
 }
 
-#[test]
-fn peers_that_accept_a_loss_wait_for_the_one_with_the_newest_backup() {
+/// The peers that go back to their backups.
+const RESTORED: [&str; 2] = ["developer", "user"];
+
+/// A network whose [`RESTORED`] peers have started with `accept-loss` and these options. Only the provider's stopped peer has the last block.
+fn after_a_loss(options: &[&str]) -> Network {
     let mut network = Network::start(1);
     change_label(&network, "team");
-    let early = ["provider", "developer"];
     let backups = tempfile::tempdir().unwrap();
-    early.iter().for_each(|actor| network.stop_peer(actor));
-    for actor in early {
+    for actor in RESTORED {
+        network.stop_peer(actor);
         copy_dir(
             &network.root().join(format!("actors/{actor}/peer/data")),
             &backups.path().join(actor),
@@ -311,30 +313,46 @@ fn peers_that_accept_a_loss_wait_for_the_one_with_the_newest_backup() {
         network.start_peer(actor);
     }
     change_label(&network, "project");
-    let height = status(&network, "provider")["final_height"].as_u64();
-    wait_until("the user's peer has the last block", PATIENCE, || {
-        (status(&network, "user")["final_height"].as_u64() >= height).then_some(())
-    });
     Network::actors()
         .iter()
         .for_each(|actor| network.stop_peer(actor));
-    for actor in early {
+    for actor in RESTORED {
         let data = network.lose_data(actor);
         copy_dir(&backups.path().join(actor), &data);
         std::fs::write(data.join("accept-loss"), "").unwrap();
+        network.try_start_peer(actor, options).unwrap();
+    }
+    network
+}
+
+#[test]
+fn peers_that_accept_a_loss_wait_for_the_one_with_the_newest_backup() {
+    let mut network = after_a_loss(&[]);
+    // At an ordinary start, a peer waits 3 s for a silent voter.
+    std::thread::sleep(std::time::Duration::from_secs(5));
+    assert!(RESTORED.iter().all(|actor| is_rejoining(&network, actor)));
+
+    std::fs::write(network.root().join("actors/provider/peer/data/accept-loss"), "").unwrap();
+    network.start_peer("provider");
+    change_label(&network, "tenant");
+    network.run("provider", &["audit"]);
+}
+
+#[test]
+fn a_peer_that_is_restored_on_an_abandoned_chain_names_the_remedy() {
+    let mut network = after_a_loss(&["--without", "provider"]);
+    for label in ["a", "b", "c", "d", "e"] {
+        network.run(
+            "user",
+            &["--timeout", "60s", "proposal", "create", "labels", label],
+        );
+    }
+    for actor in RESTORED {
+        network.stop_peer(actor);
         network.start_peer(actor);
     }
-    let alone = network.e2l(
-        "provider",
-        &["--timeout", "6s", "proposal", "create", "labels", "early"],
-    );
-    assert!(!alone.status.success(), "two peers have begun another chain");
-    assert!(early.iter().all(|actor| is_rejoining(&network, actor)));
-
-    std::fs::write(network.root().join("actors/user/peer/data/accept-loss"), "").unwrap();
-    network.start_peer("user");
-    change_label(&network, "tenant");
-    network.run("user", &["audit"]);
+    std::fs::write(network.root().join("actors/provider/peer/data/unconfirmed"), "").unwrap();
+    provider_waits(&network, "An abandoned chain");
 }
 
 #[test]
