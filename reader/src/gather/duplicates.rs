@@ -26,7 +26,6 @@ pub(super) fn positions(entries: &[LogEntry]) -> Result<BTreeSet<u64>, Unproven>
     for entry in entries {
         search.note(entry.position, &Event::decode(&entry.value)?);
     }
-    // Without a duplicate, such ends come from a clock that was set back.
     if !search.duplicates.is_empty() {
         search.duplicates.extend(search.ends_of_earlier_runs);
     }
@@ -72,9 +71,12 @@ impl Search {
             .facts
             .as_ref()
             .is_some_and(|facts| facts.started_nano.is_some());
+        // If a clock was set back, the event was also received before the latest start.
+        let is_replayed = event.time_nano.saturating_add(TOLD_WITHIN) < self.latest_start
+            && self.latest_start < event.received_nano;
         match event.action.as_str() {
             "start" => self.latest_start = self.latest_start.max(event.time_nano),
-            "die" if !names_start && event.time_nano.saturating_add(TOLD_WITHIN) < self.latest_start => {
+            "die" if !names_start && is_replayed => {
                 self.ends_of_earlier_runs.push(position);
             }
             _ => {}

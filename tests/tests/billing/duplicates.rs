@@ -46,7 +46,7 @@ fn an_old_end_that_docker_reports_again_does_not_close_a_later_run() {
     first.push(scene.at("web", "start", 900, (900, None)));
     let mut again = first.clone();
     first[2].observation = Observation::Inferred;
-    again[2].facts = None;
+    (again[2].facts, again[2].received_nano) = (None, scene.now);
     let end = vec![scene.at("web", "die", 600, (900, Some(600)))];
     bills_two_runs(&[first, again, end], scene);
 }
