@@ -7,11 +7,13 @@ use crate::finality::Finality;
 use crate::inquiry::inquire;
 use crate::join::{fetch_new, no_peer_since, observe};
 use crate::links::{Link, Links};
+use crate::lost_data::Marks;
 use crate::node::Node;
-use crate::take_part::take_part;
+use crate::take_part::{recover_without_vote, take_part};
 use crate::unfinal::learn_finality;
 use e2l_consensus::{Leadership, RaftNode};
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -138,7 +140,7 @@ pub async fn serve_in_role(
     raft: Arc<RaftNode>,
     links: Arc<Links>,
     chain: ChainThread,
-    accepts_loss: bool,
+    data_dir: PathBuf,
 ) -> anyhow::Result<()> {
     let observing = async {
         let mut config = node.configs.watch_next();
@@ -150,15 +152,14 @@ pub async fn serve_in_role(
         }
     };
     let voting = async {
-        // The operator's decision does not hold for a vote that this peer gets later.
-        let mut accepts_loss = accepts_loss && node.is_voter();
+        let marks = Marks { data_dir: &data_dir };
         loop {
+            recover_without_vote(&node, &links, &marks).await?;
             until(&node, || node.is_voter()).await;
             tokio::select! {
-                Err(error) = take_part(node.clone(), raft.clone(), links.clone(), accepts_loss) => return Err(error.into()),
+                Err(error) = take_part(node.clone(), raft.clone(), links.clone(), &marks) => return Err(error),
                 () = until(&node, || !node.is_voter()) => raft.resign().await,
             }
-            accepts_loss = false;
         }
     };
     tokio::select! {

@@ -186,6 +186,10 @@ impl OpenLedger {
     /// With everything ready that the chaincodes in force need. The state is the endorsed one by now: whatever fails here
     /// is no damage.
     fn prepared(mut self) -> Result<Self> {
+        // Another release is about to take over. This one may be unable to compile the contracts.
+        if self.node.engine.check(&self.node.config()).is_err() {
+            return Ok(self);
+        }
         self.executor
             .prepare(&self.node.config(), &self.node.newest().view)?;
         Ok(self)

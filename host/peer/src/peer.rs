@@ -116,7 +116,7 @@ impl Peer {
                 "the operator has decided that this peer goes on on its own chain"
             );
         }
-        // If another release takes over here, it must still find the operator's files.
+        // Another release may take over here. It must still find the operator's files.
         ledger.node.engine.check(&ledger.node.config())?;
         if accepts_loss {
             marks.note_loss_accepted()?;
@@ -228,7 +228,7 @@ impl Peer {
         ));
         node.run(mend_log(node.clone(), raft.clone(), links.clone(), chain.clone()));
         node.run(tell_engines(node.clone(), options.releases.clone()));
-        let role = serve_in_role(node.clone(), raft.clone(), links, chain, accepts_loss);
+        let role = serve_in_role(node.clone(), raft.clone(), links, chain, options.data_dir.clone());
         Ok(Self {
             in_role: tokio::spawn(role),
             node,

@@ -135,7 +135,7 @@ pub async fn ask_until(node: &Node, links: &Links, patience: Duration) -> Vec<St
         for answer in ask_all(node, links).await {
             heard.insert(answer.actor.clone(), answer);
         }
-        let all = links.all().iter().all(|link| heard.contains_key(&link.actor));
+        let all = are_all_heard(links, |actor| heard.contains_key(actor));
         if all || (began.elapsed() >= patience && heard.len() >= majority_of_others(node)) {
             break;
         }
@@ -148,6 +148,11 @@ pub async fn ask_until(node: &Node, links: &Links, patience: Duration) -> Vec<St
         tokio::time::sleep(PAUSE).await;
     }
     heard.into_values().collect()
+}
+
+/// Whether each of the present other voters was heard. The answer of a former voter does not stand in for one.
+pub fn are_all_heard(links: &Links, is_heard: impl Fn(&str) -> bool) -> bool {
+    links.all().iter().filter(|link| is_heard(&link.actor)).count() >= links.count()
 }
 
 /// The most executed blocks that can be without a proof. Each leader can leave a run of them unendorsed.

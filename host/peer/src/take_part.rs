@@ -4,9 +4,10 @@
 
 use crate::incident::Incident;
 use crate::links::Links;
+use crate::lost_data::Marks;
 use crate::node::Node;
 use crate::retired_keys::drop_retired;
-use crate::standing::{Standing, ask_all, ask_until, majority_of_others};
+use crate::standing::{Standing, are_all_heard, ask_all, ask_until, majority_of_others};
 use crate::votes_in::now_nano;
 use e2l_consensus::{ConsensusError, Participation, RaftNode};
 use e2l_ledger::Vote;
@@ -32,7 +33,7 @@ const FOUNDING_TRIES: usize = 100;
 /// Checks whether this peer has lost promises, and lets it vote. Returns when it votes and has heard all the others.
 /// It does not wait long for a silent peer, but checks that peer's answer when it comes.
 ///
-/// With `accepts_loss`, most peers may have gone back to older copies. This peer then waits for all others, because any of them may have the newest copy.
+/// After an accepted loss, most peers may have gone back to older copies. This peer then waits for all others, because any of them may have the newest copy.
 ///
 /// # Errors
 /// The log or the ledger cannot be written.
@@ -40,21 +41,40 @@ pub async fn take_part(
     node: Arc<Node>,
     raft: Arc<RaftNode>,
     links: Arc<Links>,
-    accepts_loss: bool,
-) -> Result<(), ConsensusError> {
+    marks: &Marks<'_>,
+) -> anyhow::Result<()> {
+    let accepts_loss = marks.is_accepting_loss()?;
     if accepts_loss {
-        stop_voting(&node, &raft)?;
+        node.alarms.tell_first(NOT_VOTING, not_voting(""));
     }
     let patience = if accepts_loss { Duration::MAX } else { PATIENCE };
     let mut answers = ask_until(&node, &links, patience).await;
     drop_retired(&node, &links, &mut answers).await;
-    if compare(&node, &raft, &answers)? || raft.is_rejoining()? {
+    if compare(&node, &raft, &answers)? || raft.is_rejoining()? || accepts_loss {
         follow_until_whole(&node, &raft, &links, accepts_loss).await?;
     }
     raft.participate(Participation::Voting)?;
+    if accepts_loss {
+        marks.note_recovered()?;
+    }
     wait_for_voters(&node, &raft, &links).await;
     raft.initialize().await?;
-    hear_the_late(&node, &raft, &links, &answers).await
+    Ok(hear_the_late(&node, &raft, &links, &answers).await?)
+}
+
+/// Ends the recovery from an accepted loss if this peer has no vote in the newest copy either. Returns then, or when it has a vote.
+///
+/// # Errors
+/// The data directory cannot be read or written.
+pub async fn recover_without_vote(node: &Node, links: &Links, marks: &Marks<'_>) -> anyhow::Result<()> {
+    while !node.is_voter() && marks.is_accepting_loss()? {
+        let answers = ask_all(node, links).await;
+        tokio::time::sleep(LATE_PAUSE).await;
+        if answers.len() >= links.count() && has_their_blocks(node, &answers) && !node.is_voter() {
+            marks.note_recovered()?;
+        }
+    }
+    Ok(())
 }
 
 /// Remembers what others show that this peer has signed; says whether it has lost anything.
@@ -77,7 +97,7 @@ async fn hear_the_late(
     answers: &[Standing],
 ) -> Result<(), ConsensusError> {
     let mut heard: BTreeSet<String> = answers.iter().map(|answer| answer.actor.clone()).collect();
-    while heard.len() < links.count() {
+    while !are_all_heard(links, |actor| heard.contains(actor)) {
         tokio::time::sleep(LATE_PAUSE).await;
         let late = ask_all(node, links).await;
         let mut late: Vec<Standing> = late
@@ -167,12 +187,6 @@ fn not_voting(why: &str) -> String {
     format!("this peer does not vote until it has caught up and heard every other voting peer{why}")
 }
 
-/// Stops voting, also after a restart, and raises the alarm.
-fn stop_voting(node: &Node, raft: &RaftNode) -> Result<(), ConsensusError> {
-    node.alarms.tell_first(NOT_VOTING, not_voting(""));
-    raft.participate(Participation::Following)
-}
-
 /// Appends and executes without voting until all the others have answered since this peer's start, so that its term
 /// is above any it may have voted in, and its log holds all that the leader's held then.
 async fn follow_until_whole(
@@ -181,7 +195,8 @@ async fn follow_until_whole(
     links: &Links,
     accepts_loss: bool,
 ) -> Result<(), ConsensusError> {
-    stop_voting(node, raft)?;
+    node.alarms.tell_first(NOT_VOTING, not_voting(""));
+    raft.participate(Participation::Following)?;
     loop {
         tokio::time::sleep(PAUSE).await;
         let answers = ask_all(node, links).await;
@@ -190,7 +205,7 @@ async fn follow_until_whole(
         let voting = others.iter().filter(|answer| answer.voting).count();
         let are_enough = others.len() == answers.len() || voting > majority_of_others(node);
         let has_heard_all = answers.len() >= links.count();
-        if !has_heard_all || accepts_loss && !has_their_blocks(node, &answers) {
+        if !has_heard_all || accepts_loss && !gets_their_blocks(node, &answers).await {
             continue;
         }
         let others_can_elect = are_enough && answers.len() > 1;
@@ -214,7 +229,8 @@ async fn follow_until_whole(
         let asked = Instant::now();
         while raft.reach().applied < needed && asked.elapsed() < PATIENCE {
             if raft.fatal().borrow().is_some() {
-                return Ok(());
+                // The peer is stopping. It must still be rejoining at its next start.
+                return std::future::pending().await;
             }
             tokio::time::sleep(PAUSE).await;
         }
@@ -247,6 +263,19 @@ fn needs_every_vote(node: &Node, answers: &[Standing]) -> bool {
 fn has_their_blocks(node: &Node, answers: &[Standing]) -> bool {
     let height = node.newest().header.height;
     answers.iter().all(|answer| answer.final_height <= height)
+}
+
+/// Waits up to [`PATIENCE`] for the final blocks that the answers name. Logs the peers that are still ahead then.
+async fn gets_their_blocks(node: &Node, answers: &[Standing]) -> bool {
+    let began = Instant::now();
+    while !has_their_blocks(node, answers) && began.elapsed() < PATIENCE {
+        tokio::time::sleep(PAUSE).await;
+    }
+    let height = node.newest().header.height;
+    for answer in answers.iter().filter(|answer| answer.final_height > height) {
+        tracing::warn!(peer = %answer.actor, height, its_height = answer.final_height, "waiting for the blocks of a newer copy");
+    }
+    has_their_blocks(node, answers)
 }
 
 /// Whatever was lost of the log is here again.

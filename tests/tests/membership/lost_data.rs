@@ -328,6 +328,10 @@ fn after_a_loss(options: &[&str]) -> Network {
 #[test]
 fn peers_that_accept_a_loss_wait_for_the_one_with_the_newest_backup() {
     let mut network = after_a_loss(&[]);
+    for actor in RESTORED {
+        network.stop_peer(actor);
+        network.start_peer(actor);
+    }
     // At an ordinary start, a peer waits 3 s for a silent voter.
     std::thread::sleep(std::time::Duration::from_secs(5));
     assert!(RESTORED.iter().all(|actor| is_rejoining(&network, actor)));
@@ -336,6 +340,10 @@ fn peers_that_accept_a_loss_wait_for_the_one_with_the_newest_backup() {
     network.start_peer("provider");
     change_label(&network, "tenant");
     network.run("provider", &["audit"]);
+    let mark = network.root().join("actors/user/peer/data/accepting-loss");
+    wait_until("the recovery is over", PATIENCE, || {
+        (!mark.exists()).then_some(())
+    });
 }
 
 #[test]

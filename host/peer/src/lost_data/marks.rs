@@ -13,6 +13,9 @@ const UNCONFIRMED_FILE: &str = "unconfirmed";
 /// An empty file with which an operator lets the next start go on with databases that have lost their newest writes.
 const ACCEPT_LOSS_FILE: &str = "accept-loss";
 
+/// What [`ACCEPT_LOSS_FILE`] is renamed to once the databases are open. It exists until this peer has the newest copy's blocks.
+const ACCEPTING_FILE: &str = "accepting-loss";
+
 /// The marks in a data directory. Each method fails if that cannot be read or written.
 pub struct Marks<'a> {
     /// The peer's data directory.
@@ -66,7 +69,25 @@ impl Marks<'_> {
     /// Uses up the operator's acceptance of a loss. It takes the place of the other voters' confirmation.
     pub fn note_loss_accepted(&self) -> Result<()> {
         self.note_confirmed()?;
-        self.remove(ACCEPT_LOSS_FILE)
+        self.durably(|| {
+            std::fs::rename(
+                self.data_dir.join(ACCEPT_LOSS_FILE),
+                self.data_dir.join(ACCEPTING_FILE),
+            )
+        })
+    }
+
+    /// Whether the operator has accepted a loss, and this peer has not caught up since.
+    pub fn is_accepting_loss(&self) -> Result<bool> {
+        self.data_dir
+            .join(ACCEPTING_FILE)
+            .try_exists()
+            .with_context(|| self.unreadable())
+    }
+
+    /// Notes that this peer has caught up after an accepted loss.
+    pub fn note_recovered(&self) -> Result<()> {
+        self.remove(ACCEPTING_FILE)
     }
 
     /// Notes that this peer may take part.
