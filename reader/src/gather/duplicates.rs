@@ -71,8 +71,10 @@ impl Search {
             .facts
             .as_ref()
             .is_some_and(|facts| facts.started_nano.is_some());
+        // An engine can report the end of a short run before its start. An inferred end would name that start.
+        let margin = if inferred_at.is_some() { 0 } else { TOLD_WITHIN };
         // If a clock was set back, the event was also received before the latest start.
-        let is_replayed = event.time_nano.saturating_add(TOLD_WITHIN) < self.latest_start
+        let is_replayed = event.time_nano.saturating_add(margin) < self.latest_start
             && self.latest_start < event.received_nano;
         match event.action.as_str() {
             "start" => self.latest_start = self.latest_start.max(event.time_nano),

@@ -6,7 +6,7 @@ use crate::usage::Scene;
 use e2l_event::{Event, Observation};
 
 /// Records the events, and expects that they cost as much as two runs of 400 s in all.
-fn bills_two_runs(events: &[Vec<Event>], scene: Scene) {
+fn bills_two_runs(events: &[Vec<Event>], scene: Scene) -> Office {
     let office = Office::set(events, scene);
     office.agree_on(TARIFF);
     let network = &office.0.network;
@@ -16,14 +16,7 @@ fn bills_two_runs(events: &[Vec<Event>], scene: Scene) {
     );
     let usage = network.json("user", &["usage", "--since", "3h", "--by", "project"]);
     assert_eq!(usage[0]["run_seconds"], "400", "{usage}");
-
-    // Rules 5 bill more.
-    issue_unchecked(&office, 1, 5, office.height());
-    office.is_refused(
-        "user",
-        &["statement", "accept", "provider/shop/1"],
-        "instead of 4.21",
-    );
+    office
 }
 
 #[test]
@@ -36,7 +29,15 @@ fn a_removed_container_of_containerd_is_billed_once() {
             .for_each(|event| event.actor_id = "default/web".to_owned());
         life
     });
-    bills_two_runs(&[lives.concat(), lives.concat()], scene);
+    let office = bills_two_runs(&[lives.concat(), lives.concat()], scene);
+
+    // Rules 5 bill more.
+    issue_unchecked(&office, 1, 5, office.height());
+    office.is_refused(
+        "user",
+        &["statement", "accept", "provider/shop/1"],
+        "instead of 4.21",
+    );
 }
 
 #[test]
@@ -47,6 +48,20 @@ fn an_old_end_that_docker_reports_again_does_not_close_a_later_run() {
     let mut again = first.clone();
     first[2].observation = Observation::Inferred;
     (again[2].facts, again[2].received_nano) = (None, scene.now);
+    let end = vec![scene.at("web", "die", 600, (900, Some(600)))];
+    bills_two_runs(&[first, again, end], scene);
+}
+
+#[test]
+fn a_restart_that_is_inferred_again_is_billed_once() {
+    let scene = Scene::set();
+    let mut first = scene.life("web", 1001, 901, &[PROJECT]);
+    first.push(scene.at("web", "start", 900, (900, None)));
+    let mut again = first[1..].to_vec();
+    for event in &mut again[1..] {
+        (event.observation, event.received_nano) = (Observation::Inferred, scene.now);
+    }
+    again[1].facts.as_mut().unwrap().started_nano = None;
     let end = vec![scene.at("web", "die", 600, (900, Some(600)))];
     bills_two_runs(&[first, again, end], scene);
 }
