@@ -44,11 +44,10 @@ pub async fn take_part(
     marks: &Marks<'_>,
 ) -> anyhow::Result<()> {
     let accepts_loss = marks.is_accepting_loss()?;
-    if accepts_loss {
-        node.alarms.tell_first(NOT_VOTING, not_voting(""));
-    }
-    let patience = if accepts_loss { Duration::MAX } else { PATIENCE };
-    let mut answers = ask_until(&node, &links, patience).await;
+    let mut answers = match accepts_loss {
+        true => wait_for_newest_copy(&node, &links).await,
+        false => ask_until(&node, &links, PATIENCE).await,
+    };
     drop_retired(&node, &links, &mut answers).await;
     if compare(&node, &raft, &answers)? || raft.is_rejoining()? || accepts_loss {
         follow_until_whole(&node, &raft, &links, accepts_loss).await?;
@@ -205,7 +204,7 @@ async fn follow_until_whole(
         let voting = others.iter().filter(|answer| answer.voting).count();
         let are_enough = others.len() == answers.len() || voting > majority_of_others(node);
         let has_heard_all = answers.len() >= links.count();
-        if !has_heard_all || accepts_loss && !gets_their_blocks(node, &answers).await {
+        if !has_heard_all {
             continue;
         }
         let others_can_elect = are_enough && answers.len() > 1;
@@ -263,6 +262,21 @@ fn needs_every_vote(node: &Node, answers: &[Standing]) -> bool {
 fn has_their_blocks(node: &Node, answers: &[Standing]) -> bool {
     let height = node.newest().header.height;
     answers.iter().all(|answer| answer.final_height <= height)
+}
+
+/// Returns the answers of all other voters once this peer has their final blocks. Call it before this peer follows a leader,
+/// which could otherwise make it endorse other blocks at those heights.
+async fn wait_for_newest_copy(node: &Node, links: &Links) -> Vec<Standing> {
+    node.alarms.tell_first(NOT_VOTING, not_voting(""));
+    loop {
+        let answers = ask_until(node, links, Duration::MAX).await;
+        let has_blocks = gets_their_blocks(node, &answers).await;
+        // These blocks may have brought further voters.
+        links.follow_configuration();
+        if has_blocks && are_all_heard(links, |actor| answers.iter().any(|answer| answer.actor == actor)) {
+            return answers;
+        }
+    }
 }
 
 /// Waits up to [`PATIENCE`] for the final blocks that the answers name. Logs the peers that are still ahead then.

@@ -1,6 +1,7 @@
 //! What a malicious peer claims of others when they start again.
 
 use super::stage::{HONEST, Stage};
+use e2l_consensus::{MessageKind, forge};
 use e2l_tests::{PATIENCE, wait_until};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -32,4 +33,27 @@ async fn a_false_end_of_the_log_keeps_a_rejoining_peer_from_voting_only_while_it
             .contains("has caught up and votes again")
             .then_some(())
     });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_accepts_a_loss_follows_no_leader_until_it_has_heard_all_voters() {
+    let mut stage = Stage::set("majority").await;
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, 1).await;
+    super::stuck::both_reach(&stage, 1).await;
+    HONEST.iter().for_each(|actor| stage.network.stop_peer(actor));
+    let mark = format!("actors/{}/peer/data/accept-loss", HONEST[0]);
+    std::fs::write(stage.network.root().join(mark), "").unwrap();
+    stage.network.start_peer(HONEST[0]);
+
+    // The silent peer might have a block 2. At an ordinary start, a peer waits only 3 s for it.
+    tokio::time::sleep(std::time::Duration::from_secs(5)).await;
+    let (term, me) = (stage.liar.term(), stage.liar.raft_id);
+    let append = forge::append((term, me), (term, me, story.entry), vec![None], false).unwrap();
+    let answer = stage
+        .liar
+        .send(HONEST[0], me, MessageKind::AppendEntries, append)
+        .await;
+    assert!(answer.is_err(), "it takes entries");
+    assert_eq!(stage.status(0).await.applied_height, 1);
 }
