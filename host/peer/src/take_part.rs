@@ -203,8 +203,7 @@ async fn follow_until_whole(
         // Several peers may rejoin at once, if a majority has kept its logs.
         let voting = others.iter().filter(|answer| answer.voting).count();
         let are_enough = others.len() == answers.len() || voting > majority_of_others(node);
-        let has_heard_all = answers.len() >= links.count();
-        if !has_heard_all {
+        if answers.len() < links.count() {
             continue;
         }
         let others_can_elect = are_enough && answers.len() > 1;

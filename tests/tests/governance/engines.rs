@@ -1,7 +1,7 @@
 //! A network goes on with another release, at one height and under load.
 
 use super::steps::{approve, refused};
-use e2l_tests::{Load, Members, Network, PATIENCE, binary, free_addresses, said, wait_until};
+use e2l_tests::{Load, Members, Network, PATIENCE, binary, copy_dir, free_addresses, said, wait_until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn another_release_takes_over_where_its_engine_comes_into_force() {
@@ -32,6 +32,8 @@ async fn another_release_takes_over_where_its_engine_comes_into_force() {
     assert!(why.contains("the peer of `user` could not execute with"), "{why}");
     approve(&network, &["developer"], &id);
     network.stop_peer("user");
+    let backup = network.root().join("backup");
+    copy_dir(&network.root().join("actors/user/peer/data"), &backup);
     install(&network, "user");
     network.start_peer("user");
     wait_until("the third peer has said it, too", 4 * PATIENCE, || {
@@ -58,4 +60,14 @@ async fn another_release_takes_over_where_its_engine_comes_into_force() {
     network.try_start_peer("user", &options).unwrap();
     let status = said(&network.e2l("user", &["peer", "status", "-o", "json"]));
     assert!(status.contains("left out developer"), "{status}");
+
+    // It also hands over if it fetches the change, and no leader brings it.
+    network.stop_peer("user");
+    let data = network.lose_data("user");
+    copy_dir(&backup, &data);
+    std::fs::write(data.join("accept-loss"), "").unwrap();
+    network.start_peer("user");
+    wait_until("it has recovered", PATIENCE, || {
+        (!data.join("accepting-loss").exists()).then_some(())
+    });
 }
