@@ -249,6 +249,15 @@ fn a_peer_notices_an_older_or_empty_ledger_and_deleted_write_ahead_logs() {
         refused.contains("*.log") && refused.contains("--rejoin"),
         "{refused}"
     );
+
+    // Only the write-ahead logs are gone.
+    copy_dir(&newer, &network.lose_data("provider"));
+    delete_write_ahead_logs(&data);
+    let refused = network.try_start_peer("provider", &[]).unwrap_err();
+    assert!(
+        refused.contains("*.log") && refused.contains("--rejoin"),
+        "{refused}"
+    );
     network.start_peer("user");
     network.try_start_peer("provider", &["--rejoin"]).unwrap();
     change_label(&network, "tenant");
