@@ -150,7 +150,7 @@ pub async fn ask_until(node: &Node, links: &Links, patience: Duration) -> Vec<St
     heard.into_values().collect()
 }
 
-/// Whether each of the present other voters was heard. The answer of a former voter does not stand in for one.
+/// Whether all other current voters have answered. Answers of former voters do not count.
 pub fn are_all_heard(links: &Links, is_heard: impl Fn(&str) -> bool) -> bool {
     links.all().iter().filter(|link| is_heard(&link.actor)).count() >= links.count()
 }

@@ -61,13 +61,14 @@ pub async fn take_part(
     Ok(hear_the_late(&node, &raft, &links, &answers).await?)
 }
 
-/// Ends the recovery from an accepted loss if this peer has no vote in the newest copy either. Returns then, or when it has a vote.
+/// Ends the recovery of a peer without a vote, once it has the voters' blocks. Returns early if those blocks give it a vote.
 ///
 /// # Errors
 /// The data directory cannot be read or written.
 pub async fn recover_without_vote(node: &Node, links: &Links, marks: &Marks<'_>) -> anyhow::Result<()> {
     while !node.is_voter() && marks.is_accepting_loss()? {
         let answers = ask_all(node, links).await;
+        // On a busy ledger, this peer needs a moment to reach the heights in the answers.
         tokio::time::sleep(LATE_PAUSE).await;
         if answers.len() >= links.count() && has_their_blocks(node, &answers) && !node.is_voter() {
             marks.note_recovered()?;

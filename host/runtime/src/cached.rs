@@ -16,7 +16,7 @@ pub const TEST_CACHE_VARIABLE: &str = "E2L_TEST_CODE_CACHE";
 impl Runtime {
     /// As [`Runtime::new`], but shares compiled code through `directory`, if one is given. Results are the same.
     ///
-    /// This is for tests, which start thousands of peers. Whoever can write to the directory can run any code in this process.
+    /// Use it only in tests. The engine runs the cached files as native code, so keep the directory private.
     ///
     /// # Errors
     /// This machine cannot run the engine, or the path is not absolute.
@@ -30,7 +30,7 @@ impl Runtime {
 fn cache_in(directory: &Path) -> Result<Cache, RuntimeError> {
     let mut settings = CacheConfig::new();
     settings.with_directory(directory);
-    // Compressing it again would take a lot of memory.
+    // By default wasmtime recompresses often used entries, which takes a lot of memory.
     settings.with_optimized_compression_usage_counter_threshold(u64::MAX);
     Cache::new(settings).map_err(failed)
 }

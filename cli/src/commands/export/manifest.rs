@@ -175,17 +175,22 @@ impl Manifest {
 
     /// Whether some rows count all containers that had one id as the first one. The exporter can choose that, so its reader must be told.
     pub fn merges_reused_ids(&self) -> bool {
-        self.rows_of != What::Events && self.files.iter().any(|file| !file.splits_reused_ids)
+        self.lacks_rule(|file| file.splits_reused_ids)
     }
 
     /// Whether some rows count unread limits and lost ends in full. The exporter can choose that too.
     pub fn assumes_missing_facts(&self) -> bool {
-        self.rows_of != What::Events && self.files.iter().any(|file| !file.doubts_missing_facts)
+        self.lacks_rule(|file| file.doubts_missing_facts)
     }
 
     /// Whether some rows count an event twice that was recorded twice. The exporter can choose that too.
     pub fn counts_duplicates(&self) -> bool {
-        self.rows_of != What::Events && self.files.iter().any(|file| !file.ignores_duplicates)
+        self.lacks_rule(|file| file.ignores_duplicates)
+    }
+
+    /// Whether some file was computed without a metering rule. Rows of events depend on no such rule.
+    fn lacks_rule(&self, has_rule: fn(&DayFile) -> bool) -> bool {
+        self.rows_of != What::Events && !self.files.iter().all(has_rule)
     }
 
     /// Leaves out the same actors as the export did, and limits no other.

@@ -13,7 +13,7 @@ const UNCONFIRMED_FILE: &str = "unconfirmed";
 /// An empty file with which an operator lets the next start go on with databases that have lost their newest writes.
 const ACCEPT_LOSS_FILE: &str = "accept-loss";
 
-/// What [`ACCEPT_LOSS_FILE`] is renamed to once the databases are open. It exists until this peer has the newest copy's blocks.
+/// The peer renames [`ACCEPT_LOSS_FILE`] to this when its databases are open, and deletes it when the recovery is over.
 const ACCEPTING_FILE: &str = "accepting-loss";
 
 /// The marks in a data directory. Each method fails if that cannot be read or written.
@@ -45,16 +45,13 @@ impl Marks<'_> {
             }
             self.remove(NEW_PEER_FILE)?;
         }
-        self.data_dir
-            .join(UNCONFIRMED_FILE)
-            .try_exists()
-            .with_context(|| self.unreadable())
+        self.has(UNCONFIRMED_FILE)
     }
 
     /// Calls `accept` if the operator has accepted a loss of data, and says whether that is so.
     pub fn if_loss_is_accepted(&self, accept: impl FnOnce() -> Result<()>) -> Result<bool> {
         let file = self.data_dir.join(ACCEPT_LOSS_FILE);
-        if !file.try_exists().with_context(|| self.unreadable())? {
+        if !self.has(ACCEPT_LOSS_FILE)? {
             return Ok(false);
         }
         accept().with_context(|| {
@@ -66,7 +63,7 @@ impl Marks<'_> {
         Ok(true)
     }
 
-    /// Uses up the operator's acceptance of a loss. It takes the place of the other voters' confirmation.
+    /// Starts the recovery from an accepted loss. The ledger then needs no confirmation by the other voters.
     pub fn note_loss_accepted(&self) -> Result<()> {
         self.note_confirmed()?;
         self.durably(|| {
@@ -79,10 +76,7 @@ impl Marks<'_> {
 
     /// Whether the operator has accepted a loss, and this peer has not caught up since.
     pub fn is_accepting_loss(&self) -> Result<bool> {
-        self.data_dir
-            .join(ACCEPTING_FILE)
-            .try_exists()
-            .with_context(|| self.unreadable())
+        self.has(ACCEPTING_FILE)
     }
 
     /// Notes that this peer has caught up after an accepted loss.
@@ -98,6 +92,13 @@ impl Marks<'_> {
     /// The file with which an operator says that this peer has never run.
     pub fn new_peer_file(&self) -> PathBuf {
         self.data_dir.join(NEW_PEER_FILE)
+    }
+
+    fn has(&self, name: &str) -> Result<bool> {
+        self.data_dir
+            .join(name)
+            .try_exists()
+            .with_context(|| self.unreadable())
     }
 
     fn unreadable(&self) -> String {
