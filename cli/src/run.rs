@@ -5,7 +5,7 @@ use crate::commands::cert::CertCommand;
 use crate::commands::chaincode::{ChaincodeCommand, DeveloperCommand, DiffArgs};
 use crate::commands::{
     audit, bench, cert, chaincode, collectors, console, events, evidence, export, history, incidents,
-    network, peer, proposal, receipt, shell, statement, tariff, usage, verify,
+    network, peer, pin, proposal, receipt, shell, statement, tariff, usage, verify,
 };
 use crate::demo;
 use crate::error::{CliError, CliResult, Exit};
@@ -146,6 +146,12 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         Command::Collectors => with_session(settings()?, Role::Client, async |s| collectors::run(s).await),
         Command::Incidents(args) => {
             with_session(settings()?, Role::Client, async |s| incidents::run(s, args).await)
+        }
+        Command::Pin(args) => {
+            let place = settings()?.place;
+            with_session(settings()?, Role::Client, async |s| {
+                pin::run(s, &place, args).await
+            })
         }
         Command::Audit(args) => with_session(settings()?, Role::Client, async |s| audit::run(s, args).await),
         Command::Verify(args) | Command::Statement(statement::StatementCommand::Verify(args)) => {

@@ -2,7 +2,7 @@
 
 use crate::checkpoint_file;
 use crate::error::{CliError, CliResult};
-use crate::network_dir::read_genesis;
+use crate::network_dir::{NetworkDir, read_anchor, read_genesis};
 use crate::output::{Format, Style, Terminal, sanitise_message, wrapped};
 use crate::say;
 use crate::settings::{Place, Settings};
@@ -52,7 +52,7 @@ impl Session {
         peers.extend(PeerAddress::voters(config, None));
         let rank = |peer: &PeerAddress| material.prefer.iter().position(|actor| *actor == peer.actor);
         peers.sort_by_key(|peer| rank(peer).unwrap_or(usize::MAX));
-        let anchor = Arc::new(anchor_of(&material.genesis)?);
+        let anchor = Arc::new(read_anchor(&material.genesis_path, &material.genesis)?);
         let tls = client_config(&identity, anchor.clone(), ExpectedPeer::Any)
             .map_err(|error| CliError::usage(error, "check the identity's files and the genesis"))?;
         let introduction = introduction_config(&identity, &config.network)
@@ -273,20 +273,8 @@ impl Session {
     }
 }
 
-/// What a genesis makes trustworthy.
-///
-/// # Errors
-/// Not every actor has signed it.
-pub fn anchor_of(genesis: &GenesisFile) -> CliResult<Anchor> {
-    Anchor::new(genesis).map_err(|error| {
-        CliError::usage(
-            format!("the genesis cannot be trusted: {error}"),
-            "get the genesis that all actors have signed",
-        )
-    })
-}
-
 struct Material {
+    genesis_path: PathBuf,
     genesis: Arc<GenesisFile>,
     certificate: PathBuf,
     key: PathBuf,
@@ -302,6 +290,7 @@ impl Material {
                 let actor = network.actor(settings.actor.as_deref())?;
                 let (certificate, key) = network.identity_files(actor, role);
                 Self {
+                    genesis_path: network.path().join(NetworkDir::GENESIS),
                     genesis: Arc::clone(network.genesis()),
                     certificate,
                     key,
@@ -310,6 +299,7 @@ impl Material {
                 }
             }
             Place::Profile(profile) => Self {
+                genesis_path: profile.genesis.clone(),
                 genesis: Arc::new(read_genesis(&profile.genesis)?),
                 certificate: profile.certificate.clone(),
                 key: profile.key.clone(),

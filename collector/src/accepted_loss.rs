@@ -9,6 +9,10 @@ use std::path::{Path, PathBuf};
 /// The empty file that an operator creates in the spool's directory.
 const FILE: &str = "accept-loss";
 
+/// A sentence for the warnings that repeat when the ledger has lost this collector's batches.
+pub const ADVICE: &str =
+    "If the actors have given up blocks, see \"Collectors after a loss\" in docs/operations/recovery.md";
+
 /// The operator's decision.
 pub struct AcceptedLoss(PathBuf);
 

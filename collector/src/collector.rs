@@ -24,7 +24,7 @@ use crate::submit::{Asks, SubmitError, Submitter, newest_place, settled_place};
 use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress, serve_metrics};
 use e2l_identity::{
     CurrentIdentity, ExpectedPeer, Expiry, IdentitySource, Wanted, client_config, introduction_config,
-    watch_expiry,
+    read_pins, watch_expiry,
 };
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Digest, GenesisFile, NetworkConfig, Role, Signer};
@@ -84,7 +84,8 @@ impl Collector {
         let (identity, new_identities) = origin.open(wanted).await?;
         let identity = CurrentIdentity::new(identity);
         let network = genesis.genesis.digest();
-        let anchor = Arc::new(Anchor::checked(&genesis.genesis));
+        let pins = read_pins(&options.genesis, &network)?;
+        let anchor = Arc::new(Anchor::checked(&genesis.genesis).with_pins(pins));
         let config = genesis.genesis.config;
         keep_first(&config.labels);
         let member = identity.member().clone();

@@ -23,6 +23,16 @@ pub enum IdentityError {
         /// Why.
         source: io::Error,
     },
+    /// The file of pinned blocks is not usable.
+    #[error(
+        "cannot use the pinned blocks in {path}: {why}. Replace the file, or delete it and run `e2l pin` again"
+    )]
+    Pins {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong.
+        why: String,
+    },
     /// A key that others can read.
     #[error("the key {path} can be read by others (mode {mode:o}): run `chmod 600 {path}`")]
     KeyIsPublic {

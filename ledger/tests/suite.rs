@@ -10,6 +10,7 @@ mod evidence;
 mod lists;
 mod map;
 mod packed;
+mod pins;
 mod proofs;
 mod removals;
 mod support;

@@ -15,7 +15,7 @@ use crate::profile::Profile;
 use crate::session::say_wrapped;
 use crate::settings::{Place, Settings};
 use e2l_client::PeerAddress;
-use e2l_identity::{Authority, IdentityError, NEW_PEER_FILE, Validity};
+use e2l_identity::{Authority, IdentityError, NEW_PEER_FILE, Validity, pin_file};
 use e2l_ledger::{Member, Role, validate_name};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -283,12 +283,18 @@ fn refuse(error: IdentityError, out: &Path) -> CliError {
     }
 }
 
-/// What the holder needs besides: the genesis, and a configuration for a collector or a profile for people.
+/// What the holder needs besides: the genesis with its pins, and a configuration for a collector or a profile for people.
 fn add_context(out: &Path, home: &Home, member: &Member) -> CliResult<()> {
     let role = member.role;
     let genesis = out.join("genesis.json");
     if !genesis.exists() {
-        std::fs::copy(&home.genesis, &genesis).map_err(|error| CliError::file("write", &genesis, &error))?;
+        let files = [
+            (pin_file(&home.genesis), pin_file(&genesis)),
+            (home.genesis.clone(), genesis),
+        ];
+        for (from, to) in files.iter().filter(|(from, _)| from.exists()) {
+            std::fs::copy(from, to).map_err(|error| CliError::file("write", to, &error))?;
+        }
     }
     // A new peer takes over the peer.toml of the one that it replaces.
     if role == Role::Peer {

@@ -5,7 +5,7 @@ use crate::contract_file::ContractFile;
 use crate::deploy::{JoinOptions, NetworkOptions, create, prepare_to_join};
 use crate::error::{CliError, CliResult};
 use crate::limits::{parse_setting, with_settings};
-use crate::network_dir::{NEW_ACTOR_FILE, NetworkDir, read_genesis};
+use crate::network_dir::{NEW_ACTOR_FILE, NetworkDir, read_genesis, read_pins, write_pins};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, shell_quote};
 use crate::peer_address::peer_address;
 use crate::say;
@@ -150,6 +150,7 @@ fn join(args: &JoinArgs) -> CliResult<()> {
         false => vec![ContractFile::find(None)?],
     };
     let hash = genesis.genesis.digest();
+    let pins = read_pins(&args.genesis, &hash)?;
     let options = JoinOptions {
         actor: args.name.clone(),
         address: args.address.clone(),
@@ -158,6 +159,12 @@ fn join(args: &JoinArgs) -> CliResult<()> {
         chaincodes,
     };
     let (network, actor) = prepare_to_join(&args.dir, genesis, &options)?;
+    if !pins.is_empty() {
+        for genesis in network.genesis_files(&args.name)? {
+            write_pins(&genesis, &hash, &pins)?;
+        }
+        say!("pins.json is copied too. It is not signed: compare it with other actors' files");
+    }
     let home = network.actor_dir(&args.name);
     writeln!(std::io::stdout(), "{}", home.join(NEW_ACTOR_FILE).display())?;
     say!("\ngenesis {hash}: compare it with what the network's actors say");

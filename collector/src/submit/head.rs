@@ -3,6 +3,7 @@
 use super::error::SubmitError;
 use super::peers::is_final;
 use super::standing::{Refusal, Standings};
+use crate::accepted_loss;
 use crate::backoff::Backoff;
 use crate::spool::Prepared;
 use e2l_client::{LedgerClient, Verifier, VerifyError};
@@ -134,7 +135,7 @@ pub async fn newest_place(
         let pause = pauses.fail();
         tracing::warn!(
             %why, retry_ms = pause.as_millis(),
-            "waiting for most peers to say where this collector stands: nothing is signed before"
+            "waiting for most peers to say where this collector stands: nothing is signed before. {}", accepted_loss::ADVICE
         );
         sleep(pause).await;
         // Peers may have moved, or have been replaced.

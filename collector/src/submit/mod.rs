@@ -19,6 +19,7 @@ pub use outcome::Failure;
 pub use place::{Asks, Placed};
 pub use proving::Proven;
 
+use crate::accepted_loss;
 use crate::clock::{Ahead, now_nano};
 use crate::recording::CurrentCode;
 use crate::spool::Prepared;
@@ -502,7 +503,7 @@ impl Submitter {
 
     /// Finds out why a batch does not follow: this peer is behind, or others' batches have our numbers.
     async fn resolve_gap(&mut self, peer: usize, why: &str) {
-        tracing::warn!(peer = self.peers.actor(peer), %why, "asking where this collector stands on the ledger");
+        tracing::warn!(peer = self.peers.actor(peer), %why, "asking where this collector stands on the ledger. {}", accepted_loss::ADVICE);
         let verifier = self.proving.verifier(self.peers.client(peer));
         let head = match verifier.sender_head(self.proving.sender()).await {
             Ok(head) => head,
@@ -510,7 +511,7 @@ impl Submitter {
                 return self.refused_by(peer, Refusal::of(&error));
             }
             Err(error) => {
-                tracing::warn!(peer = self.peers.actor(peer), %error, "it does not say");
+                tracing::warn!(peer = self.peers.actor(peer), %error, "this peer does not prove where the collector stands");
                 return self.peers.failed(peer, None);
             }
         };

@@ -161,11 +161,6 @@ pub(crate) async fn fetch_up_to(
             taken += 1;
             match chain.import(block).await {
                 Err(ChainError::Foreign { height, why }) => return Ok(Err(format!("block {height}: {why}"))),
-                Err(error) if node.engine.demanded().is_some() => {
-                    // Some callers only log errors, but the other release takes over only when this peer stops.
-                    node.stopping.demand(error.to_string());
-                    return Err(error);
-                }
                 imported => imported?,
             }
             if is_overtaken {

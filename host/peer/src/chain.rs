@@ -253,7 +253,9 @@ impl Chain {
         if self.is_spoiled {
             return Err(ChainError::Stopped);
         }
-        Ok(self.node.engine.check(&self.config)?)
+        let checked = self.node.engine.check(&self.config);
+        // The release with the demanded engine takes over only when this peer stops.
+        Ok(checked.inspect_err(|error| self.node.stopping.demand(error.to_string()))?)
     }
 
     /// Says, before executing, which proposal was committed at this height.

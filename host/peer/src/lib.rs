@@ -86,6 +86,7 @@ mod options;
 mod outlook;
 mod own_request;
 mod peer;
+mod pinned_blocks;
 mod pool;
 mod program;
 mod proofs;

@@ -85,8 +85,8 @@ fn must_wait(witnesses: &Witnesses, height: u64, needed_height: u64, advice: &st
         tracing::warn!(
             missing = ?witnesses.missing,
             height,
-            "this peer may have lost data, and waits until most other voters confirm its ledger: see \"A lost disk\" in \
-             docs/operations/recovery.md{advice}"
+            "this peer may have lost data, and waits until most other voters confirm its ledger: see \"A lost disk\" or \
+             \"Most peers have lost data\" in docs/operations/recovery.md{advice}"
         );
     } else if height < needed_height {
         tracing::warn!(

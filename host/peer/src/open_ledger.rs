@@ -12,6 +12,7 @@ use e2l_consensus::{LogStanding, begin_rejoining, marker_index};
 use e2l_execution::{Components, ExecutionError, Executor};
 use e2l_identity::CurrentIdentity;
 use e2l_ledger::Genesis;
+use e2l_ledger::proof::Pin;
 use e2l_runtime::Runtime;
 use e2l_store::{
     LedgerStore, RaftLog, StoreError, accept_lost_writes, condemned, is_database, set_aside,
@@ -33,6 +34,8 @@ pub struct Opening<'a> {
     pub options: &'a PeerOptions,
     /// The network's genesis.
     pub genesis: &'a Genesis,
+    /// The blocks that the operator has pinned.
+    pub pins: Vec<Pin>,
     /// Who this peer is.
     pub identity: Arc<CurrentIdentity>,
     /// The engine.
@@ -54,6 +57,20 @@ pub struct OpenLedger {
 /// Where damaged databases go.
 fn aside(options: &PeerOptions) -> PathBuf {
     options.data_dir.join("damaged")
+}
+
+/// Records the first height that may be lost. The operator needs it for `e2l pin`.
+fn record_accepted_loss(store: &LedgerStore) -> Result<(), StoreError> {
+    let (height, now) = (store.final_height().min(store.tip()?.height) + 1, now_nano());
+    let why = "the operator has accepted their loss".to_owned();
+    let incident = Incident {
+        height,
+        last_height: height,
+        repaired_from: Some("nobody".to_owned()),
+        repaired_nano: Some(now),
+        ..Incident::at_start(&format!("blocks from {height}"), why, now)
+    };
+    incident.save(store, &format!("{now:020}-loss"))
 }
 
 impl Opening<'_> {
@@ -109,6 +126,7 @@ impl Opening<'_> {
         // If the ledger cannot go on, a later start must still notice that the Raft log has lost votes.
         accept_lost_writes(&raft)?;
         RaftLog::open(&raft)?.note_executed(0, 0)?;
+        record_accepted_loss(&store)?;
         tracing::warn!(
             "the operator has accepted that this peer has lost its newest data: renew all peers' keys now, and revoke the old ones (docs/operations/recovery.md)"
         );
@@ -167,7 +185,13 @@ impl Opening<'_> {
         }
         let pool = Pool::new(self.options.pool.clone());
         let engine = self.options.engine.clone();
-        let node = Node::new(self.genesis, self.identity.clone(), store, (pool, engine))?;
+        let node = Node::new(
+            self.genesis,
+            &self.pins,
+            self.identity.clone(),
+            store,
+            (pool, engine),
+        )?;
         let executor = Executor::new(
             &node.store,
             self.runtime.clone(),

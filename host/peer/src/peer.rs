@@ -21,6 +21,7 @@ use crate::moved_peers::catch_up_with_moved;
 use crate::node::Node;
 use crate::open_ledger::{OpenLedger, Opening};
 use crate::options::PeerOptions;
+use crate::pinned_blocks::{check_pins, fetch_pinned};
 use crate::proposer::propose;
 use crate::reach::watch_reach;
 use crate::releases::tell_engines;
@@ -38,7 +39,7 @@ use anyhow::{Context, Result, bail};
 use e2l_client::{TlsIncoming, ledger_server, peering_server, serve, serve_metrics};
 use e2l_consensus::{Participation, RaftNode, RaftOptions};
 use e2l_identity::{
-    CurrentIdentity, ExpectedPeer, Wanted, client_config, introduction_config, server_config,
+    CurrentIdentity, ExpectedPeer, Wanted, client_config, introduction_config, read_pins, server_config,
 };
 use e2l_ledger::{Genesis, GenesisFile, Role, Signer};
 use e2l_runtime::{Runtime, TEST_CACHE_VARIABLE};
@@ -98,6 +99,7 @@ impl Peer {
         let opening = Opening {
             options,
             genesis: &genesis,
+            pins: read_pins(&options.genesis, &genesis.digest())?,
             identity: identity.clone(),
             runtime: runtime()?,
             components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),
@@ -108,6 +110,7 @@ impl Peer {
         marks.note_if_empty()?;
         let accepts_loss = marks.if_loss_is_accepted(|| opening.accept_loss())?;
         let mut ledger = opening.open()?;
+        check_pins(&ledger.node)?;
         let mut log = ledger.compare_log(options, decisions.rejoin)?;
         if let Some(height) = decisions.accept_dispute {
             ledger.node.accept_dispute(height)?;
@@ -154,6 +157,7 @@ impl Peer {
             node.me.take_part_as(raft_id);
         }
         catch_up_with_moved(&node, &links, &chain, &introduction, &log).await?;
+        fetch_pinned(&node, &links, &chain).await?;
         confirm_ledger(&node, &links, &chain, options, &mut log).await?;
         if let Some(why) = restoring {
             restore(&node, &links, &chain, &log, why).await?;
@@ -305,9 +309,11 @@ impl Peer {
 /// # Errors
 /// As [`Peer::start`].
 pub fn open_ledger(options: &PeerOptions) -> Result<OpenLedger> {
+    let genesis = read_genesis(options)?;
     let opening = Opening {
         options,
-        genesis: &read_genesis(options)?,
+        genesis: &genesis,
+        pins: read_pins(&options.genesis, &genesis.digest())?,
         identity: CurrentIdentity::new(options.identity_in_files()?),
         runtime: runtime()?,
         components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),

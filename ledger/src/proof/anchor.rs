@@ -1,4 +1,4 @@
-use super::{ConfigChange, FinalHeader, FinalHeaderProof, ProofError};
+use super::{ConfigChange, FinalHeader, FinalHeaderProof, Pin, ProofError};
 use crate::block::Header;
 use crate::config::NetworkConfig;
 use crate::genesis::{Genesis, GenesisError, GenesisFile};
@@ -98,6 +98,7 @@ pub struct KnownChange {
 pub struct Anchor {
     network: Digest,
     created_nano: i64,
+    pins: Arc<[Pin]>,
     /// In order; the genesis's is the first.
     epochs: RwLock<Vec<Epoch>>,
     /// See [`Anchor::know_final`].
@@ -134,17 +135,37 @@ impl Anchor {
         Self {
             network: genesis.digest(),
             created_nano: genesis.created_nano,
+            pins: Arc::default(),
             epochs: RwLock::new(vec![Epoch::new(0, genesis.in_force(), None)]),
             latest_final: Mutex::default(),
             last_verified: Mutex::default(),
         }
     }
 
-    /// Trusts the same genesis, and has learned nothing yet.
+    /// Trusts the same genesis, has learned nothing yet, and refuses all proofs that contradict these pins.
+    pub fn with_pins(&self, pins: Vec<Pin>) -> Self {
+        Self {
+            pins: pins.into(),
+            ..self.afresh()
+        }
+    }
+
+    /// The blocks that the operator has pinned.
+    pub fn pins(&self) -> &[Pin] {
+        &self.pins
+    }
+
+    pub(super) fn check_pins(&self, proof: &FinalHeaderProof) -> Result<(), ProofError> {
+        let mut headers = std::iter::once(&proof.header).chain(&proof.descendants);
+        headers.try_for_each(|header| self.pins.iter().try_for_each(|pin| pin.check(header)))
+    }
+
+    /// Trusts the same genesis and pins, and has learned nothing yet.
     pub fn afresh(&self) -> Self {
         Self {
             network: self.network,
             created_nano: self.created_nano,
+            pins: self.pins.clone(),
             epochs: RwLock::new(vec![self.epoch_at(0)]),
             latest_final: Mutex::default(),
             last_verified: Mutex::default(),

@@ -63,6 +63,7 @@ impl ConfigChange {
     pub(super) fn prove(&self, anchor: &Anchor) -> Result<(Header, InForce), ProofError> {
         let header = &self.finality.header;
         anchor.check_network(header)?;
+        anchor.check_pins(&self.finality)?;
         anchor.check_may_change(header.height)?;
         let known = anchor.epoch_at(header.height);
         let not_included = |what| ProofError::NotIncluded {

@@ -28,6 +28,12 @@ pub enum ProofError {
         /// Whether a change that is not known yet may be the reason.
         changed_later: bool,
     },
+    /// The header contradicts a [`Pin`](super::Pin).
+    #[error("block {height} belongs to an abandoned chain, according to pins.json")]
+    Abandoned {
+        /// Height of the block.
+        height: u64,
+    },
     /// A header above does not name the one below.
     #[error("header {height} does not follow the header below it")]
     Chain {

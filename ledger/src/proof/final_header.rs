@@ -57,6 +57,8 @@ impl FinalHeaderProof {
     }
 
     fn check(&self, anchor: &Anchor) -> Result<FinalHeader, ProofError> {
+        anchor.check_network(&self.header)?;
+        anchor.check_pins(self)?;
         let config = anchor.config_of(&self.header)?;
         for header in &self.descendants {
             anchor.config_of(header)?;

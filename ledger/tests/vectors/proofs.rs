@@ -108,6 +108,7 @@ fn name(error: &ProofError) -> &'static str {
     match error {
         ProofError::OtherNetwork { .. } => "OtherNetwork",
         ProofError::Configuration { .. } => "Configuration",
+        ProofError::Abandoned { .. } => "Abandoned",
         ProofError::Chain { .. } => "Chain",
         ProofError::Endorsement { .. } => "Endorsement",
         ProofError::TooFewEndorsements { .. } => "TooFewEndorsements",

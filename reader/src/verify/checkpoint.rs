@@ -58,22 +58,32 @@ impl Chain {
         source: &S,
         anchor: &Anchor,
     ) -> Result<(), S::Error> {
-        // Held while it asks: the answer serves those who wait.
+        if self.digest_at(header.height, source, anchor).await? == header.digest() {
+            return Ok(());
+        }
+        Err(self.fork(header.height).into())
+    }
+
+    /// The digest of this chain's header at a height.
+    ///
+    /// # Errors
+    /// The source does not prove it.
+    pub async fn digest_at<S: Source>(
+        &self,
+        height: u64,
+        source: &S,
+        anchor: &Anchor,
+    ) -> Result<Digest, S::Error> {
+        // The lock is held during the request, so that waiting callers can use the answer.
         let mut known = self.known.lock().await;
-        if !known.contains_key(&header.height) {
+        if !known.contains_key(&height) {
             if known.len() > KEPT {
                 known.retain(|height, _| *height == self.checkpoint.height);
             }
-            self.learn(header.height, &mut known, source, anchor).await?;
+            self.learn(height, &mut known, source, anchor).await?;
         }
-        match known.get(&header.height) {
-            Some(of_chain) if *of_chain == header.digest() => Ok(()),
-            Some(_) => Err(self.fork(header.height).into()),
-            None => {
-                let other = format!("headers without that of height {}", header.height);
-                Err(Unproven::OtherSubject(other).into())
-            }
-        }
+        let missing = || Unproven::OtherSubject(format!("headers without that of height {height}")).into();
+        known.get(&height).copied().ok_or_else(missing)
     }
 
     /// Learns headers from a height on that are of the chain.

@@ -388,6 +388,18 @@ impl<S: Source> Verifier<S> {
         }
     }
 
+    /// The digests of the headers from the height `from` up to and including `last`.
+    ///
+    /// # Errors
+    /// The source does not prove that they lead to `last`.
+    pub async fn ancestors(&self, from: u64, last: Checkpoint) -> Result<Vec<Digest>, S::Error> {
+        let (chain, mut digests) = (Chain::of(last), Vec::new());
+        for height in from..=last.height {
+            digests.push(chain.digest_at(height, &self.source, &self.anchor).await?);
+        }
+        Ok(digests)
+    }
+
     /// A final block.
     ///
     /// # Errors

@@ -2,21 +2,27 @@
 
 use super::moves::{move_peer, tell_provider_where};
 use super::status;
+use e2l_identity::unix_now;
 use e2l_store::{LedgerStore, StoreOptions};
 use e2l_tests::{Members, Network, PATIENCE, binary, copy_dir, free_addresses, said, wait_until};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+const ABANDONED: &str = "belongs to an abandoned chain";
 const FOR_USER: &str = r#"missing=["user"]"#;
 
-/// Starts the provider's peer, expects it to log a reason for waiting, and ends it.
 fn provider_waits(network: &Network, reason: &str) {
+    peer_waits(network, "provider", reason);
+}
+
+/// Starts an actor's peer, expects it to log a reason for waiting, and ends it.
+fn peer_waits(network: &Network, actor: &str, reason: &str) {
     let mut peer = Command::new("timeout")
         .arg(PATIENCE.as_secs().to_string())
         .arg(binary("e2l-peer"))
         .arg("--exit-with-parent")
-        .current_dir(network.root().join("actors/provider/peer"))
+        .current_dir(network.root().join(format!("actors/{actor}/peer")))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
@@ -370,6 +376,55 @@ fn a_peer_that_is_restored_on_an_abandoned_chain_names_the_remedy() {
     }
     std::fs::write(network.root().join("actors/provider/peer/data/unconfirmed"), "").unwrap();
     provider_waits(&network, "An abandoned chain");
+}
+
+#[test]
+fn with_pins_nobody_follows_an_abandoned_chain() {
+    let mut network = after_a_loss(&["--without", "provider"]);
+    let (root, until) = (network.root(), (unix_now() + 1).to_string());
+    let from = network.json("user", &["incidents"])[0]["height"].to_string();
+    let pin = ["pin", "--from", &from, "--until", &until];
+    assert!(said(&network.e2l("user", &pin)).contains("no final block is dated after"));
+    network.configure_synthetic(1, 1000.0, 10);
+    wait_until("a block is late enough to be pinned", PATIENCE, || {
+        collect(&network);
+        network.e2l("user", &pin).status.success().then_some(())
+    });
+    RESTORED.iter().for_each(|actor| network.stop_peer(actor));
+
+    // Only the provider answers, with the abandoned chain.
+    network.start_peer("provider");
+    let read = network.e2l("provider", &["proposal", "list"]);
+    assert!(said(&read).contains(ABANDONED), "{}", said(&read));
+
+    std::fs::remove_dir_all(network.collector_home(1).join("spool")).unwrap();
+    std::fs::copy(
+        root.join("pins.json"),
+        network.collector_home(1).join("pins.json"),
+    )
+    .unwrap();
+    let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
+    wait_until("the collector refuses it", PATIENCE, || {
+        network.collector_log(1).contains(ABANDONED).then_some(())
+    });
+
+    network.set_ledger_aside("user");
+    peer_waits(&network, "user", ABANDONED);
+
+    // With the pins, the provider's own peer refuses its ledger.
+    network.stop_peer("provider");
+    std::fs::copy(
+        root.join("pins.json"),
+        root.join("actors/provider/peer/pins.json"),
+    )
+    .unwrap();
+    let refused = network.try_start_peer("provider", &[]).unwrap_err();
+    assert!(refused.contains(ABANDONED), "{refused}");
+
+    for actor in RESTORED {
+        network.try_start_peer(actor, &["--without", "provider"]).unwrap();
+    }
+    assert!(wait_until("the events are final", PATIENCE, || collector.try_wait().unwrap()).success());
 }
 
 #[test]

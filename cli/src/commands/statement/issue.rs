@@ -9,7 +9,7 @@ use crate::commands::usage::month;
 use crate::error::{CliError, CliResult};
 use crate::output::{csv_header, csv_row, stamp};
 use crate::replace_file::replace_file;
-use crate::session::{Session, anchor_of};
+use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_billing::contract::{Deed, Extra};
 use e2l_billing::{
@@ -63,7 +63,7 @@ pub(super) type Source = Keeping<e2l_client::LedgerClient>;
 
 /// Begins with the genesis alone, because that is all that the reader of the file has.
 pub(super) fn reader(session: &Session) -> CliResult<Verifier<Source>> {
-    let anchor = Arc::new(anchor_of(session.genesis_file())?);
+    let anchor = Arc::new(session.anchor().afresh());
     session.since_checkpoint(Verifier::new(Keeping::new(session.client().clone()), anchor))
 }
 

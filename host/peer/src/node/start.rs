@@ -33,7 +33,7 @@ use crate::vote_log::VoteLog;
 use crate::votes_in::now_nano;
 use crate::waiters::Waiters;
 use e2l_identity::CurrentIdentity;
-use e2l_ledger::proof::Anchor;
+use e2l_ledger::proof::{Anchor, Pin};
 use e2l_ledger::{Acknowledgement, Endorsement, Genesis, Signer, Vote};
 use e2l_store::{LedgerStore, StoreError};
 use parking_lot::Mutex;
@@ -50,13 +50,14 @@ impl Node {
     /// The store cannot be read.
     pub fn new(
         genesis: &Genesis,
+        pins: &[Pin],
         identity: Arc<CurrentIdentity>,
         store: LedgerStore,
         (pool, engine): (Pool, Arc<Engine>),
     ) -> Result<Arc<Self>, StoreError> {
         let tip = store.tip()?;
         let view = Arc::new(store.view());
-        let anchor = Anchor::checked(genesis);
+        let anchor = Anchor::checked(genesis).with_pins(pins.to_vec());
         know_configs(&anchor, &view)?;
         let final_height = store.final_height().min(tip.height);
         let heights = Heights::load(store.clone(), tip, view, &anchor)?;
