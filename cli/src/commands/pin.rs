@@ -24,7 +24,7 @@ pub struct PinArgs {
     /// The first height at which the two chains may differ. A lower height is safe
     #[arg(long, value_name = "HEIGHT", value_parser = clap::value_parser!(u64).range(1..))]
     pub from: u64,
-    /// When the abandoned chain ended, such as "2027-01-31 12:00" (UTC) or 10m (ago). A later moment is safe
+    /// When the abandoned chain had ended and its keys were revoked, such as "2027-01-31 12:00" (UTC) or 10m (ago). A later moment is safe
     #[arg(long, value_name = "MOMENT", value_parser = moment)]
     pub until: i64,
 }

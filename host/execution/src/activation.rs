@@ -2,10 +2,13 @@
 
 use crate::block_run::{BlockRun, code_of, context};
 use crate::error::ExecutionError;
-use crate::governance::apply;
+use crate::governance::{apply, cannot_apply};
 use crate::host::CallHost;
 use crate::overlay::SharedArgument;
-use e2l_ledger::governance::{GovernanceProposal, ProposalRecord, ProposalStatus, authorities_digest};
+use e2l_ledger::governance::{
+    CannotApply, Change, GovernanceProposal, ProposalIndex, ProposalRecord, ProposalStatus,
+    authorities_digest,
+};
 use e2l_ledger::{
     ActorConfig, Canonical, ChaincodeDefinition, Digest, InForce, Limits, Provenance, Refused, StateKey,
     Suffrage, ValidationCode,
@@ -54,10 +57,36 @@ impl BlockRun<'_> {
                 let number = number.to_be_bytes().to_vec();
                 self.overlay().put_system(StateKey::revoked(key), number);
             }
+            self.close_revived(next)?;
             let from = self.height + 1;
             self.overlay().put_config(from, next.config())?;
         }
         Ok(changed)
+    }
+
+    /// Closes the superseded proposals that would fit the next configuration again. Their approvals were given for an earlier situation.
+    /// One actor could otherwise use them to remove an actor that has returned, or to admit one that was removed.
+    fn close_revived(&mut self, next: &InForce) -> Result<(), ExecutionError> {
+        let Some(bytes) = self.overlay().get(&StateKey::proposals())? else {
+            return Ok(());
+        };
+        let (mut index, height) = (ProposalIndex::decode(&bytes)?, self.height);
+        for id in Vec::from_iter(index.open.keys().copied()) {
+            if let Some(mut record) = self.proposal_record(&id)?
+                && record.is_open(height + 1)
+                && let Some(change) = superseded_in(&record.proposal, self.config)
+                && superseded_in(&record.proposal, next).is_none()
+            {
+                record.outcome = self.failed(cannot_apply(CannotApply::Superseded(change.to_string())));
+                for definition in record.proposal.definitions() {
+                    self.chaincodes.forget_ahead(&definition.digest);
+                }
+                self.put_record(&id, &record);
+                index.close(&id);
+                self.overlay().put_system(StateKey::proposals(), index.encode());
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn proposal_record(&mut self, id: &Digest) -> Result<Option<ProposalRecord>, ExecutionError> {
@@ -198,6 +227,13 @@ impl BlockRun<'_> {
         let state = |key: &StateKey| overlay.as_ref().map_or(Ok(None), |overlay| overlay.get(key));
         self.chaincodes.of(definition, &state)
     }
+}
+
+/// The first change of a proposal that was made to replace something which this configuration does not have.
+fn superseded_in<'a>(proposal: &'a GovernanceProposal, config: &InForce) -> Option<&'a Change> {
+    let mut changes = proposal.changes.iter();
+    let superseded = changes.find(|proposed| proposed.change.replaced_in(config) != proposed.replaces);
+    superseded.map(|proposed| &proposed.change)
 }
 
 /// What a contract's preparation or migration came to; refused unless it was accepted.

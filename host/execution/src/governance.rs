@@ -77,7 +77,7 @@ impl Governance<'_> {
     pub(crate) fn call(&mut self, call: &Call) -> Judged<Called> {
         let sender = &self.caller.sender;
         match call.function.as_str() {
-            function::READY => return Ok(self.ready()),
+            function::READY => return Ok(self.ready(&call.argument)),
             function::CAN_EXECUTE => return Ok(self.can_execute(&call.argument)),
             _ => {}
         }
@@ -98,16 +98,23 @@ impl Governance<'_> {
         }
     }
 
-    /// The peer of an actor that is to vote has caught up. Whose certificate it is was judged with the envelope.
-    fn ready(&self) -> Result<Called, Refused> {
+    /// The peer of a staging actor has caught up. It names the configuration, so that a liar cannot use the request at a later staging.
+    /// Earlier builds named none.
+    fn ready(&self, config_root: &[u8]) -> Result<Called, Refused> {
         let sender = &self.caller.sender;
-        if self.config.is_staging_peer(sender) {
-            return Ok(Called::Ready(sender.actor.clone()));
+        if !self.config.is_staging_peer(sender) {
+            return Err(refuse(
+                ValidationCode::RoleNotAllowed,
+                format!("{sender} is not the peer of an actor that is to vote and does not yet"),
+            ));
         }
-        Err(refuse(
-            ValidationCode::RoleNotAllowed,
-            format!("{sender} is not the peer of an actor that is to vote and does not yet"),
-        ))
+        if !config_root.is_empty() && config_root != self.config.root().0 {
+            return Err(refuse(
+                ValidationCode::BadPayload,
+                "it was signed under another configuration",
+            ));
+        }
+        Ok(Called::Ready(sender.actor.clone()))
     }
 
     /// The peer of an actor that votes names the engines of the other releases that are installed beside it. This replaces what it named before.

@@ -6,6 +6,7 @@ use crate::links::{Fetch, Link};
 use crate::lookahead::check_certificates;
 use crate::node::Node;
 use crate::off_workers::off_workers;
+use crate::signer_history::check_signer_was_known;
 use crate::soundness::leader_fault;
 use e2l_client::wire::GetBlockReply;
 use e2l_ledger::proof::{FinalHeaderProof, ProofError};
@@ -44,10 +45,11 @@ async fn block_of(node: &Node, link: &Link, height: u64) -> Result<(Block, Final
         return Err(format!("it sent block {}", block.header.height));
     }
     // No proof covers the leader's signature. If the block is still to be executed, the chain checks it.
-    if height <= node.newest().header.height
-        && let Some(why) = leader_fault(node, &block).map_err(|error| error.to_string())?
-    {
-        return Err(why);
+    if height <= node.newest().header.height {
+        if let Some(why) = leader_fault(node, &block).map_err(|error| error.to_string())? {
+            return Err(why);
+        }
+        off_workers(check_signer_was_known(node, &block.proposal, &link.actor)).await?;
     }
     Ok((block, proof))
 }

@@ -81,9 +81,14 @@ fn refuse_if_removed(node: &Node) -> Result<()> {
 pub async fn observe(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Result<(), ChainError> {
     let (mut attempts, mut due, mut pause) = (0, Instant::now(), READY_PAUSES.0);
     while !node.me.votes_under(&node.config()) {
-        let before = node.newest().header.height;
+        let before = node.newest().header;
         fetch_new(node, links, chain).await?;
-        let height = node.newest().header.height;
+        let newest = node.newest().header;
+        let height = newest.height;
+        // A request counts only under the configuration that it names.
+        if newest.next_config_root != before.next_config_root {
+            (due, pause) = (Instant::now(), READY_PAUSES.0);
+        }
         // Repeat the request until this peer has its vote. A liar may report it as final and drop it.
         let is_due = Instant::now() >= due && node.config().is_staging_peer(node.me.member());
         if is_due && has_caught_up(node, links).await {
@@ -97,7 +102,7 @@ pub async fn observe(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Re
                 READY_PAUSES.1.min(pause * 2),
             );
         }
-        if height == before {
+        if height == before.height {
             tokio::time::sleep(PAUSE).await;
         }
     }
@@ -145,7 +150,7 @@ async fn check_callable(node: &Node, links: &Links) -> Result<(), String> {
 /// Submits the request that says that this peer is ready. Each attempt begins with another peer.
 async fn say_ready(node: &Node, links: &Links, attempt: usize) -> Result<(), String> {
     check_callable(node, links).await?;
-    let envelope = own_request(node, function::READY, Vec::new());
+    let envelope = own_request(node, function::READY, node.config().root().0.to_vec());
     let mut failed = "no peer votes".to_owned();
     let links = links.all();
     for link in links.iter().cycle().skip(attempt).take(links.len()) {

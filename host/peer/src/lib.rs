@@ -104,6 +104,7 @@ mod scattered_votes;
 mod scrubber;
 mod short_proofs;
 mod signed_tip;
+mod signer_history;
 mod silence;
 mod situation;
 mod soundness;

@@ -12,6 +12,11 @@ use std::time::Duration;
 /// Pause before the others are asked again.
 const PAUSE: Duration = Duration::from_secs(1);
 
+/// Height of the highest pinned block, or 0.
+pub fn pinned_height(node: &Node) -> u64 {
+    node.anchor.pins().iter().map(Pin::last).max().unwrap_or(0)
+}
+
 /// Checks that this peer's ledger contradicts no pin.
 ///
 /// # Errors
@@ -34,7 +39,7 @@ pub fn check_pins(node: &Node) -> Result<()> {
 /// # Errors
 /// This peer's own store or engine fails.
 pub async fn fetch_pinned(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Result<()> {
-    let pinned_height = node.anchor.pins().iter().map(Pin::last).max().unwrap_or(0);
+    let pinned_height = pinned_height(node);
     while node.newest().header.height < pinned_height {
         let height = node.newest().header.height;
         let failures = fetch_new(node, links, chain).await?;

@@ -7,6 +7,7 @@ use crate::finality::Finality;
 use crate::links::Links;
 use crate::node::Node;
 use crate::off_workers::off_workers;
+use crate::pinned_blocks::pinned_height;
 use crate::standing::Standing;
 use crate::votes_in::AHEAD;
 use e2l_ledger::{Certificate, Digest, Header, Signer};
@@ -17,21 +18,23 @@ use std::time::Duration;
 /// Longest wait for another peer's proofs, unless a further change of the configuration is learned in that time.
 const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Whether a present actor's key was retired at the newest sealed block. All actors have endorsed that block, so the key cannot have split the chain.
+/// Whether a present actor's key was retired at the newest block that is sealed or pinned. The key cannot have split the chain below that block:
+/// all actors have endorsed it, or the operator has chosen it.
 pub fn is_retired(node: &Node, certificate: &Certificate) -> bool {
-    let sealed = node.with_finality(Finality::sealed_height);
-    let config = node.anchor.config_at(sealed.saturating_add(1));
+    let pinned = pinned_height(node).min(node.newest().header.height);
+    let settled = node.with_finality(Finality::sealed_height).max(pinned);
+    let config = node.anchor.config_at(settled.saturating_add(1));
     if config.actor(&certificate.member().actor).is_none() {
         return config.revokes(certificate);
     }
     // If the header cannot be read, no certificate counts as expired.
-    let header = node.newest().view.header(sealed).ok().flatten();
+    let header = node.newest().view.header(settled).ok().flatten();
     let time_nano = header.map_or(i64::MIN, |header| header.time_nano);
     let later = node
         .anchor
         .trust_epochs()
         .into_iter()
-        .filter(|epoch| epoch.from > sealed);
+        .filter(|epoch| epoch.from > settled);
     let mut configs = later.map(|epoch| epoch.config).chain([config]);
     configs.all(|config| certificate.check_since(&config, time_nano).is_err())
 }

@@ -19,6 +19,10 @@ use tokio::sync::watch;
 /// How often the pool is searched.
 const TICK: Duration = Duration::from_secs(1);
 
+/// Waiting batches may overdraw a quota by this fraction, which comes back in 15 minutes. A block would take a whole second quota,
+/// but one collector could then lock its actor's other collectors out for a day.
+const OVERDRAFT_DIVISOR: u64 = 96;
+
 /// Runs until the process ends. Every peer forgets callers that have gone. Followers also drop envelopes whose certificate has ended,
 /// because no block tells them what the leader has dropped.
 ///
@@ -92,7 +96,7 @@ struct Quotas {
 }
 
 impl Quotas {
-    /// Counts the next envelope, unless the block would refuse it.
+    /// Counts the next envelope, unless the block would refuse it or it overdraws the quota too far.
     fn charge(&mut self, node: &Node, pooled: &Pooled, time_nano: i64) -> Result<(), String> {
         let (sender, quota) = (pooled.envelope.sender(), node.config().limits.actor_daily_bytes);
         let key = StateKey::quota(sender);
@@ -110,7 +114,13 @@ impl Quotas {
         if !self.certificates.contains(&certificate) && matches!(node.certificate(&certificate), Ok(None)) {
             used = used.after_certificate(pooled.certificate.der().len() as u64, quota, time_nano);
         }
-        if !used.may_be_executed(&pooled.envelope, quota, time_nano) {
+        let fits = match &*pooled.envelope {
+            batch @ Envelope::Batch(_) => {
+                used.has_room(batch, quota.saturating_add(quota / OVERDRAFT_DIVISOR), time_nano)
+            }
+            request @ Envelope::Request(_) => used.may_be_executed(request, quota, time_nano),
+        };
+        if !fits {
             return Err(over_quota(sender, quota).reason);
         }
         self.certificates.insert(certificate);

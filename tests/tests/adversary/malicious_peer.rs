@@ -60,6 +60,19 @@ pub struct Story {
     pub time_nano: i64,
 }
 
+impl Story {
+    /// Continues the story with a proposal, and returns that proposal as a Raft entry.
+    pub fn add(&mut self, proposal: &SignedProposal) -> Bytes {
+        *self = Self {
+            entry: proposal.header.raft_index,
+            height: proposal.header.height,
+            previous: proposal.header.digest(),
+            time_nano: proposal.header.time_nano,
+        };
+        PackedProposal::pack(proposal).encode().into()
+    }
+}
+
 /// What it says to whom.
 #[derive(Default)]
 struct Lies {
@@ -307,13 +320,7 @@ impl MaliciousPeer {
     pub fn continue_story(&self, story: &mut Story, envelope: (Envelope, Vec<u8>)) -> Bytes {
         let time_nano = now_nano().max(story.time_nano);
         let proposal = self.sign(story, time_nano, envelope);
-        *story = Story {
-            entry: proposal.header.raft_index,
-            height: proposal.header.height,
-            previous: proposal.header.digest(),
-            time_nano,
-        };
-        PackedProposal::pack(&proposal).encode().into()
+        story.add(&proposal)
     }
 
     /// A proposal after a story, of any time.

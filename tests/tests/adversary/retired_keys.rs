@@ -8,9 +8,9 @@ use super::unprovable::tell;
 use crate::hostile_input::issue;
 use e2l_client::Verifier;
 use e2l_client::wire::{AnnounceRequest, GetBlockReply, StandingReply};
-use e2l_identity::{Authority, Identity, Validity};
+use e2l_identity::{Authority, Identity, Validity, write_pins};
 use e2l_ledger::governance::Change;
-use e2l_ledger::proof::{Evidence, FinalHeaderProof, Signed};
+use e2l_ledger::proof::{Evidence, FinalHeaderProof, Pin, Signed};
 use e2l_ledger::{Block, Canonical, Digest, Endorsement, Header, Member, SignedVote, Signer, Vote};
 use e2l_tests::{PATIENCE, announce, event};
 use std::sync::Arc;
@@ -311,5 +311,36 @@ async fn a_false_endorsement_does_not_unseal_a_revocation_at_a_restart() {
     stage
         .until_one(0, "it is still sealed", |status| status.sealed_height == sealed)
         .await;
+    is_not_convicted((stage, key)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pin_retires_a_key_whose_revocation_the_liar_does_not_seal() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    let key = stage.peer_identity(VICTIM, one_day());
+    let height = decide(&stage, revocation(&key), &HONEST).await.height;
+    stage
+        .until("it is final", PATIENCE, |all| {
+            all.iter().all(|one| one.final_height == height)
+        })
+        .await;
+    let header = Block::decode(&stage.liar.fetch_block(VICTIM, height).await.block)
+        .unwrap()
+        .header;
+    let pin = Pin {
+        from: height,
+        time_nano: header.time_nano,
+        headers: vec![header.digest()],
+    };
+    write_pins(
+        &stage.members.home(HONEST[0], "peer").join("genesis.json"),
+        &header.network,
+        &[pin],
+    )
+    .unwrap();
+    stage.network.stop_peer(HONEST[0]);
+    stage.network.start_peer(HONEST[0]);
+    assert!(stage.status(0).await.sealed_height < height);
     is_not_convicted((stage, key)).await;
 }

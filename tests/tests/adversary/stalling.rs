@@ -1,9 +1,11 @@
-//! A peer that takes every question for blocks and never answers: the others are asked.
+//! If a peer answers a request for blocks falsely or never, the others are asked.
 
+use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::StatusReply;
+use e2l_identity::Validity;
 use e2l_ledger::proof::FinalHeaderProof;
-use e2l_ledger::{Block, Canonical};
+use e2l_ledger::{Block, Canonical, SignedProposal, Signer};
 use e2l_store::Intruder;
 use e2l_tests::{PATIENCE, wait_until};
 use serde_json::Value;
@@ -12,6 +14,50 @@ use serde_json::Value;
 fn incidents(stage: &Stage, actor: &str) -> Vec<Value> {
     let list = stage.network.json(actor, &["incidents"]);
     list.as_array().unwrap().clone()
+}
+
+/// Damages a block of an actor's peer, and returns the actor from whom that peer repairs it.
+fn repairer_of(stage: &mut Stage, victim: &str, height: usize) -> String {
+    stage.network.stop_peer(victim);
+    let intruder = Intruder::open(&stage.members.home(victim, "peer").join("data/ledger")).unwrap();
+    let mut record = intruder.records("blocks").unwrap().remove(height - 1);
+    *record.value.last_mut().unwrap() ^= 1;
+    intruder.put(&record).unwrap();
+    drop(intruder);
+    stage.network.start_peer(victim);
+    wait_until("the block is repaired", PATIENCE, || {
+        incidents(stage, victim)
+            .iter()
+            .find_map(|one| Some(one["repaired_from"].as_str()?.to_owned()))
+    })
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_that_its_leader_has_signed_again_with_a_later_certificate_repairs_nothing() {
+    let (mut stage, [other, victim]) = (Stage::set("majority").await, HONEST);
+    let first_key = stage.liar.identity.clone();
+    let later_key = stage.peer_identity(ACTOR, Validity::days(time::OffsetDateTime::now_utc(), 1));
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, 1).await;
+    let both = [&*first_key, &later_key].map(|key| key.certificate().der().to_vec());
+    for certificates in [Vec::new(), both.to_vec()] {
+        let batch = stage.batch(0);
+        let usual = stage.liar.sign(&story, story.time_nano, batch);
+        let proposal = SignedProposal::sign(usual.header, certificates, usual.envelopes, &*first_key);
+        stage.liar.raft.propose(story.add(&proposal)).await.unwrap();
+    }
+    stage
+        .until("all are final", PATIENCE, |all| {
+            all.iter().all(|one| one.final_height == 3)
+        })
+        .await;
+
+    let mut reply = stage.liar.fetch_block(other, 2).await;
+    let mut block = Block::decode(&reply.block).unwrap();
+    block.proposal.signature = later_key.sign(&block.proposal.header.digest());
+    reply.block = block.encode().into();
+    stage.liar.show_blocks(vec![reply]);
+    assert_eq!(repairer_of(&mut stage, victim, 2), other);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -30,22 +76,9 @@ async fn a_peer_that_never_answers_holds_up_neither_a_repair_nor_a_restore() {
     let [other, victim] = HONEST;
     assert!(stage.liar.raft_id < stage.liar.raft_id_of(other));
     stage.liar.stall();
-    let ledger = stage.members.home(victim, "peer").join("data/ledger");
-    stage.network.stop_peer(victim);
-    let intruder = Intruder::open(&ledger).unwrap();
-    let mut record = intruder.records("blocks").unwrap().remove(0);
-    *record.value.last_mut().unwrap() ^= 1;
-    intruder.put(&record).unwrap();
-    drop(intruder);
-    stage.network.start_peer(victim);
-    wait_until("the block is repaired", PATIENCE, || {
-        let found = incidents(&stage, victim);
-        found
-            .iter()
-            .any(|one| one["repaired_from"] == other)
-            .then_some(())
-    });
+    assert_eq!(repairer_of(&mut stage, victim, 1), other);
 
+    let ledger = stage.members.home(victim, "peer").join("data/ledger");
     stage.network.stop_peer(victim);
     Intruder::open(&ledger).unwrap().drop_column("state").unwrap();
     stage.network.start_peer(victim);

@@ -180,6 +180,45 @@ async fn an_actor_that_writes_without_end_is_held_to_its_quota_and_the_others_go
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "writes 70 MB to each ledger: in `make test-long`"]
+async fn batches_that_wait_in_the_pool_overdraw_a_quota_only_a_little() {
+    const WAITING: usize = 24;
+    let mut network = Network::start(1);
+    network.decide(&["proposal", "create", "limits", "actor_daily_bytes=67108864"]);
+    let members = Members::of(&network).unwrap();
+    let mut greedy = members.collector(1, "provider").unwrap();
+    let mut much = event("greed", "start");
+    much.attributes.insert("note".to_owned(), "x".repeat(250_000));
+    for _ in 0..64 {
+        greedy.submit(vec![much.clone(); 4]).await.unwrap();
+    }
+    let leader = network.wait_for_leader();
+    let followers = Vec::from_iter(Network::actors().into_iter().filter(|actor| *actor != leader));
+    greedy.client = members.only(&greedy.identity, &leader).unwrap();
+    followers.iter().for_each(|actor| network.kill_peer(actor));
+    let mut stream = greedy.client.submit_stream(WAITING + 1).await.unwrap();
+    for tag in 1..=WAITING as u64 {
+        stream
+            .send(tag, TestCollector::encode(greedy.batch(vec![much.clone(); 4])))
+            .await
+            .unwrap();
+    }
+    // A stream is read in order, so all batches wait in the pool when this is refused.
+    stream.send(0, "no envelope".into()).await.unwrap();
+    assert_eq!(stream.recv().await.unwrap().unwrap().0, 0);
+    // The leader has the longer log, so it leads again.
+    network.start_peer(followers[0]);
+    for _ in 0..WAITING {
+        tokio::time::timeout(2 * PATIENCE, stream.recv())
+            .await
+            .unwrap()
+            .unwrap();
+    }
+    let batches = greedy.client.sender_head(None).await.unwrap().sequence;
+    assert!((65..80).contains(&batches), "{batches} MB were written");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_batch_whose_certificate_expires_in_the_pool_is_not_ordered() {
     let stage = Stage::set().await;
     let (network, members) = (&stage.network, &stage.members);

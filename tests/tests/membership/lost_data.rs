@@ -13,24 +13,25 @@ const ABANDONED: &str = "belongs to an abandoned chain";
 const FOR_USER: &str = r#"missing=["user"]"#;
 
 fn provider_waits(network: &Network, reason: &str) {
-    peer_waits(network, "provider", reason);
+    waits("e2l-peer", &network.root().join("actors/provider/peer"), reason);
 }
 
-/// Starts an actor's peer, expects it to log a reason for waiting, and ends it.
-fn peer_waits(network: &Network, actor: &str, reason: &str) {
-    let mut peer = Command::new("timeout")
+/// Starts a program in its directory, expects it to log a reason for waiting, and ends it.
+fn waits(program: &str, home: &Path, reason: &str) {
+    let mut process = Command::new("timeout")
         .arg(PATIENCE.as_secs().to_string())
-        .arg(binary("e2l-peer"))
+        .arg(binary(program))
         .arg("--exit-with-parent")
-        .current_dir(network.root().join(format!("actors/{actor}/peer")))
+        .env("E2L_COLLECTOR_CONFIG", "collector.toml")
+        .current_dir(home)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    let mut log = BufReader::new(peer.stderr.take().unwrap()).lines();
+    let mut log = BufReader::new(process.stderr.take().unwrap()).lines();
     let waits = log.any(|line| line.unwrap().contains(reason));
-    let served = peer.wait_with_output().unwrap().stdout;
+    let served = process.wait_with_output().unwrap().stdout;
     assert!(waits && served.is_empty(), "it has not waited");
 }
 
@@ -403,13 +404,10 @@ fn with_pins_nobody_follows_an_abandoned_chain() {
         network.collector_home(1).join("pins.json"),
     )
     .unwrap();
-    let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
-    wait_until("the collector refuses it", PATIENCE, || {
-        network.collector_log(1).contains(ABANDONED).then_some(())
-    });
+    waits("e2l-collector", &network.collector_home(1), ABANDONED);
 
     network.set_ledger_aside("user");
-    peer_waits(&network, "user", ABANDONED);
+    waits("e2l-peer", &root.join("actors/user/peer"), ABANDONED);
 
     // With the pins, the provider's own peer refuses its ledger.
     network.stop_peer("provider");
@@ -424,7 +422,7 @@ fn with_pins_nobody_follows_an_abandoned_chain() {
     for actor in RESTORED {
         network.try_start_peer(actor, &["--without", "provider"]).unwrap();
     }
-    assert!(wait_until("the events are final", PATIENCE, || collector.try_wait().unwrap()).success());
+    collect(&network);
 }
 
 #[test]

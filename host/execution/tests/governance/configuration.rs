@@ -121,6 +121,9 @@ fn an_actor_gets_its_vote_when_its_own_peer_is_ready_and_not_before() {
         let actor = OTHERS[0].to_owned();
         let [developer, user] = &members.others;
         let ready = || governance(function::READY, Vec::new());
+        let ready_now =
+            |stage: &Stage<'_>| governance(function::READY, stage.peers[0].config().root().0.to_vec());
+        let first_ready = ready_now(&stage);
         let refused = stage.call(&members.other_peer, ready());
         assert_eq!(
             refused.0,
@@ -163,8 +166,12 @@ fn an_actor_gets_its_vote_when_its_own_peer_is_ready_and_not_before() {
         // No other call is a peer's to make.
         let approves = stage.call(&members.other_peer, approve(proposal.id()));
         assert_eq!(approves.0, ValidationCode::RoleNotAllowed);
+        // A liar has kept a request from the time of an earlier configuration.
+        let old = stage.call(&members.other_peer, first_ready);
+        assert_eq!(old.0, ValidationCode::BadPayload);
         assert_eq!(suffrage(&stage), Suffrage::Staging);
-        let said = stage.call(&members.other_peer, ready());
+        let current = ready_now(&stage);
+        let said = stage.call(&members.other_peer, current);
         assert_eq!(said, (ValidationCode::Valid, actor.clone()));
         assert_eq!(suffrage(&stage), Suffrage::Voter);
         let from = stage.height() + 1;

@@ -209,6 +209,38 @@ fn a_proposal_expires_and_what_replaces_the_same_supersedes_it() {
 }
 
 #[test]
+fn a_superseded_proposal_is_not_revived_when_the_old_value_returns() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        let [developer, user] = &members.others;
+        let lower = || limits(|limits| limits.block_max_transactions = 5);
+        let old = stage.proposal([lower()], 90);
+        let unrelated = stage.proposal([Change::Labels(["unrelated".to_owned()].into())], 90);
+        for proposal in [&old, &unrelated] {
+            assert_eq!(stage.propose(proposal, Vec::new()).0, ValidationCode::Valid);
+            assert_eq!(
+                stage.call(developer, approve(proposal.id())).0,
+                ValidationCode::Valid
+            );
+        }
+        for change in [lower(), limits(|_| ())] {
+            let proposal = stage.proposal([change], 40);
+            assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::Valid);
+            for admin in [developer, user] {
+                assert_eq!(stage.call(admin, approve(proposal.id())).0, ValidationCode::Valid);
+            }
+        }
+        assert_eq!(
+            stage.call(user, approve(old.id())).0,
+            ValidationCode::ProposalClosed
+        );
+        assert_eq!(stage.record(&old.id()).status_at(0), "superseded");
+        assert_eq!(stage.call(user, approve(unrelated.id())).0, ValidationCode::Valid);
+    });
+}
+
+#[test]
 fn a_vote_does_not_outlive_the_revocation_of_its_key() {
     deep(|| {
         let members = Members::new(Limits::default());
