@@ -21,7 +21,7 @@ pub fn read(path: &Path, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
     let no_checkpoint = |why: String| {
         CliError::usage(
             format!("{} is no checkpoint of this network: {why}", path.display()),
-            "name a file that `e2l audit --checkpoint FILE` has written",
+            "name a file that `e2l audit --checkpoint FILE` has written. If its block was given up, move it aside and audit again",
         )
     };
     let file: ProofFile = strict_json::read(&text).map_err(|error| no_checkpoint(quoted(error)))?;

@@ -24,9 +24,7 @@ pub enum IdentityError {
         source: io::Error,
     },
     /// The file of pinned blocks is not usable.
-    #[error(
-        "cannot use the pinned blocks in {path}: {why}. Replace the file, or delete it and run `e2l pin` again"
-    )]
+    #[error("cannot use the pinned blocks in {path}: {why}. Replace the file with another copy")]
     Pins {
         /// The file.
         path: PathBuf,

@@ -1,4 +1,4 @@
-//! The file of pinned blocks. It lies beside a genesis, and whoever reads that genesis also obeys this file.
+//! The file of pinned blocks. It lies beside a genesis, where peers, collectors and `e2l` look for it.
 
 use crate::error::IdentityError;
 use crate::files::replace;

@@ -163,7 +163,7 @@ fn join(args: &JoinArgs) -> CliResult<()> {
         for genesis in network.genesis_files(&args.name)? {
             write_pins(&genesis, &hash, &pins)?;
         }
-        say!("pins.json is copied too. It is not signed: compare it with other actors' files");
+        say!("pins.json is copied too. It is not signed: take it only from an actor whom you trust");
     }
     let home = network.actor_dir(&args.name);
     writeln!(std::io::stdout(), "{}", home.join(NEW_ACTOR_FILE).display())?;

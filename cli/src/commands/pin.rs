@@ -1,17 +1,22 @@
 //! `e2l pin`: makes an actor's programs refuse a chain that the actors have abandoned.
 
+mod bounds;
+
 use crate::commands::events::moment;
+use crate::commands::incidents;
 use crate::error::{CliError, CliResult};
 use crate::network_dir::write_pins;
 use crate::output::{Column, Listing, Table, stamp};
 use crate::session::Session;
 use crate::settings::Place;
+use bounds::Bounds;
 use e2l_client::Verifier;
 use e2l_identity::pin_file;
 use e2l_ledger::Header;
-use e2l_ledger::proof::Pin;
+use e2l_ledger::proof::{Anchor, Pin};
 use e2l_reader::{Checkpoint, learn_changes};
 use serde_json::json;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -21,12 +26,12 @@ const MAX_BLOCKS: u64 = 200_000;
 /// Where the abandoned chain begins and ends.
 #[derive(Debug, Clone, clap::Args)]
 pub struct PinArgs {
-    /// The first height at which the two chains may differ. A lower height is safe
-    #[arg(long, value_name = "HEIGHT", value_parser = clap::value_parser!(u64).range(1..))]
-    pub from: u64,
-    /// When the abandoned chain had ended and its keys were revoked, such as "2027-01-31 12:00" (UTC) or 10m (ago). A later moment is safe
+    /// The first height at which the two chains may differ. A lower height is safe [default: where your peer has accepted a loss]
+    #[arg(long, value_name = "HEIGHT")]
+    pub from: Option<u64>,
+    /// When the abandoned chain ended, as "YYYY-MM-DD HH:MM" in UTC. A later moment is safe [default: when your peer has accepted a loss]
     #[arg(long, value_name = "MOMENT", value_parser = moment)]
-    pub until: i64,
+    pub until: Option<i64>,
 }
 
 /// Runs the command.
@@ -35,7 +40,10 @@ pub struct PinArgs {
 /// The caller's own peer does not prove the blocks, or a file cannot be written.
 pub async fn run(session: &Session, place: &Place, args: &PinArgs) -> CliResult<()> {
     let actor = &session.signer().certificate().member().actor;
-    let pin = read_pin(&own_peer(session, actor).await?, args).await?;
+    let peer = own_peer(session, actor).await?;
+    let (incidents, _) = incidents::read(peer.source(), 0).await?;
+    let loss = Bounds::of_losses(&incidents, session.anchor().pins());
+    let pin = read_pin(&peer, Bounds::of_arguments(args, loss)?).await?;
     let genesis_files = match place {
         Place::Network(network) => network.genesis_files(actor)?,
         Place::Profile(profile) => vec![profile.genesis.clone()],
@@ -47,7 +55,49 @@ pub async fn run(session: &Session, place: &Place, args: &PinArgs) -> CliResult<
     for genesis in &genesis_files {
         write_pins(genesis, &session.network(), &pins)?;
     }
-    print(session, &pin, &genesis_files)
+    print(session, &pin, &genesis_files)?;
+    check_complete(
+        peer.anchor(),
+        &pin,
+        loss.filter(|loss| !loss.is_covered_by(&pins)),
+    )
+}
+
+/// Fails if the abandoned chain can still do harm. The written pin stays, because it is true.
+fn check_complete(anchor: &Anchor, pin: &Pin, uncovered: Option<Bounds>) -> CliResult<()> {
+    if let Some(Bounds { from, until_nano }) = uncovered {
+        return Err(CliError::not_proven(
+            format!(
+                "lost blocks may still count: your peer has accepted their loss from height {from} on, at {} (UTC)",
+                stamp(until_nano)
+            ),
+            "run `e2l pin` without arguments, or pin the next part",
+        ));
+    }
+    let (before, after) = (anchor.config_at(pin.from), anchor.config_at(pin.last() + 1));
+    let revoked = after.revocations.count.saturating_sub(before.revocations.count);
+    // Each voter has a peer and at least one admin. This finds a forgotten step, but does not check whose keys they are.
+    let needed = 2 * after.voters().count() as u64;
+    if revoked < needed {
+        return Err(CliError::not_proven(
+            format!(
+                "the pinned blocks revoke {revoked} of at least {needed} old keys, so the abandoned chain's votes or requests still count"
+            ),
+            "replace and revoke the keys of all peers and admins, then run this command again. If you pin in parts, go on",
+        ));
+    }
+    Ok(())
+}
+
+/// The highest of these blocks that revokes a key.
+fn last_revocation(anchor: &Anchor, heights: RangeInclusive<u64>) -> Option<u64> {
+    let epochs = anchor.epochs();
+    let revoking = epochs
+        .windows(2)
+        .filter(|pair| pair[1].config.revocations.count > pair[0].config.revocations.count);
+    revoking
+        .map(|pair| pair[1].from - 1)
+        .rfind(|height| heights.contains(height))
 }
 
 /// Only the caller's own peer can say which chain goes on. Another one could prove the abandoned chain.
@@ -66,7 +116,7 @@ async fn own_peer(session: &Session, actor: &str) -> CliResult<Verifier> {
     Ok(Verifier::new(peer, anchor))
 }
 
-async fn read_pin(peer: &Verifier, args: &PinArgs) -> CliResult<Pin> {
+async fn read_pin(peer: &Verifier, Bounds { from, until_nano }: Bounds) -> CliResult<Pin> {
     // A leader may have dated the abandoned blocks ahead by this much.
     let drift_ms = peer
         .anchor()
@@ -74,36 +124,35 @@ async fn read_pin(peer: &Verifier, args: &PinArgs) -> CliResult<Pin> {
         .into_iter()
         .map(|epoch| epoch.config.limits.clock_drift_ms)
         .fold(0, u64::max);
-    let until = args
-        .until
-        .saturating_add_unsigned(drift_ms.saturating_mul(1_000_000));
-    let last = first_after(peer, until).await?;
-    if last.height < args.from {
+    let until = until_nano.saturating_add_unsigned(drift_ms.saturating_mul(1_000_000));
+    let mut last = first_after(peer, until).await?;
+    if last.height < from {
         return Err(CliError::usage(
-            format!(
-                "block {} is already dated after --until, so the chains cannot part at height {}",
-                last.height, args.from
-            ),
-            "give a lower --from or a later --until",
+            format!("the abandoned chain cannot have ended before it began at height {from}"),
+            "check --until and --from",
         ));
     }
-    if last.height - args.from >= MAX_BLOCKS {
+    if last.height - from >= MAX_BLOCKS {
         return Err(CliError::usage(
             format!(
-                "blocks {} to {} are more than the {MAX_BLOCKS} that a pin can hold",
-                args.from, last.height
+                "blocks {from} to {} are more than the {MAX_BLOCKS} that a pin can hold",
+                last.height
             ),
             "pin them in parts: give an earlier --until first, and begin the next pin where that one ends",
         ));
+    }
+    // Peers ignore the votes of a revoked key once its revocation is pinned.
+    if let Some(height) = last_revocation(peer.anchor(), last.height..=from + MAX_BLOCKS - 1) {
+        last = peer.block(height).await?.0.header;
     }
     let checkpoint = Checkpoint {
         height: last.height,
         header: last.digest(),
     };
     Ok(Pin {
-        from: args.from,
+        from,
         time_nano: last.time_nano,
-        headers: peer.ancestors(args.from, checkpoint).await?,
+        headers: peer.ancestors(from, checkpoint).await?,
     })
 }
 
@@ -123,10 +172,10 @@ async fn first_after(peer: &Verifier, moment_nano: i64) -> CliResult<Header> {
     found.ok_or_else(|| {
         CliError::usage(
             format!(
-                "no final block is dated after {} (UTC), which is --until plus the clock drift",
+                "no final block is dated after {} (UTC), which is the abandoned chain's end plus the clock drift",
                 stamp(moment_nano)
             ),
-            "try again when a later event or proposal is final",
+            "check that this time has passed. Revoke the old keys, or make any other proposal, and try again",
         )
     })
 }
@@ -145,9 +194,10 @@ fn print(session: &Session, pin: &Pin, genesis_files: &[PathBuf]) -> CliResult<(
     };
     listing.print(session.format())?;
     session.note(&format!(
-        "blocks {} to {} are pinned. Compare pins.json with the other actors, and put it beside each other copy of genesis.json. Peers and collectors read it when they start",
+        "blocks {} to {} are pinned, ending in header {:.16}. Compare that with the other actors. Put pins.json beside each other copy of genesis.json. Peers and collectors read it when they start",
         pin.from,
-        pin.last()
+        pin.last(),
+        pin.headers.last().map(ToString::to_string).unwrap_or_default()
     ));
     Ok(())
 }

@@ -6,8 +6,7 @@ use crate::governance::{apply, cannot_apply};
 use crate::host::CallHost;
 use crate::overlay::SharedArgument;
 use e2l_ledger::governance::{
-    CannotApply, Change, GovernanceProposal, ProposalIndex, ProposalRecord, ProposalStatus,
-    authorities_digest,
+    CannotApply, GovernanceProposal, ProposalIndex, ProposalRecord, ProposalStatus, authorities_digest,
 };
 use e2l_ledger::{
     ActorConfig, Canonical, ChaincodeDefinition, Digest, InForce, Limits, Provenance, Refused, StateKey,
@@ -74,10 +73,11 @@ impl BlockRun<'_> {
         for id in Vec::from_iter(index.open.keys().copied()) {
             if let Some(mut record) = self.proposal_record(&id)?
                 && record.is_open(height + 1)
-                && let Some(change) = superseded_in(&record.proposal, self.config)
-                && superseded_in(&record.proposal, next).is_none()
+                && let changes = &record.proposal.changes
+                && let Some(stale) = changes.iter().find(|one| one.is_superseded_in(self.config))
+                && !changes.iter().any(|one| one.is_superseded_in(next))
             {
-                record.outcome = self.failed(cannot_apply(CannotApply::Superseded(change.to_string())));
+                record.outcome = self.failed(cannot_apply(CannotApply::Superseded(stale.change.to_string())));
                 for definition in record.proposal.definitions() {
                     self.chaincodes.forget_ahead(&definition.digest);
                 }
@@ -227,13 +227,6 @@ impl BlockRun<'_> {
         let state = |key: &StateKey| overlay.as_ref().map_or(Ok(None), |overlay| overlay.get(key));
         self.chaincodes.of(definition, &state)
     }
-}
-
-/// The first change of a proposal that was made to replace something which this configuration does not have.
-fn superseded_in<'a>(proposal: &'a GovernanceProposal, config: &InForce) -> Option<&'a Change> {
-    let mut changes = proposal.changes.iter();
-    let superseded = changes.find(|proposed| proposed.change.replaced_in(config) != proposed.replaces);
-    superseded.map(|proposed| &proposed.change)
 }
 
 /// What a contract's preparation or migration came to; refused unless it was accepted.

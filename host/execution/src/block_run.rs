@@ -102,8 +102,8 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Puts certificates on the ledger that are not there yet. One that the configuration does not trust, or whose actor has brought too many,
-    /// is left out: whatever it signed is refused for want of it.
+    /// Puts certificates on the ledger that are not there yet. A certificate is left out if it is not trusted, if its role only reads,
+    /// or if its actor has brought too many. Envelopes that it has signed are then refused.
     pub(crate) fn register_certificates(&mut self, certificates: &[Vec<u8>]) -> Result<(), ExecutionError> {
         for der in certificates {
             if !self.register_certificate(der)? {
@@ -121,7 +121,8 @@ impl<'a> BlockRun<'a> {
         let (member, quota) = (certificate.member(), self.config.limits.actor_daily_bytes);
         let key = StateKey::certificate(&certificate.digest());
         let is_trusted = certificate.check(self.config, self.time_nano).is_ok();
-        if !is_trusted || self.overlay().get(&key)?.is_some() {
+        let only_reads = matches!(member.role, Role::Client | Role::Auditor);
+        if !is_trusted || only_reads || self.overlay().get(&key)?.is_some() {
             return Ok(false);
         }
         let used = self.quota_use(member)?;

@@ -5,8 +5,8 @@ use crate::common::peer::{Orderer, Peer, Shelf, apply_alike, executor, outcomes}
 use crate::common::{call, contracts, count, create_event, deep, event, hostile};
 use e2l_execution::ExecutionError;
 use e2l_ledger::{
-    Call, Canonical, Digest, Envelope, InspectedProposal, Limits, SenderHead, Signer, StateKey,
-    ValidationCode,
+    Call, Canonical, Digest, Envelope, InspectedProposal, Limits, SenderHead, SignedProposal, Signer,
+    StateKey, ValidationCode,
 };
 use std::sync::Arc;
 
@@ -172,6 +172,31 @@ fn a_hostile_query_harms_nothing() {
         let batch = orderer.batch(vec![count()]);
         let proposal = orderer.propose(&peers[0], vec![batch]);
         assert_eq!(outcomes(&apply_alike(&mut peers, &proposal))[0].1, "2");
+    });
+}
+
+#[test]
+fn a_leader_pays_for_the_certificates_of_readers_and_they_are_not_kept() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut peers = two_peers(&members);
+        let mut orderer = Orderer::new(&members);
+        let batch = orderer.batch(vec![count()]);
+        let usual = orderer.propose(&peers[0], vec![batch]);
+        let brought = [&members.collector, &members.client].map(|member| member.certificate().der().to_vec());
+        apply_alike(
+            &mut peers,
+            &SignedProposal::sign(usual.header, brought.into(), usual.envelopes, &members.peer),
+        );
+        assert_eq!(
+            peers[0].state(&StateKey::certificate(&members.client.certificate().digest())),
+            None
+        );
+        assert!(
+            peers[0]
+                .state(&StateKey::quota(members.peer.certificate().member()))
+                .is_some()
+        );
     });
 }
 

@@ -15,7 +15,7 @@ pub struct Incident {
     /// Height of the last of several damaged blocks; of the only one otherwise.
     #[serde(default)]
     pub last_height: u64,
-    /// How it was found: `read`, `scrub` or `start`.
+    /// How it was found: such as `read`, `scrub` or `start`.
     pub found_by: String,
     /// What does not hold, of the first that was found.
     pub why: String,

@@ -8,6 +8,7 @@ use crate::pool::Pool;
 use crate::signed_tip::unendorsed;
 use crate::votes_in::now_nano;
 use anyhow::{Context, Result, anyhow, bail};
+use e2l_client::wire;
 use e2l_consensus::{LogStanding, begin_rejoining, marker_index};
 use e2l_execution::{Components, ExecutionError, Executor};
 use e2l_identity::CurrentIdentity;
@@ -59,16 +60,17 @@ fn aside(options: &PeerOptions) -> PathBuf {
     options.data_dir.join("damaged")
 }
 
-/// Records the first height that may be lost. The operator needs it for `e2l pin`.
+/// Records the first height that may be lost. `e2l pin` begins there.
 fn record_accepted_loss(store: &LedgerStore) -> Result<(), StoreError> {
     let (height, now) = (store.final_height().min(store.tip()?.height) + 1, now_nano());
-    let why = "the operator has accepted their loss".to_owned();
+    let why = format!("lost from {height} on, which the operator has accepted");
     let incident = Incident {
         height,
         last_height: height,
+        found_by: wire::Incident::ACCEPTED_LOSS.to_owned(),
         repaired_from: Some("nobody".to_owned()),
         repaired_nano: Some(now),
-        ..Incident::at_start(&format!("blocks from {height}"), why, now)
+        ..Incident::at_start("blocks", why, now)
     };
     incident.save(store, &format!("{now:020}-loss"))
 }
@@ -128,7 +130,7 @@ impl Opening<'_> {
         RaftLog::open(&raft)?.note_executed(0, 0)?;
         record_accepted_loss(&store)?;
         tracing::warn!(
-            "the operator has accepted that this peer has lost its newest data: renew all peers' keys now, and revoke the old ones (docs/operations/recovery.md)"
+            "the operator has accepted that this peer has lost its newest data: renew the keys of all peers and admins now, and revoke the old ones (docs/operations/recovery.md)"
         );
         Ok(())
     }

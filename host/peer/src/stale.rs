@@ -20,7 +20,7 @@ use tokio::sync::watch;
 const TICK: Duration = Duration::from_secs(1);
 
 /// Waiting batches may overdraw a quota by this fraction, which comes back in 15 minutes. A block would take a whole second quota,
-/// but one collector could then lock its actor's other collectors out for a day.
+/// but one collector could then lock its actor's other collectors out for a day. The blocks that are not executed yet come on top.
 const OVERDRAFT_DIVISOR: u64 = 96;
 
 /// Runs until the process ends. Every peer forgets callers that have gone. Followers also drop envelopes whose certificate has ended,

@@ -365,6 +365,11 @@ pub struct ProposedChange {
 }
 
 impl ProposedChange {
+    /// Whether it was made to replace something that this configuration does not have.
+    pub fn is_superseded_in(&self, config: &NetworkConfig) -> bool {
+        self.change.replaced_in(config) != self.replaces
+    }
+
     /// A change of this configuration.
     pub fn of(config: &NetworkConfig, change: Change) -> Self {
         Self {

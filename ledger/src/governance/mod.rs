@@ -40,8 +40,8 @@ pub mod function {
     pub const APPROVE: &str = "approve";
     /// Rejects a proposal; the argument is a [`Decision`](super::Decision).
     pub const REJECT: &str = "reject";
-    /// Says that the peer of an actor that is to vote has caught up with the others; signed by that peer itself. There is
-    /// no argument. The actor votes from the next height on.
+    /// Says that the peer of an actor that is to vote has caught up with the others; signed by that peer itself. The argument is
+    /// the current config root. The actor votes from the next height on.
     pub const READY: &str = "ready";
     /// Names the engines of other releases that are installed beside a peer; signed by that peer, whose actor votes. The argument is
     /// [`Engines`](super::Engines).

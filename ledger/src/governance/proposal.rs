@@ -96,8 +96,8 @@ impl GovernanceProposal {
     /// One of them cannot be made, or the whole makes no sense.
     pub fn apply(&self, before: &InForce) -> Result<InForce, CannotApply> {
         let mut changed = before.clone();
-        for ProposedChange { replaces, change } in &self.changes {
-            if change.replaced_in(before) != *replaces {
+        for proposed @ ProposedChange { change, .. } in &self.changes {
+            if proposed.is_superseded_in(before) {
                 return Err(CannotApply::Superseded(change.to_string()));
             }
             // Also if it leaves by the same proposal: the newcomer would sign in its name.
@@ -176,7 +176,7 @@ impl GovernanceProposal {
     /// Whether it was made to replace what collectors record by in this configuration.
     pub fn replaces_collector_of(&self, config: &NetworkConfig) -> bool {
         let first = self.collector_changes().next();
-        first.is_some_and(|(proposed, _)| proposed.replaces == proposed.change.replaced_in(config))
+        first.is_some_and(|(proposed, _)| !proposed.is_superseded_in(config))
     }
 
     fn collector_changes(&self) -> impl DoubleEndedIterator<Item = (&ProposedChange, Option<Digest>)> {

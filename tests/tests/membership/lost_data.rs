@@ -2,7 +2,7 @@
 
 use super::moves::{move_peer, tell_provider_where};
 use super::status;
-use e2l_identity::unix_now;
+use e2l_ledger::Limits;
 use e2l_store::{LedgerStore, StoreOptions};
 use e2l_tests::{Members, Network, PATIENCE, binary, copy_dir, free_addresses, said, wait_until};
 use std::io::{BufRead, BufReader};
@@ -276,6 +276,24 @@ fn collect(network: &Network) {
     assert!(wait_until("the events are final", PATIENCE, || collector.try_wait().unwrap()).success());
 }
 
+/// Gives an actor's peer and admin new keys. Returns the paths of their old certificates.
+fn renew_keys(network: &Network, actor: &str) -> [String; 2] {
+    let old = ["peer", "admin"].map(|role| {
+        let certificate = network.root().join(format!("actors/{actor}/{role}/{role}.pem"));
+        let old = network.root().join(format!("old-{actor}-{role}.pem"));
+        std::fs::copy(&certificate, &old).unwrap();
+        network.run(actor, &["cert", "renew", certificate.to_str().unwrap()]);
+        old.display().to_string()
+    });
+    wait_until("the peer has its new key", PATIENCE, || {
+        network
+            .peer_log(actor)
+            .contains("has a new certificate")
+            .then_some(())
+    });
+    old
+}
+
 #[test]
 fn peers_that_have_all_lost_their_newest_blocks_go_on_if_the_operators_accept_that() {
     let mut network = Network::start(1);
@@ -298,6 +316,23 @@ fn peers_that_have_all_lost_their_newest_blocks_go_on_if_the_operators_accept_th
     network.start_peers();
     change_label(&network, "project");
     assert!(!marks.iter().any(|mark| mark.exists()));
+
+    // The guide's steps: new keys, their revocation, and pins.
+    let old = Network::actors()
+        .map(|actor| renew_keys(&network, actor))
+        .concat();
+    // The last pinned block must be later than the loss by the clock drift.
+    std::thread::sleep(std::time::Duration::from_millis(Limits::default().clock_drift_ms));
+    network.decide(&Vec::from_iter(
+        ["cert", "revoke"]
+            .into_iter()
+            .chain(old.iter().map(String::as_str)),
+    ));
+    for actor in Network::actors() {
+        wait_until("it has pinned the revocation", PATIENCE, || {
+            network.e2l(actor, &["pin"]).status.success().then_some(())
+        });
+    }
 
     // The collector's last batches are lost too.
     std::fs::write(network.collector_home(1).join("spool/accept-loss"), "").unwrap();
@@ -382,14 +417,14 @@ fn a_peer_that_is_restored_on_an_abandoned_chain_names_the_remedy() {
 #[test]
 fn with_pins_nobody_follows_an_abandoned_chain() {
     let mut network = after_a_loss(&["--without", "provider"]);
-    let (root, until) = (network.root(), (unix_now() + 1).to_string());
-    let from = network.json("user", &["incidents"])[0]["height"].to_string();
-    let pin = ["pin", "--from", &from, "--until", &until];
-    assert!(said(&network.e2l("user", &pin)).contains("no final block is dated after"));
+    let root = network.root();
+    let pin = |arguments: &[&str]| said(&network.e2l("user", &[&["pin"], arguments].concat()));
+    assert!(pin(&[]).contains("no final block is dated after"));
+    assert!(pin(&["--from", "1", "--until", "1d"]).contains("lost blocks may still count"));
     network.configure_synthetic(1, 1000.0, 10);
     wait_until("a block is late enough to be pinned", PATIENCE, || {
         collect(&network);
-        network.e2l("user", &pin).status.success().then_some(())
+        pin(&[]).contains("revoke 0 of at least 6").then_some(())
     });
     RESTORED.iter().for_each(|actor| network.stop_peer(actor));
 
