@@ -51,7 +51,8 @@ pub async fn unproven_config(session: &Session) -> CliResult<Option<NetworkConfi
 /// The last height of a new request. Peers apply a lower lifetime before it is final. A peer that lies here can only shorten the request's life.
 async fn expiry(session: &Session) -> CliResult<u64> {
     let config = session.current_config().await?;
-    let height = session.status().await?.final_height;
+    // Thousands of blocks may wait for finality. A request that counts from the final height could then be expired already.
+    let height = session.status().await?.applied_height;
     let proven = config.limits.request_expiry(height);
     Ok(match unproven_config(session).await {
         Ok(Some(newest)) if newest.check().is_ok() => proven.min(newest.limits.request_expiry(height)),

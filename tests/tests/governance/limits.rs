@@ -1,8 +1,8 @@
 //! Limits and windows: what they do once they are in force.
 
 use super::steps::{approve, wait_until_active};
-use e2l_ledger::Block;
-use e2l_tests::{Load, Members, Network, event};
+use e2l_ledger::{Block, Canonical, Envelope, Limits};
+use e2l_tests::{Load, Members, Network, PATIENCE, event, eventually, free_addresses};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -234,4 +234,39 @@ async fn every_limit_goes_down_and_up_under_load_and_no_block_is_void_for_it() {
         let log = network.peer_log(actor);
         assert!(!log.contains("a proposal became no block"), "{actor}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn blocks_that_are_not_final_do_not_shorten_the_life_of_a_request() {
+    let mut network = Network::laid_out(&free_addresses(), 1, &["--finality", "all"]);
+    network.start_peers();
+    network.run("provider", &["proposal", "create", "labels", "first"]);
+    let members = Members::of(&network).unwrap();
+    let last_final = members.settled(&Network::actors(), 1).await.unwrap();
+    let reader = members.reader("provider").unwrap();
+    network.stop_peer("user");
+    for (label, height) in [("second", last_final + 1), ("third", last_final + 2)] {
+        let mut proposing = network
+            .e2l_command("provider", &["proposal", "create", "labels", label])
+            .spawn()
+            .unwrap();
+        let executed = eventually("it is executed", PATIENCE, || async {
+            anyhow::ensure!(reader.status().await?.applied_height >= height);
+            Ok(())
+        })
+        .await;
+        proposing.kill().unwrap();
+        proposing.wait().unwrap();
+        executed.unwrap();
+    }
+    network.start_peer("user");
+    network.wait_until_final(last_final + 2);
+    let block = Block::decode(&reader.block(last_final + 2).await.unwrap().block).unwrap();
+    let Envelope::Request(request) = &*block.proposal.envelopes[0] else {
+        panic!("the block has no request");
+    };
+    assert_eq!(
+        request.header.expires_at,
+        Limits::default().request_expiry(last_final + 1)
+    );
 }
