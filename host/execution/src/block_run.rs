@@ -102,7 +102,7 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Puts certificates on the ledger that are not there yet. A certificate is left out if it is not trusted, if its role only reads,
+    /// Puts certificates on the ledger that are not there yet. A certificate is left out if it is not trusted,
     /// or if its actor has brought too many. Envelopes that it has signed are then refused.
     pub(crate) fn register_certificates(&mut self, certificates: &[Vec<u8>]) -> Result<(), ExecutionError> {
         for der in certificates {
@@ -113,7 +113,7 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Says whether it is on the ledger by this.
+    /// Returns false if the leader has brought it in vain, and must pay for it.
     fn register_certificate(&mut self, der: &[u8]) -> Result<bool, ExecutionError> {
         let Ok(certificate) = Certificate::parse(der) else {
             return Ok(false);
@@ -121,8 +121,7 @@ impl<'a> BlockRun<'a> {
         let (member, quota) = (certificate.member(), self.config.limits.actor_daily_bytes);
         let key = StateKey::certificate(&certificate.digest());
         let is_trusted = certificate.check(self.config, self.time_nano).is_ok();
-        let only_reads = matches!(member.role, Role::Client | Role::Auditor);
-        if !is_trusted || only_reads || self.overlay().get(&key)?.is_some() {
+        if !is_trusted || self.overlay().get(&key)?.is_some() {
             return Ok(false);
         }
         let used = self.quota_use(member)?;
@@ -132,7 +131,8 @@ impl<'a> BlockRun<'a> {
         self.overlay().put_system(key, der.to_vec());
         let used = used.after_certificate(der.len() as u64, quota, self.time_nano);
         self.overlay().put_system(StateKey::quota(member), used.encode());
-        Ok(true)
+        // Readers may sign nothing. A leader could otherwise use their quotas on top of its own.
+        Ok(!matches!(member.role, Role::Client | Role::Auditor))
     }
 
     /// Notes who holds the key that has signed the proposal. Its signature was checked before the block began.

@@ -176,7 +176,7 @@ fn a_hostile_query_harms_nothing() {
 }
 
 #[test]
-fn a_leader_pays_for_the_certificates_of_readers_and_they_are_not_kept() {
+fn a_leader_pays_for_the_certificates_of_readers() {
     deep(|| {
         let members = Members::new(Limits::default());
         let mut peers = two_peers(&members);
@@ -187,10 +187,6 @@ fn a_leader_pays_for_the_certificates_of_readers_and_they_are_not_kept() {
         apply_alike(
             &mut peers,
             &SignedProposal::sign(usual.header, brought.into(), usual.envelopes, &members.peer),
-        );
-        assert_eq!(
-            peers[0].state(&StateKey::certificate(&members.client.certificate().digest())),
-            None
         );
         assert!(
             peers[0]

@@ -214,7 +214,9 @@ impl Pool {
         let is_surplus = count > 0
             && pooled.envelope.size() > SMALL_REQUEST
             && bytes + pooled.held() > self.options.max_bytes / 8;
-        if full || is_surplus || inner.requests.len() + count >= self.options.max_requests {
+        // A key's requests count a third time, so that a stolen key leaves places for its actor's other admins.
+        let of_key = inner.requests.count_of_key(&pooled.certificate.key_digest());
+        if full || is_surplus || inner.requests.len() + count + of_key >= self.options.max_requests {
             return Err(busy());
         }
         let entry = Entry::new(pooled);

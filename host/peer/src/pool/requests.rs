@@ -44,6 +44,10 @@ impl Requests {
         self.waiting.len()
     }
 
+    pub fn count_of_key(&self, key: &Digest) -> usize {
+        self.values().filter(|request| request.key == *key).count()
+    }
+
     pub fn get(&self, id: &Digest) -> Option<&Request> {
         self.waiting.get(id)
     }

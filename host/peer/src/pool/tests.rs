@@ -479,13 +479,14 @@ fn one_actors_requests_leave_room_for_anothers() {
         (0..30)
             .filter(|number| take(&pool, request(&admin, *number)).is_ok())
             .count(),
-        10
+        7
     );
-    let mut other = request(&admin, 99);
-    if let Envelope::Request(request) = Arc::make_mut(&mut other.envelope) {
-        request.header.sender.actor = "another".to_owned();
-    }
-    take(&pool, other).unwrap();
+    take(&pool, request(&Collector::new("colleague"), 0)).unwrap();
+    // However many keys the actor has, it gets half of the places.
+    let more =
+        (0..30).filter(|number| take(&pool, request(&Collector::new(&format!("key-{number}")), 0)).is_ok());
+    assert_eq!(more.count(), 2);
+    take(&pool, request(&Collector::of("another", "admin"), 0)).unwrap();
 }
 
 #[test]
