@@ -63,7 +63,7 @@ pub async fn run(session: &Session, place: &Place, args: &PinArgs) -> CliResult<
     )
 }
 
-/// Fails if the abandoned chain can still do harm. The written pin stays, because it is true.
+/// Fails if a loss is not covered, or if too few keys are revoked. The written pin is still valid then, but it is not enough.
 fn check_complete(anchor: &Anchor, pin: &Pin, uncovered: Option<Bounds>) -> CliResult<()> {
     if let Some(Bounds { from, until_nano }) = uncovered {
         return Err(CliError::not_proven(

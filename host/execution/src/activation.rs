@@ -64,7 +64,7 @@ impl BlockRun<'_> {
     }
 
     /// Closes the superseded proposals that would fit the next configuration again. Their approvals were given for an earlier situation.
-    /// One actor could otherwise use them to remove an actor that has returned, or to admit one that was removed.
+    /// For example, an actor leaves and later rejoins. An old proposal to remove it must not become valid again.
     fn close_revived(&mut self, next: &InForce) -> Result<(), ExecutionError> {
         let Some(bytes) = self.overlay().get(&StateKey::proposals())? else {
             return Ok(());

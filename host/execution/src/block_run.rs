@@ -113,7 +113,7 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Returns false if the leader has brought it in vain, and must pay for it.
+    /// Stores one certificate, if it is acceptable. Returns false if the leader's quota must be charged for it.
     fn register_certificate(&mut self, der: &[u8]) -> Result<bool, ExecutionError> {
         let Ok(certificate) = Certificate::parse(der) else {
             return Ok(false);
@@ -131,7 +131,7 @@ impl<'a> BlockRun<'a> {
         self.overlay().put_system(key, der.to_vec());
         let used = used.after_certificate(der.len() as u64, quota, self.time_nano);
         self.overlay().put_system(StateKey::quota(member), used.encode());
-        // Readers may sign nothing. A leader could otherwise use their quotas on top of its own.
+        // No valid envelope needs a reader's certificate. Charge the leader, so that it cannot fill the ledger at its readers' expense.
         Ok(!matches!(member.role, Role::Client | Role::Auditor))
     }
 

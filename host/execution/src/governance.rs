@@ -99,7 +99,7 @@ impl Governance<'_> {
     }
 
     /// The peer of a staging actor has caught up. It names the configuration, so that a liar cannot use the request at a later staging.
-    /// Earlier builds named none.
+    /// An empty argument is accepted, because earlier builds sent one.
     fn ready(&self, config_root: &[u8]) -> Result<Called, Refused> {
         let sender = &self.caller.sender;
         if !self.config.is_staging_peer(sender) {

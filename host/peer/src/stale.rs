@@ -19,8 +19,8 @@ use tokio::sync::watch;
 /// How often the pool is searched.
 const TICK: Duration = Duration::from_secs(1);
 
-/// Waiting batches may overdraw a quota by this fraction, which comes back in 15 minutes. A block would take a whole second quota,
-/// but one collector could then lock its actor's other collectors out for a day. The blocks that are not executed yet come on top.
+/// A leader stops proposing an actor's batches when its quota is exceeded by 1/96, which refills in 15 minutes. Unexecuted blocks are not counted.
+/// Execution allows twice the quota. With only that limit, one collector could lock out its actor's other collectors for a day.
 const OVERDRAFT_DIVISOR: u64 = 96;
 
 /// Runs until the process ends. Every peer forgets callers that have gone. Followers also drop envelopes whose certificate has ended,

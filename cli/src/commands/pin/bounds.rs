@@ -8,14 +8,15 @@ use e2l_ledger::proof::Pin;
 /// Where an abandoned chain lies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
-    /// It has no lower block.
+    /// The lowest height that an abandoned block may have.
     pub from: u64,
-    /// It had ended by this time, in nanoseconds since the Unix epoch.
+    /// A time by which the abandoned chain had ended, in nanoseconds since the Unix epoch.
     pub until_nano: i64,
 }
 
 impl Bounds {
-    /// Encloses the accepted losses that these pins do not cover. If they cover all, it is the newest loss. `None` if there was no loss.
+    /// Returns bounds around all accepted losses that are not pinned yet. If all are pinned, returns the bounds of the newest loss.
+    /// Returns `None` if there was no loss.
     pub fn of_losses(incidents: &[Incident], pins: &[Pin]) -> Option<Self> {
         let losses = incidents
             .iter()
