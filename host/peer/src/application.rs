@@ -2,7 +2,7 @@
 
 use crate::admission::inspect;
 use crate::backdating::check_not_backdated;
-use crate::block_time::{TimeError, check_time, slowest_clock_nano};
+use crate::block_time::{TimeError, allowed_drift_ms, check_time, slowest_clock_nano};
 use crate::catch_up::{catch_up, ordered_at};
 use crate::chain::{ChainError, check_calls, leader_certificate};
 use crate::chain_thread::ChainThread;
@@ -29,7 +29,6 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Instant;
 
 /// Why a proposal must not be appended.
@@ -102,13 +101,20 @@ pub(crate) async fn execute(
     }
 }
 
+/// The latest time of a proposal that this peer has accepted. It stays acceptable if the clock is put back.
+#[derive(Clone, Copy)]
+struct LatestTime {
+    nano: i64,
+    /// The drift that was allowed for that proposal.
+    drift_ms: u64,
+}
+
 /// The ledger, as Raft sees it.
 pub struct LedgerApplication {
     node: Arc<Node>,
     chain: ChainThread,
     links: Arc<Links>,
-    /// Latest time of a proposal that was acceptable.
-    latest_nano: AtomicI64,
+    latest_time: Mutex<LatestTime>,
     /// Those of the configurations that are known.
     electorates: Mutex<Arc<[Electorate]>>,
     budgets: ProposalBudgets,
@@ -122,7 +128,10 @@ impl LedgerApplication {
             node,
             chain,
             links,
-            latest_nano: AtomicI64::new(i64::MIN),
+            latest_time: Mutex::new(LatestTime {
+                nano: i64::MIN,
+                drift_ms: 0,
+            }),
             electorates: Mutex::new(Arc::new([])),
             budgets: ProposalBudgets::default(),
             full_pile: FullPile::default(),
@@ -155,7 +164,7 @@ impl LedgerApplication {
                 if judged.is_err() && entry.is_inherited {
                     // The leader may have taken it before it could judge it, and cannot drop it. Refusing would end every term of that leader.
                     // The chain checks all rules again, except for the time.
-                    self.check_time(leader, packed.header.time_nano)?;
+                    self.check_time(leader, &packed.header)?;
                 } else {
                     judged?;
                 }
@@ -235,7 +244,7 @@ impl LedgerApplication {
         check_calls(&inspected).map_err(|void| void.to_string())?;
         self.check_not_idle(proposal)?;
         self.check_quota(proposal, config)?;
-        self.check_time(leader, header.time_nano)?;
+        self.check_time(leader, header)?;
         self.verify_envelopes(proposal);
         let limits = config.limits.clone();
         let kept = Kept { inspected, limits };
@@ -244,11 +253,22 @@ impl LedgerApplication {
     }
 
     /// No leader may date a block far ahead of this peer's clock.
-    fn check_time(&self, leader: u64, time_nano: i64) -> Result<(), Objection> {
-        let newest_nano = self.node.newest().header.time_nano;
-        let reached_nano = newest_nano.max(self.latest_nano.load(Ordering::Acquire));
-        check_time(&self.node, leader, time_nano, reached_nano)?;
-        self.latest_nano.fetch_max(time_nano, Ordering::AcqRel);
+    fn check_time(&self, leader: u64, header: &ProposalHeader) -> Result<(), Objection> {
+        let (nano, drift_ms) = (header.time_nano, allowed_drift_ms(&self.node, header.height));
+        let latest = *self.latest_time.lock();
+        let mut reached_nano = self.node.newest().header.time_nano;
+        // A time that only a higher limit has allowed counts when it is in a block. Its proposal may be void, or unknown to the other peers.
+        if latest.drift_ms <= drift_ms {
+            reached_nano = reached_nano.max(latest.nano);
+        }
+        match check_time(&self.node, leader, header.height, nano, reached_nano) {
+            Err(TimeError::Refused(why)) if nano <= latest.nano => return Err(early(why)),
+            checked => checked?,
+        }
+        let mut latest = self.latest_time.lock();
+        if nano > latest.nano {
+            *latest = LatestTime { nano, drift_ms };
+        }
         Ok(())
     }
 
@@ -290,7 +310,7 @@ impl LedgerApplication {
         let statement = packed.clone().into_statement();
         check_signed(&self.node, &statement).map_err(early)?;
         // The chain has no clock.
-        self.check_time(leader, statement.header.time_nano)?;
+        self.check_time(leader, &statement.header)?;
         tracing::debug!(%why, "a proposal is judged by the chain, when its turn comes");
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! Which block times a follower accepts, and the alarm about clocks that differ.
 
+use crate::lookahead::FARTHEST;
 use crate::node::Node;
 use crate::votes_in::now_nano;
 use e2l_ledger::NetworkConfig;
@@ -23,24 +24,41 @@ pub enum TimeError {
     SignerUnknown(String),
 }
 
-/// Checks that the leader with this Raft id does not date a proposal too far ahead. That leader may be this peer. `reached_nano` is the
-/// latest time that was accepted before.
+/// How far the block of a height may be dated ahead, in milliseconds: the highest `clock_drift_ms` of that height and the [`FARTHEST`] below it.
+///
+/// A follower takes a proposal before it has executed the blocks below, so it may not know yet that the limit was lowered. The other
+/// followers must accept that proposal too, or a leader could leave them unable to agree.
+pub fn allowed_drift_ms(node: &Node, height: u64) -> u64 {
+    let lowest = height.saturating_sub(FARTHEST);
+    let epochs = std::iter::successors(Some(node.anchor.epoch_at(height)), |epoch| {
+        (epoch.from > lowest).then(|| node.anchor.epoch_at(epoch.from - 1))
+    });
+    epochs.fold(0, |most, epoch| most.max(epoch.config.limits.clock_drift_ms))
+}
+
+/// Checks that the leader with this Raft id does not date the proposal for a height too far ahead. That leader may be this peer.
+/// `reached_nano` is the latest time that was accepted before.
 ///
 /// # Errors
 /// See [`TimeError`].
-pub fn check_time(node: &Node, leader: u64, time_nano: i64, reached_nano: i64) -> Result<(), TimeError> {
+pub fn check_time(
+    node: &Node,
+    leader: u64,
+    height: u64,
+    time_nano: i64,
+    reached_nano: i64,
+) -> Result<(), TimeError> {
     // If the clocks were put back, blocks keep the ledger's time until the clocks have reached it.
     if time_nano <= reached_nano.max(node.clocks.accepted_nano()) {
         return Ok(());
     }
-    let config = node.config();
-    let earliest_clock = time_nano.saturating_sub(drift_nano(&config));
+    let (config, drift_ms) = (node.config(), allowed_drift_ms(node, height));
+    let earliest_clock = time_nano.saturating_sub(nano_of(drift_ms));
     if now_nano() < earliest_clock {
         return Err(TimeError::Refused(format!(
-            "its time {} is more than {} ms ahead of this peer's clock: check both clocks, and see \"A clock was ahead\" in \
+            "its time {} is more than {drift_ms} ms ahead of this peer's clock: check both clocks, and see \"A clock was ahead\" in \
              docs/operations/recovery.md",
             rfc3339(time_nano),
-            config.limits.clock_drift_ms
         )));
     }
     // This peer's own clock may be ahead, so a majority must accept the time. The leader does, whatever it says of its clock.
@@ -80,7 +98,10 @@ pub fn slowest_clock_nano(node: &Node) -> i64 {
 /// Raises or ends the alarm that another voter's clock differs from this peer's by more than `clock_drift_ms`.
 pub fn compare_clocks(node: &Node) {
     let (config, now, own_nano) = (node.config(), Instant::now(), now_nano());
-    let (others, drift) = (|| other_voters(node, &config), drift_nano(&config));
+    let (others, drift) = (
+        || other_voters(node, &config),
+        nano_of(config.limits.clock_drift_ms),
+    );
     let behind = node.clocks.before(others(), own_nano.saturating_sub(drift), now);
     let ahead = node.clocks.after(others(), own_nano.saturating_add(drift), now);
     let said = [("ahead of", behind), ("behind", ahead)].into_iter();
@@ -105,6 +126,6 @@ pub fn other_voters<'a>(node: &'a Node, config: &'a NetworkConfig) -> impl Itera
     voters.filter(|actor| *actor != node.me.member().actor)
 }
 
-fn drift_nano(config: &NetworkConfig) -> i64 {
-    i64::try_from(config.limits.clock_drift_ms.saturating_mul(1_000_000)).unwrap_or(i64::MAX)
+fn nano_of(milliseconds: u64) -> i64 {
+    i64::try_from(milliseconds.saturating_mul(1_000_000)).unwrap_or(i64::MAX)
 }

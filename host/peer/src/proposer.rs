@@ -154,6 +154,7 @@ async fn lead(
             match check_time(
                 node,
                 node.me.raft_id().unwrap_or_default(),
+                next.height,
                 next.time_nano,
                 head.time_nano,
             ) {

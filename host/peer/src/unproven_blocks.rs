@@ -212,9 +212,15 @@ impl UnprovenBlocks {
                 "its block {height} is not known to lead to the next final change"
             ));
         }
-        check_time(node, sender, header.time_nano, node.newest().header.time_nano)
-            .and_then(|()| check_not_backdated(node, sender, proposal))
-            .map_err(|error| error.to_string())?;
+        check_time(
+            node,
+            sender,
+            height,
+            header.time_nano,
+            node.newest().header.time_nano,
+        )
+        .and_then(|()| check_not_backdated(node, sender, proposal))
+        .map_err(|error| error.to_string())?;
         check_pile(node, sender, proposal).map(|()| entry)
     }
 }
