@@ -10,7 +10,6 @@ use e2l_tests::{
 };
 use serde_json::Value;
 use stage::Stage;
-use std::time::Duration;
 
 /// Attribute that the strict component hides.
 const HIDDEN: &str = "com.docker.swarm.task.id";
@@ -92,8 +91,11 @@ fn what_the_actors_approve_is_fetched_checked_used_and_named_while_events_flow()
 
 #[test]
 fn a_batch_that_names_another_component_is_taken_for_the_grace_and_refused_after_it() {
-    let stage = Stage::set(2);
-    stage.set_limit("collector_grace_ms=4000");
+    let (mut stage, clock) = (Stage::set(2), e2l_tests::HostClock::new());
+    stage.stop_peers();
+    for actor in e2l_tests::Network::actors() {
+        stage.network.start_peer_with_clock(actor, &clock);
+    }
     let strict = stage.deploy(strict_collector_component());
     stage.block_on(async |members| {
         let mut old = members.collector(2, "provider").unwrap();
@@ -101,7 +103,8 @@ fn a_batch_that_names_another_component_is_taken_for_the_grace_and_refused_after
         let within = e2l_tests::TestCollector::encode(within);
         let taken = old.client.submit(within.clone()).await.unwrap();
         assert_eq!(taken.codes.as_ref(), [0], "within the grace");
-        tokio::time::sleep(Duration::from_secs(5)).await;
+        // The grace lasts one hour.
+        clock.set(3600 + 60);
         let again = old.client.submit(within).await.unwrap();
         assert_eq!(
             (again.height, again.first_index),

@@ -2,6 +2,8 @@
 
 use super::steps::{approve, start_collector_of, text, wait_until_active};
 use e2l_tests::{Network, PATIENCE, billing_component, component, said, wait_until};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use std::collections::BTreeSet;
 
 /// What the collector invents.
@@ -13,7 +15,10 @@ fn events_that_no_contract_has_taken_are_there_once_there_is_one_again() {
     let mut collector = start_collector_of(&network, EVENTS);
     let some_are_final = || (network.view("user")?.transactions > 200).then_some(());
     wait_until("events are final", PATIENCE, some_are_final);
-    // No limit does it: a change that keeps events off the ledger does not come into force.
+    // On a busy machine the collector could otherwise finish before the contract is removed.
+    let process = Pid::from_raw(collector.id().cast_signed());
+    kill(process, Signal::SIGSTOP).unwrap();
+    // The contract must be removed, because limits that keep events off the ledger do not come into force.
     let set = |proposer: &str, others: &[&str], change: &[&str]| {
         let id = network.run(proposer, change);
         approve(&network, others, &id);
@@ -21,6 +26,7 @@ fn events_that_no_contract_has_taken_are_there_once_there_is_one_again() {
     };
     let end = ["proposal", "create", "remove-chaincode", "eventdb"];
     set("provider", &["developer", "user"], &end);
+    kill(process, Signal::SIGCONT).unwrap();
     let is_refused = || {
         network
             .collector_log(1)
