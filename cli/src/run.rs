@@ -148,10 +148,9 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
             with_session(settings()?, Role::Client, async |s| incidents::run(s, args).await)
         }
         Command::Pin(args) => {
-            let place = settings()?.place;
-            with_session(settings()?, Role::Client, async |s| {
-                pin::run(s, &place, args).await
-            })
+            let settings = settings()?;
+            let place = settings.place.clone();
+            with_session(settings, Role::Client, async |s| pin::run(s, &place, args).await)
         }
         Command::Audit(args) => with_session(settings()?, Role::Client, async |s| audit::run(s, args).await),
         Command::Verify(args) | Command::Statement(statement::StatementCommand::Verify(args)) => {

@@ -271,8 +271,13 @@ impl SignedProposal {
 
     /// DER bytes of the certificate that it is signed with, if it brings that one.
     pub fn brought_signer(&self) -> Option<&[u8]> {
+        self.brought(&self.signature.certificate)
+    }
+
+    /// The certificate with this digest (DER), if the proposal brings it.
+    pub fn brought(&self, digest: &Digest) -> Option<&[u8]> {
         let mut brought = self.certificates.iter().map(Vec::as_slice);
-        brought.find(|der| Domain::Certificate.hash(der) == self.signature.certificate)
+        brought.find(|der| Domain::Certificate.hash(der) == *digest)
     }
 
     /// Number of transactions.

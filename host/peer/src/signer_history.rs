@@ -4,7 +4,7 @@
 //! that copy would fail audits, and nobody could restore from it.
 
 use crate::node::Node;
-use e2l_ledger::{Certificate, Digest, Domain, SignedProposal};
+use e2l_ledger::{Certificate, Digest, SignedProposal};
 use e2l_store::StoreError;
 
 /// Checks a proposal that the actor `sender` has sent for a height which this peer has executed.
@@ -40,10 +40,8 @@ fn has_certificate(node: &Node, height: u64, digest: &Digest) -> Result<bool, St
         return Ok(true);
     }
     let brought = proposal
-        .certificates
-        .iter()
-        .find(|der| Domain::Certificate.hash(der) == *digest);
-    let brought = brought.and_then(|der| Certificate::parse(der).ok());
+        .brought(digest)
+        .and_then(|der| Certificate::parse(der).ok());
     Ok(brought.is_some_and(|certificate| {
         certificate
             .check(&node.anchor.config_at(height), proposal.header.time_nano)
