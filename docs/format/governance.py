@@ -216,6 +216,11 @@ def authorities_digest(authorities):
     return digest("config part", formats.encode_authorities(authorities))
 
 
+def part_digest(part):
+    """The digest by which a change names the part of the configuration that it replaces."""
+    return bytes(32) if part is None else digest("config part", part)
+
+
 class Proposal:
     """A governance proposal, and the bytes it came in."""
 
@@ -236,8 +241,7 @@ class Proposal:
         """The epoch that begins at `start` when all its changes are made."""
         changed = copy.deepcopy(config)
         for replaces, variant, change in self.changes:
-            part = variant.part(config, change)
-            require((bytes(32) if part is None else digest("config part", part)) == replaces, SUPERSEDED)
+            require(part_digest(variant.part(config, change)) == replaces, SUPERSEDED)
             require(variant is not JOINS or not named(config["actors"], change["name"]), BAD_CONFIGURATION)
             variant.make(changed, change)
         try:
@@ -246,6 +250,9 @@ class Proposal:
             raise Refused(BAD_CONFIGURATION) from error
         require(epoch.encoding != formats.encode_config(config), BAD_CONFIGURATION)
         return epoch
+
+    def is_superseded_in(self, config):
+        return any(part_digest(variant.part(config, change)) != replaces for replaces, variant, change in self.changes)
 
     def of(self, kind):
         """Its changes of one kind."""
@@ -416,6 +423,8 @@ class Governance:
         self.former = {}
         # Engines that peers could execute with, and when actors' last changes of their own peers were approved.
         self.engines, self.own_changes = {}, {}
+        # The number of each peer's last `can_execute`.
+        self.declarations = {}
         self.records, self.components = {}, {}
         self.open, self.closed = set(), []
         # Ids of proposals whose policy this block has met, in order, and actors whose peers are ready.
@@ -431,6 +440,7 @@ class Governance:
             known = named(epoch.config["actors"], caller.actor)
             ready = known and known["suffrage"] == "staging" and known["peer"]["name"] == caller.name
             require(ready and caller.role == PEER, ROLE)
+            require(argument in (b"", epoch.root), BAD_PAYLOAD)
             self.ready.append(caller.actor)
             return caller.actor
         if function == "can_execute":
@@ -445,13 +455,16 @@ class Governance:
     def can_execute(self, caller, argument, epoch):
         require(caller.role == PEER and epoch.voters.get(caller.actor) == caller.name, ROLE)
         try:
-            engines = decode(argument, lambda reader: reader.list(
-                lambda: dict(engine=reader.text(), architecture=reader.text(), configuration=reader.hash().hex())))
+            version = 2 if argument[:1] == b"\2" else 1
+            sequence, engines = decode(argument, lambda reader: (reader.u64() if version == 2 else 0, reader.list(
+                lambda: dict(engine=reader.text(), architecture=reader.text(), configuration=reader.hash().hex()))), version)
         except (AssertionError, ValueError) as error:
             raise Refused(BAD_PAYLOAD) from error
         require(len(engines) <= MAX_ENGINES and len(argument) <= MAX_ENGINES_BYTES, BAD_PAYLOAD)
         peer = f"{caller.actor}/peer/{caller.name}"
-        self.engines[peer] = engines
+        last = self.declarations.get(peer, 0)
+        require(sequence == last + 1 or sequence == last == 0, BAD_PAYLOAD)
+        self.engines[peer], self.declarations[peer] = engines, sequence
         self.put(state_key(0, b"engine", peer.encode()), argument)
         return caller.actor
 
@@ -678,6 +691,16 @@ class Governance:
             if what in ("active", "preparing"):
                 self.put_record(record)
         self.approved, self.ready = [], []
+
+    def close_revived(self, before, after, height):
+        """Closes the superseded proposals that would fit the next configuration again. Returns whether there were any."""
+        records = [self.records[key] for key in sorted(self.open)]
+        revived = [record for record in records if record.is_open(height + 1)
+                   and record.proposal.is_superseded_in(before) and not record.proposal.is_superseded_in(after)]
+        for record in revived:
+            record.outcome = b"\3"
+            self.close(record.proposal.id)
+        return bool(revived)
 
     def count_step(self, written, limits):
         """Adds the keys and values of a step to the totals of the running preparation; returns whether they are within the limits."""

@@ -200,6 +200,8 @@ class Audit:
         self.governance.put_in_force(became, before.config, self.height, approver)
         self.go_on_preparing(config, [key for key, what in became if what == "prepared"])
         if after:
+            if self.governance.close_revived(before.config, after.config, self.height):
+                self.unknown("the words with which a proposal failed")
             known = len(before.config.get("revoked", ()))
             for number, key in enumerate(after.config.get("revoked", ())[known:], known):
                 self.state.put(state_key(0, b"revoked", bytes.fromhex(key)), struct.pack(">Q", number))
@@ -392,7 +394,7 @@ class Audit:
                          for chaincode, function, argument in calls)
 
     def learn(self, certificates):
-        """Returns the bytes that count of those that do not come to the ledger."""
+        """Returns the bytes that the leader pays for: certificates that are refused, and those of readers."""
         refused = 0
         for der in certificates:
             try:
@@ -407,6 +409,8 @@ class Audit:
             self.state.put(state_key(0, b"certificate", certificate.digest), der)
             self.state.put(state_key(0, b"holder", certificate.key_digest + certificate.member[0].encode()), certificate.digest)
             self.count_use(certificate.member, len(der) + 256)
+            if formats.ROLES[certificate.member[1]] in ("client", "auditor"):
+                refused += len(der) + 256
         return refused
 
     def leader(self, proposal):

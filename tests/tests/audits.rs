@@ -560,3 +560,20 @@ fn a_proof_that_runs_past_an_unknown_change_is_undecided() {
         );
     }
 }
+
+#[test]
+fn the_second_implementation_closes_a_revived_proposal_too() {
+    let network = Network::start(0);
+    let limit = |setting| ["proposal", "create", "limits", setting];
+    let stale = network.run("user", &limit("block_max_transactions=600"));
+    network.decide(&limit("block_max_transactions=700"));
+    network.decide(&limit("block_max_transactions=1000"));
+    let refused = e2l_tests::said(&network.e2l("provider", &["proposal", "reject", &stale]));
+    assert!(refused.contains("PROPOSAL_CLOSED"), "{refused}");
+    network.wait_for_agreement(network.view("provider").unwrap().transactions);
+    let export = network.root().join("export");
+    let (code, said) = audit(&network, &["--of", "user", "--export", export.to_str().unwrap()]);
+    assert_eq!(code, Some(0), "{said}");
+    let (code, said) = audit_in_python(&export);
+    assert_eq!(code, Some(0), "{said}");
+}

@@ -78,9 +78,7 @@ impl BlockRun<'_> {
                 && !changes.iter().any(|one| one.is_superseded_in(next))
             {
                 record.outcome = self.failed(cannot_apply(CannotApply::Superseded(stale.change.to_string())));
-                for definition in record.proposal.definitions() {
-                    self.chaincodes.forget_ahead(&definition.digest);
-                }
+                self.chaincodes.forget_proposed(&record.proposal);
                 self.put_record(&id, &record);
                 index.close(&id);
                 self.overlay().put_system(StateKey::proposals(), index.encode());

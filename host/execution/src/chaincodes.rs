@@ -2,6 +2,7 @@
 
 use crate::ahead::Ahead;
 use crate::error::ExecutionError;
+use e2l_ledger::governance::GovernanceProposal;
 use e2l_ledger::{ChaincodeDefinition, Digest, Domain, NetworkConfig, StateKey};
 use e2l_runtime::{Admitted, Runtime, StaticLimits};
 use e2l_store::StoreError;
@@ -128,9 +129,11 @@ impl Chaincodes {
         }
     }
 
-    /// Frees a component that was compiled ahead. It is compiled again if it is needed after all.
-    pub(crate) fn forget_ahead(&mut self, digest: &Digest) {
-        self.ahead.forget(digest);
+    /// Frees the components that were compiled ahead for a proposal that will not come into force.
+    pub(crate) fn forget_proposed(&mut self, proposal: &GovernanceProposal) {
+        for definition in proposal.definitions() {
+            self.ahead.forget(&definition.digest);
+        }
     }
 
     /// Forgets what is neither active nor was asked for lately.

@@ -78,7 +78,7 @@ impl Governance<'_> {
         let sender = &self.caller.sender;
         match call.function.as_str() {
             function::READY => return Ok(self.ready(&call.argument)),
-            function::CAN_EXECUTE => return Ok(self.can_execute(&call.argument)),
+            function::CAN_EXECUTE => return self.can_execute(&call.argument),
             _ => {}
         }
         if sender.role != Role::Admin {
@@ -118,26 +118,30 @@ impl Governance<'_> {
     }
 
     /// The peer of an actor that votes names the engines of the other releases that are installed beside it. This replaces what it named before.
-    fn can_execute(&mut self, argument: &[u8]) -> Result<Called, Refused> {
+    fn can_execute(&mut self, argument: &[u8]) -> Judged<Called> {
         let sender = &self.caller.sender;
         if !self.config.is_voting_peer(sender) {
-            return Err(refuse(
+            return refused(
                 ValidationCode::RoleNotAllowed,
                 format!("{sender} is not the peer of an actor that votes"),
-            ));
+            );
         }
         let bad = |why: String| refuse(ValidationCode::BadPayload, why);
         if argument.len() > MAX_ENGINES_BYTES {
-            return Err(bad(format!(
+            return Ok(Err(bad(format!(
                 "the engines take {} bytes, at most {MAX_ENGINES_BYTES} are allowed",
                 argument.len()
-            )));
+            ))));
         }
-        let engines = Engines::decode(argument).map_err(|error| bad(error.to_string()))?;
-        engines.check().map_err(bad)?;
+        let engines = judge!(Engines::read(argument).map_err(|error| bad(error.to_string())));
+        judge!(
+            engines
+                .check(&declared_engines(self.overlay, sender)?)
+                .map_err(bad)
+        );
         let (key, actor) = (StateKey::engine(sender), sender.actor.clone());
-        self.put(key, engines.encode());
-        Ok(Called::CanExecute(actor))
+        self.put(key, argument.to_vec());
+        Ok(Ok(Called::CanExecute(actor)))
     }
 
     fn propose(&mut self, argument: &[u8]) -> Judged<Called> {
@@ -285,19 +289,12 @@ impl Governance<'_> {
         Ok(der.and_then(|der| Certificate::parse(&der).ok()))
     }
 
-    /// Frees the components of a proposal that will not come into force.
-    fn forget_compiled(&mut self, proposal: &GovernanceProposal) {
-        for definition in proposal.definitions() {
-            self.chaincodes.forget_ahead(&definition.digest);
-        }
-    }
-
     /// Writes a proposal's record after a decision.
     fn take_down(&mut self, id: Digest, mut record: ProposalRecord, verdict: Verdict) -> Judged<Called> {
         if verdict == Verdict::Rejected {
             let height = self.caller.height;
             record.outcome = ProposalStatus::Rejected { height };
-            self.forget_compiled(&record.proposal);
+            self.chaincodes.forget_proposed(&record.proposal);
         }
         if verdict == Verdict::Approved
             && let Some(owner) = record.proposal.owner()
@@ -442,7 +439,7 @@ impl Governance<'_> {
         for id in expired {
             if let Some(mut record) = self.record(&id)? {
                 record.outcome = ProposalStatus::Expired;
-                self.forget_compiled(&record.proposal);
+                self.chaincodes.forget_proposed(&record.proposal);
                 self.put(StateKey::proposal(&id), record.encode());
             }
             index.close(&id);
@@ -492,9 +489,8 @@ fn check_engine(overlay: &Overlay, config: &InForce, engine: &EngineProfile) -> 
     let (mut voters, mut able) = (0, Vec::new());
     for (actor, peer) in config.voters() {
         voters += 1;
-        let engines = overlay.get(&StateKey::engine(&Member::peer(&actor.name, &peer.name)))?;
-        let engines = engines.map(|bytes| Engines::decode(&bytes)).transpose()?;
-        if engines.is_some_and(|engines| engines.has(engine)) {
+        let declared = declared_engines(overlay, &Member::peer(&actor.name, &peer.name))?;
+        if declared.profiles().contains(engine) {
             able.push(actor.name.as_str());
         }
     }
@@ -513,6 +509,15 @@ fn check_engine(overlay: &Overlay, config: &InForce, engine: &EngineProfile) -> 
             Policy::Majority.required(voters)
         ),
     )
+}
+
+/// What a peer has last declared with `can_execute`.
+fn declared_engines(overlay: &Overlay, peer: &Member) -> Result<Engines, ExecutionError> {
+    let bytes = overlay.get(&StateKey::engine(peer))?;
+    Ok(bytes
+        .map(|bytes| Engines::read(&bytes))
+        .transpose()?
+        .unwrap_or_default())
 }
 
 pub(crate) fn cannot_apply(why: CannotApply) -> Refused {

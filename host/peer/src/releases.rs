@@ -37,6 +37,8 @@ pub async fn tell_engines(node: Arc<Node>, releases: Vec<PathBuf>) {
 fn tell(node: &Node, releases: &[PathBuf]) -> Result<(), String> {
     let key = StateKey::engine(node.me.member());
     let known = node.newest().view.get(&key).map_err(|error| error.to_string())?;
+    let known = known.map(|bytes| Engines::read(&bytes)).transpose();
+    let known = known.map_err(|error| error.to_string())?.unwrap_or_default();
     let engines = releases.iter().filter_map(|program| match engine_of(program) {
         Ok(engine) => Some(engine),
         Err(error) => {
@@ -44,16 +46,15 @@ fn tell(node: &Node, releases: &[PathBuf]) -> Result<(), String> {
             None
         }
     });
-    let engines = Engines::of(engines).encode();
-    let nothing = Engines::default().encode();
+    let engines = known.next(engines);
     // A leader can keep requests back. More of them would take the room of this actor's administrators.
     let waiting = node
         .pool
         .waiting(|pooled| pooled.envelope.sender() == node.me.member());
-    if known.unwrap_or(nothing) == engines || !waiting.is_empty() {
+    if known.profiles() == engines.profiles() || !waiting.is_empty() {
         return Ok(());
     }
-    let request = own_request(node, function::CAN_EXECUTE, engines);
+    let request = own_request(node, function::CAN_EXECUTE, engines.encode());
     let certificate = node.me.signer().certificate().clone();
     let taken = check(node, &Brought::Plain(request), certificate).and_then(|pooled| take(node, pooled));
     taken.map(|_| ()).map_err(|refused| refused.message)

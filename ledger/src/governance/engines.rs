@@ -1,4 +1,6 @@
-use crate::canonical::Canonical;
+//! The engines that a peer could execute with.
+
+use crate::canonical::{Canonical, DecodeError};
 use crate::config::EngineProfile;
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -6,42 +8,78 @@ use borsh::{BorshDeserialize, BorshSerialize};
 const MOST: usize = 8;
 
 /// Argument of [`CAN_EXECUTE`](super::function::CAN_EXECUTE): the engines of the releases that are installed beside a peer, each ready to take
-/// its place.
+/// its place. The default is what the ledger assumes of a peer that has declared nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Engines(Vec<EngineProfile>);
+pub struct Engines {
+    /// Counts the peer's declarations from 1, so that a liar cannot bring an older one back. Version 1 has no number, and reads as 0.
+    sequence: u64,
+    profiles: Vec<EngineProfile>,
+}
 
 impl Canonical for Engines {
     const WHAT: &'static str = "engines of a peer";
+    const VERSION: u8 = 2;
+}
+
+/// Version 1 of [`Engines`].
+#[derive(BorshSerialize, BorshDeserialize)]
+struct Unnumbered(Vec<EngineProfile>);
+
+impl Canonical for Unnumbered {
+    const WHAT: &'static str = Engines::WHAT;
 }
 
 impl Engines {
-    /// These, each once; those beyond the eighth are left out.
-    pub fn of(engines: impl IntoIterator<Item = EngineProfile>) -> Self {
-        let mut found = Vec::new();
-        for engine in engines {
-            if found.len() < MOST && !found.contains(&engine) {
-                found.push(engine);
-            }
-        }
-        Self(found)
-    }
-
-    /// Whether an engine is among them.
-    pub fn has(&self, engine: &EngineProfile) -> bool {
-        self.0.contains(engine)
-    }
-
-    /// Checks their number.
+    /// Decodes version 1 or 2. Use this instead of `decode` for what is on a ledger.
     ///
     /// # Errors
-    /// There are more than 8.
-    pub fn check(&self) -> Result<(), String> {
-        if self.0.len() <= MOST {
-            return Ok(());
+    /// The bytes are not the canonical encoding of either version.
+    pub fn read(bytes: &[u8]) -> Result<Self, DecodeError> {
+        if bytes.first() != Some(&Unnumbered::VERSION) {
+            return Self::decode(bytes);
         }
-        Err(format!(
-            "{} engines are named, at most {MOST} may be",
-            self.0.len()
-        ))
+        let Unnumbered(profiles) = Unnumbered::decode(bytes)?;
+        Ok(Self {
+            sequence: 0,
+            profiles,
+        })
+    }
+
+    /// The declaration that replaces this one. It names each engine once, and at most eight.
+    pub fn next(&self, engines: impl IntoIterator<Item = EngineProfile>) -> Self {
+        let mut profiles = Vec::new();
+        for engine in engines {
+            if profiles.len() < MOST && !profiles.contains(&engine) {
+                profiles.push(engine);
+            }
+        }
+        let sequence = self.sequence.saturating_add(1);
+        Self { sequence, profiles }
+    }
+
+    /// The engines that it names.
+    pub fn profiles(&self) -> &[EngineProfile] {
+        &self.profiles
+    }
+
+    /// Checks that it may replace the declaration that is on the ledger.
+    ///
+    /// # Errors
+    /// It names more than 8 engines, or was signed to replace another declaration.
+    pub fn check(&self, replaced: &Self) -> Result<(), String> {
+        if self.profiles.len() > MOST {
+            return Err(format!(
+                "{} engines are named, at most {MOST} may be",
+                self.profiles.len()
+            ));
+        }
+        let are_unnumbered = self.sequence == 0 && replaced.sequence == 0;
+        if !are_unnumbered && self.sequence.checked_sub(1) != Some(replaced.sequence) {
+            return Err(format!(
+                "declaration {} does not follow declaration {} on the ledger",
+                self.sequence, replaced.sequence
+            ));
+        }
+        Ok(())
     }
 }

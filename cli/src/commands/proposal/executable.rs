@@ -7,7 +7,7 @@ use crate::component::{Component, component_bytes};
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use e2l_ledger::governance::{Change, Engines};
-use e2l_ledger::{Canonical, ChaincodeDefinition, EngineProfile, Member, StateKey};
+use e2l_ledger::{ChaincodeDefinition, EngineProfile, Member, StateKey};
 
 /// Checks that this actor can execute what a change puts in force.
 ///
@@ -65,8 +65,8 @@ async fn check_engine(session: &Session, proposed: &EngineProfile) -> CliResult<
     };
     let key = StateKey::engine(&Member::peer(actor, &peer.name));
     let (engines, _) = session.client().newest_state_value(&key).await?;
-    let engines = engines.and_then(|bytes| Engines::decode(&bytes).ok());
-    if engines.is_some_and(|engines| engines.has(proposed)) {
+    let engines = engines.and_then(|bytes| Engines::read(&bytes).ok());
+    if engines.is_some_and(|engines| engines.profiles().contains(proposed)) {
         return Ok(());
     }
     Err(CliError::refused(

@@ -72,7 +72,12 @@ fn another_engine_comes_into_force_when_most_peers_could_execute_with_it() {
             configuration: Digest([9; 32]),
         };
         let proposal = stage.proposal([Change::Engine(engine.clone())], 40);
-        let can_execute = || governance(function::CAN_EXECUTE, Engines::of([engine.clone()]).encode());
+        let can_execute = || {
+            governance(
+                function::CAN_EXECUTE,
+                Engines::default().next([engine.clone()]).encode(),
+            )
+        };
         let said = stage.call(&members.admin, can_execute());
         assert_eq!(said.0, ValidationCode::RoleNotAllowed, "{}", said.1);
         for (peer, actor, able) in [
@@ -102,12 +107,41 @@ fn another_engine_comes_into_force_when_most_peers_could_execute_with_it() {
 }
 
 #[test]
+fn an_old_declaration_of_engines_does_not_undo_a_newer_one() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        let mut declare = |argument: &[u8]| {
+            let call = governance(function::CAN_EXECUTE, argument.to_vec());
+            stage.call(&members.peer, call).0
+        };
+        // Earlier builds wrote version 1, here with an empty list. Their ledgers must give the same results.
+        let unnumbered = [1, 0, 0, 0, 0];
+        assert_eq!(declare(&unnumbered), ValidationCode::Valid);
+        assert_eq!(declare(&unnumbered), ValidationCode::Valid);
+
+        let installed = Engines::default().next([members.genesis.config.engine.clone()]);
+        let withdrawn = installed.next([]);
+        assert_eq!(declare(&installed.encode()), ValidationCode::Valid);
+        assert_eq!(declare(&withdrawn.encode()), ValidationCode::Valid);
+        // A leader has kept other requests with the earlier arguments.
+        assert_eq!(declare(&installed.encode()), ValidationCode::BadPayload);
+        assert_eq!(declare(&unnumbered), ValidationCode::BadPayload);
+        // A stolen key cannot use up the numbers.
+        let skipping = withdrawn.next([]).next([]);
+        assert_eq!(declare(&skipping.encode()), ValidationCode::BadPayload);
+        let kept = stage.peers[1].state(&StateKey::engine(&e2l_ledger::Member::peer("provider", "peer")));
+        assert_eq!(kept, Some(withdrawn.encode()));
+    });
+}
+
+#[test]
 fn a_peer_cannot_pad_the_engines_that_it_names() {
     deep(|| {
         let members = Members::new(Limits::default());
         let mut padded = members.genesis.config.engine.clone();
         padded.engine = "x".repeat(5000);
-        let call = governance(function::CAN_EXECUTE, Engines::of([padded]).encode());
+        let call = governance(function::CAN_EXECUTE, Engines::default().next([padded]).encode());
         let (code, why) = Stage::new(&members).call(&members.peer, call);
         assert_eq!(code, ValidationCode::BadPayload, "{why}");
     });
