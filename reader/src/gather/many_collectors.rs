@@ -182,3 +182,27 @@ fn a_liar_does_not_cut_up_what_another_actor_contradicts() {
     assert_eq!(seconds(&[first.clone(), witness.clone()]), (1, 91));
     assert_eq!(seconds(&[first, liar, witness]), (1, 91));
 }
+
+#[test]
+fn overlapping_runs_do_not_repeat_the_doubts_between_another_collectors_runs() {
+    const MANY: i64 = 1000;
+    let long = Vec::from_iter((0..MANY).map(|number| (100 + 2 * number, 100_000 + 2 * number)));
+    let short = Vec::from_iter((0..MANY).map(|number| (10_000 + 10 * number, 10_005 + 10 * number)));
+    let all = [
+        recording(("honest", 0), "web", &[(0, 10)]),
+        recording(("liar", 0), "web", &short),
+        recording(("liar", 1), "web", &long),
+    ];
+    // The liar's collectors began after these runs, so they contradict nothing.
+    let mut watch = Watch::default();
+    let heartbeat = Event {
+        kind: EventKind::Collector,
+        action: "heartbeat".to_owned(),
+        ..died("web", (0, 200_000))
+    };
+    watch.note(&heartbeat, |_| true);
+    let life = compared_life(&all.each_ref().map(|one| (one, &watch)));
+    assert!(life.unknown.len() < 4000, "{} doubts", life.unknown.len());
+    let whole = Interval::new(100 * SECOND, (100_000 + 2 * (MANY - 1)) * SECOND);
+    assert_eq!(life.unknown_times(), [whole]);
+}

@@ -142,14 +142,10 @@ impl Life {
     /// A leader decides which recording comes first. If that one knew nothing, nothing would contradict it, and the container would be hidden.
     pub(crate) fn may_have_run(&mut self, other: &Self, recorder: &str) {
         let counted = merged([run_times(&self.runs), self.unknown_times()].concat());
-        for run in &other.runs {
-            // Two collectors that watch a running container have not spoken at the same moment.
-            let least = if run.end == End::Open {
-                LAG
-            } else {
-                TOLD_WITHIN.unsigned_abs()
-            };
-            let lacking = run.time.without(&counted).into_iter();
+        // Two collectors that watch a running container have not spoken at the same moment.
+        for (is_open, least) in [(false, TOLD_WITHIN.unsigned_abs()), (true, LAG)] {
+            let runs = other.runs.iter().filter(|run| (run.end == End::Open) == is_open);
+            let lacking = parts_outside(runs.map(|run| run.time), &counted);
             self.unknown
                 .extend(lacking.filter(|time| time.length() > least).map(|time| Unknown {
                     time,
@@ -211,6 +207,26 @@ fn after(moment: i64, doubts: impl Iterator<Item = Unknown>) -> impl Iterator<It
     doubts.filter_map(move |Unknown { time, why }| {
         let time = time.common(Interval::new(moment, i64::MAX))?;
         Some(Unknown { time, why })
+    })
+}
+
+/// The parts of each run that lie outside `counted`. The runs ascend by their starts, and may overlap.
+///
+/// Parts that lie within a part of an earlier run are mostly left out. Otherwise each of many long runs would repeat all holes in `counted`.
+fn parts_outside(
+    runs: impl Iterator<Item = Interval>,
+    counted: &[Interval],
+) -> impl Iterator<Item = Interval> {
+    let mut reached = i64::MIN;
+    runs.flat_map(move |run| {
+        if run.to <= reached {
+            return Vec::new();
+        }
+        let passed = counted.partition_point(|time| time.to <= reached);
+        let last_passed = passed.checked_sub(1).and_then(|last| counted.get(last));
+        reached = run.to;
+        let from = last_passed.map_or(run.from, |time| time.to.max(run.from));
+        Interval::new(from, run.to).without(counted)
     })
 }
 
