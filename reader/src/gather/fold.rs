@@ -41,18 +41,20 @@ impl fmt::Display for Sum<'_> {
     }
 }
 
-/// The digest of what a collector says of itself, as far as the totals of a day depend on it. A gap can span any number of days, so a
-/// copy of all this would fill the shelf.
+/// The digest of what a collector says of itself, as far as the totals of a day depend on it.
+///
+/// The work must depend only on that day, because a collector can have many days and many gaps that span them all. The reasons of gaps
+/// do not matter: a container that a gap concerns is not added up.
 fn basis(watch: &Watch, day: Interval) -> Digest {
-    let changes = watch.hosts().iter().filter(|(since, _)| day.contains(*since));
-    let hosts = Vec::from_iter(
-        [watch.host_at(day.from)]
-            .into_iter()
-            .chain(changes.map(|(_, host)| host)),
-    );
-    let gaps = Vec::from_iter(watch.gaps().iter().filter(|(time, _)| time.common(day).is_some()));
+    let (hosts, gaps) = (watch.hosts_within(day), watch.gaps_within(day));
     // Containers may be added up by what the host is called now.
-    let basis = (&watch.host().name, hosts, watch.first_word(), gaps);
+    let basis = (
+        &watch.host().name,
+        watch.host_at(day.from),
+        hosts,
+        watch.first_word(),
+        gaps,
+    );
     // Writing to memory cannot fail.
     Domain::Value.hash(&borsh::to_vec(&basis).unwrap_or_default())
 }
@@ -211,5 +213,72 @@ impl FoldedDay {
     pub fn rests_on(&self, watches: &[Arc<Watch>], day: Interval) -> bool {
         let now = watches.iter().map(|watch| basis(watch, day));
         self.basis.iter().copied().eq(now)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::gather::DAY;
+    use e2l_ledger::event::{Event, EventKind, Observation};
+
+    fn note(watch: &mut Watch, action: &str, time_nano: i64, attributes: &[(&str, i64)]) {
+        let attributes = attributes.iter();
+        let event = Event {
+            kind: EventKind::Collector,
+            action: action.to_owned(),
+            actor_id: "collector".to_owned(),
+            attributes: attributes
+                .map(|(name, value)| (name.to_string(), value.to_string()))
+                .collect(),
+            scope: String::new(),
+            time: 0,
+            time_nano,
+            received_nano: 0,
+            sequence: 1,
+            observation: if action == "gap" {
+                Observation::Gap
+            } else {
+                Observation::Observed
+            },
+            facts: None,
+        };
+        watch.note(&event, |_| true);
+    }
+
+    fn day(number: i64) -> Interval {
+        Interval::new(number * DAY, (number + 1) * DAY)
+    }
+
+    /// Code that reads all gaps or all hosts for each day needs 10,000 million steps.
+    #[test]
+    fn many_days_within_many_gaps_of_a_host_that_changes_often() {
+        const MANY: i64 = 100_000;
+        let mut watch = Watch::default();
+        for number in 0..MANY {
+            note(&mut watch, "gap", 0, &[("from", 0), ("to", MANY * DAY + number)]);
+            note(&mut watch, "engine", number * DAY, &[("cpus", number)]);
+        }
+        let all = BTreeSet::from_iter((0..MANY).map(|number| basis(&watch, day(number))));
+        assert_eq!(all.len() as i64, MANY);
+    }
+
+    #[test]
+    fn a_later_gap_or_host_changes_the_basis_of_its_own_day() {
+        let mut watch = Watch::default();
+        note(&mut watch, "engine", 0, &[("cpus", 1)]);
+        let bases = |watch: &Watch| [0, 1, 2].map(|number| basis(watch, day(number)));
+        let changed = |watch: &mut Watch, action, time_nano, attributes: &[(&str, i64)]| {
+            let before = bases(watch);
+            note(watch, action, time_nano, attributes);
+            let after = bases(watch);
+            [0, 1, 2].map(|number: usize| before[number] != after[number])
+        };
+        let gap = [("from", DAY), ("to", 2 * DAY)];
+        assert_eq!(changed(&mut watch, "gap", 0, &gap), [false, true, false]);
+        assert_eq!(
+            changed(&mut watch, "engine", DAY + 1, &[("cpus", 2)]),
+            [false, true, true]
+        );
     }
 }

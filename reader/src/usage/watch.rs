@@ -240,6 +240,17 @@ impl Watch {
         &self.index().hosts
     }
 
+    /// The changes of its host within a time, ascending.
+    pub(crate) fn hosts_within(&self, time: Interval) -> &[(i64, Host)] {
+        let at = |nano: i64| self.hosts().partition_point(|(since, _)| *since < nano);
+        self.hosts().get(at(time.from)..at(time.to)).unwrap_or_default()
+    }
+
+    /// The gaps that overlap a time, merged and ascending.
+    pub(crate) fn gaps_within(&self, time: Interval) -> &[Interval] {
+        self.index().gaps.overlapping(time)
+    }
+
     /// When events may be missing, and why: of any container of its engine, also of one that came and went meanwhile.
     /// Reasons of more than 512 bytes are shortened.
     pub fn gaps(&self) -> &[(Interval, String)] {
