@@ -124,6 +124,11 @@ impl Relay {
         self.shared.only.send_replace(process);
     }
 
+    /// Bytes that all callers have sent to the target.
+    pub fn sent_bytes(&self) -> u64 {
+        self.shared.there.passed.load(Ordering::Relaxed)
+    }
+
     /// Bytes that the target has sent to all its callers.
     pub fn answered_bytes(&self) -> u64 {
         self.shared.back.passed.load(Ordering::Relaxed)

@@ -4,7 +4,7 @@ use crate::link::{Announcements, Link};
 use crate::node::Node;
 use crate::outlook::outlook;
 use crate::standpoint::{compare_standpoint, height_to_compare, standpoint};
-use crate::vote_log::REPEATED;
+use crate::vote_log::{KEPT, REPEATED};
 use crate::votes_in::take_votes;
 use e2l_client::wire::{AnnounceReply, AnnounceRequest};
 use e2l_consensus::Leadership;
@@ -22,6 +22,9 @@ const IDLE: Duration = Duration::from_millis(300);
 const RETRY: Duration = Duration::from_millis(150);
 /// How often chains are compared while the other's votes have not shown that they are the same.
 const COMPARE: Duration = Duration::from_millis(250);
+/// Most votes in the first message after a failure, about 3 KB. The number doubles with each answer. A backlog that is too large for
+/// the line would otherwise be sent again and again.
+const FIRST_VOTES: usize = 16;
 
 /// What one peer has been told, and when its chain was compared.
 #[derive(Default)]
@@ -37,7 +40,7 @@ struct Told {
 pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Receiver<Leadership>) {
     let mut newest = node.votes.watch();
     let mut told = Told::default();
-    let mut line = None;
+    let (mut line, mut most_votes) = (None, FIRST_VOTES);
     let mut connection = link.connection();
     loop {
         // The line of an old certificate ends when that expires.
@@ -45,7 +48,7 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
             connection.mark_unchanged();
             line = None;
         }
-        let news = node.votes.since(told.votes);
+        let news = node.votes.since(told.votes, most_votes);
         let evidence = Vec::from_iter(node.evidence.after(told.evidence));
         let passed_on = evidence.len();
         let mut request = AnnounceRequest {
@@ -62,16 +65,17 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
             ask_to_compare(&node, &link, &told, &mut request);
         }
         let asked = Instant::now();
-        match say(&mut line, &link, request).await {
+        match say(&node, &mut line, &link, request).await {
             Ok(reply) => {
                 node.clocks
                     .on_answer(&link.actor, reply.clock_nano, asked, Instant::now());
                 told.votes = news.last;
+                most_votes = KEPT.min(2 * most_votes);
                 told.evidence += passed_on;
                 told.applied = reply.applied_height;
                 hear(&node, &link, &reply);
                 // New votes and further evidence go out at once.
-                if node.votes.since(told.votes).votes.is_empty() && passed_on == 0 {
+                if node.votes.since(told.votes, 1).votes.is_empty() && passed_on == 0 {
                     let _ = tokio::time::timeout(IDLE, newest.changed()).await;
                 }
             }
@@ -79,7 +83,7 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
                 tracing::debug!(peer = %link.actor, status = %status.message(), "no link");
                 node.on_link(&link.actor, false);
                 told.compared = None;
-                line = None;
+                (line, most_votes) = (None, FIRST_VOTES);
                 tokio::time::sleep(RETRY).await;
             }
         }
@@ -87,6 +91,7 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
 }
 
 async fn say(
+    node: &Node,
     line: &mut Option<Announcements>,
     link: &Link,
     request: AnnounceRequest,
@@ -95,7 +100,7 @@ async fn say(
         Some(line) => line,
         None => line.insert(link.announcements().await?),
     };
-    line.announce(request).await
+    line.announce(request, node.sharing_peers()).await
 }
 
 fn ask_to_compare(node: &Node, link: &Link, told: &Told, request: &mut AnnounceRequest) {

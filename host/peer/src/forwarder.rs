@@ -158,8 +158,7 @@ async fn forward_some(
     let request = ForwardRequest {
         envelopes: envelopes.collect(),
     };
-    let followers = node.config().voters().count().saturating_sub(1);
-    let reply = match link.forward(request, followers).await {
+    let reply = match link.forward(request, node.sharing_peers()).await {
         Ok(reply) => reply,
         Err(status) => {
             tracing::debug!(leader = %link.actor, status = %status.message(), "cannot forward");

@@ -84,7 +84,8 @@ async fn ask(node: &Arc<Node>, link: &Link, height: u64) -> bool {
         // It is asked about again, when it can be read.
         Ok(Err(_)) | Err(_) => return false,
     };
-    match link.fetch_proposal(FetchProposalRequest { height, votes }).await {
+    let request = FetchProposalRequest { height, votes };
+    match link.fetch_proposal(request, node.sharing_peers()).await {
         Ok(reply) => {
             let shared = node.clone();
             let done = tokio::task::spawn_blocking(move || take(&shared, &actor, height, &reply)).await;

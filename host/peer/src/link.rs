@@ -42,9 +42,10 @@ const RENEWAL_PAUSE: Duration = Duration::from_millis(250);
 /// Longest time of one such attempt. It includes the handshakes.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Longest wait for the answer to a message of so many bytes.
-fn patience(bytes: usize) -> Duration {
-    CALL_TIMEOUT + Duration::from_millis((bytes / (SLOWEST_LINE / 1000)) as u64)
+/// Longest wait for the answer to a message of so many bytes. `sharing` peers may send such a message over the same line. If they
+/// gave up too early and sent it again, the line would stay full for ever.
+fn patience(bytes: usize, sharing: usize) -> Duration {
+    CALL_TIMEOUT + Duration::from_millis((bytes * sharing / (SLOWEST_LINE / 1000)) as u64)
 }
 
 /// What [`Link::fetch`] asks for.
@@ -245,17 +246,17 @@ impl Link {
         answer
     }
 
-    /// Sends envelopes to the leader. `followers` is the number of peers that may share the leader's line.
+    /// Sends envelopes to the leader. `sharing` is the number of peers that may share the leader's line.
     ///
     /// # Errors
     /// No link, or the other side refuses.
-    pub async fn forward(&self, request: ForwardRequest, followers: usize) -> Result<ForwardReply, Status> {
+    pub async fn forward(&self, request: ForwardRequest, sharing: usize) -> Result<ForwardReply, Status> {
         let bytes: usize = request
             .envelopes
             .iter()
             .map(|one| one.packed.len() + one.certificate.len())
             .sum();
-        within(patience(bytes * followers.max(1)), self.bulk().forward(request)).await
+        within(patience(bytes, sharing), self.bulk().forward(request)).await
     }
 
     /// Asks for at most `limit` blocks, or for their proofs.
@@ -287,7 +288,7 @@ impl Link {
         blocks: &mut Streaming<GetBlockReply>,
         limit: Duration,
     ) -> Result<Option<GetBlockReply>, String> {
-        let latest = Instant::now() + patience(MAX_MESSAGE_BYTES);
+        let latest = Instant::now() + patience(MAX_MESSAGE_BYTES, 1);
         let block = blocks.message();
         tokio::pin!(block);
         loop {
@@ -382,12 +383,16 @@ impl Link {
         within(limit, self.urgent().cross_check(request)).await
     }
 
-    /// Asks what the peer was told about a height, and says what this one was told.
+    /// Asks what the peer was told about a height, and says what this one was told. `sharing` peers may ask it at the same time.
     ///
     /// # Errors
     /// No link, or the other side has nothing, or not yet.
-    pub async fn fetch_proposal(&self, request: FetchProposalRequest) -> Result<FetchProposalReply, Status> {
-        let first = patience(request.votes.iter().map(Bytes::len).sum());
+    pub async fn fetch_proposal(
+        &self,
+        request: FetchProposalRequest,
+        sharing: usize,
+    ) -> Result<FetchProposalReply, Status> {
+        let first = patience(request.votes.iter().map(Bytes::len).sum(), sharing);
         self.while_it_comes(first, self.bulk().fetch_proposal(request))
             .await
     }
@@ -420,19 +425,19 @@ pub struct Announcements {
 }
 
 impl Announcements {
-    /// Sends votes. Nothing more can be sent after an error.
+    /// Sends votes, as `sharing` peers may do at the same time. Nothing more can be sent after an error.
     ///
     /// # Errors
     /// The link is gone, or the other side refuses.
-    pub async fn announce(&mut self, request: AnnounceRequest) -> Result<AnnounceReply, Status> {
+    pub async fn announce(
+        &mut self,
+        request: AnnounceRequest,
+        sharing: usize,
+    ) -> Result<AnnounceReply, Status> {
+        let signed = request.evidence.iter().chain(&request.votes);
         let limit = patience(
-            request
-                .evidence
-                .iter()
-                .chain(&request.votes)
-                .chain([&request.certificate])
-                .map(Bytes::len)
-                .sum(),
+            signed.chain([&request.certificate]).map(Bytes::len).sum(),
+            sharing,
         );
         let answer = async {
             // Why nothing can be sent stands in the answer.

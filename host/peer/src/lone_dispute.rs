@@ -197,7 +197,7 @@ async fn heard_by(links: &Links, actor: &str, height: u64) -> Vec<Signed<Vote>> 
         height,
         votes: Vec::new(),
     };
-    match tokio::time::timeout(ANSWERS_WITHIN, link.fetch_proposal(request)).await {
+    match tokio::time::timeout(ANSWERS_WITHIN, link.fetch_proposal(request, 1)).await {
         Ok(Ok(reply)) => decode(&reply.votes).unwrap_or_default(),
         _ => Vec::new(),
     }

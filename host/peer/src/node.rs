@@ -154,6 +154,11 @@ impl Node {
         self.configs.next()
     }
 
+    /// How many voters may send to one peer at the same time, and so share its line. At least 1.
+    pub fn sharing_peers(&self) -> usize {
+        self.config().voters().count().saturating_sub(1).max(1)
+    }
+
     /// Others have proven a change of the configuration, perhaps one that this peer has still to execute.
     pub fn on_proven_config(&self) {
         self.configs.on_proven(self.anchor.newest());

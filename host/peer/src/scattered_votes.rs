@@ -74,7 +74,7 @@ async fn ask(node: &Node, link: &Link, heights: &BTreeSet<u64>) -> Result<(), St
             height,
             votes: Vec::new(),
         };
-        let Ok(reply) = link.fetch_proposal(request).await else {
+        let Ok(reply) = link.fetch_proposal(request, 1).await else {
             break;
         };
         if let Some(standpoint) = reply.standpoint {

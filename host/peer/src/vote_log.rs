@@ -9,7 +9,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 /// Votes kept: a peer that missed more hears the newest, which cover all below.
-const KEPT: usize = 512;
+pub const KEPT: usize = 512;
 /// Votes that are repeated: the newest acknowledgement and the newest endorsement.
 pub const REPEATED: usize = 2;
 
@@ -109,14 +109,14 @@ impl VoteLog {
         self.newest.send_replace(last);
     }
 
-    /// Votes after number `after`.
-    pub fn since(&self, after: u64) -> SignedVotes {
+    /// The first votes after number `after`, at most `limit` of them.
+    pub fn since(&self, after: u64, limit: usize) -> SignedVotes {
         let log = self.log.lock();
-        let found = log.votes.iter().filter(|told| told.number > after);
+        let found = Vec::from_iter(log.votes.iter().filter(|told| told.number > after).take(limit));
         SignedVotes {
-            votes: found.map(|told| told.signed.clone()).collect(),
+            votes: found.iter().map(|told| told.signed.clone()).collect(),
             certificate: log.signer.certificate().der().to_vec().into(),
-            last: log.last().max(after),
+            last: found.last().map_or(after, |told| told.number),
         }
     }
 

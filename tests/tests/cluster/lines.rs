@@ -4,8 +4,8 @@ use e2l_client::{ClientOptions, LedgerClient, Outcome, PeerAddress};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::{Member, Role};
 use e2l_tests::{
-    Line, Members, Network, PATIENCE, Relay, TestCollector, component, event, free_addresses, free_ports,
-    http_get, metric, wait_until,
+    Line, Members, Network, PATIENCE, Relay, TestCollector, component, event, eventually, free_addresses,
+    free_ports, http_get, metric, wait_until,
 };
 use std::time::Duration;
 
@@ -283,4 +283,51 @@ async fn a_collectors_largest_batches_arrive_over_200_kbit_a_second() {
     });
     assert!(ended.success(), "{}", network.collector_log(1));
     assert_eq!(network.view("provider").unwrap().transactions, 80);
+}
+
+/// The votes of 256 blocks take 90 KB. Both other peers send them at once, so they take more than ten seconds on this line.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backlog_of_votes_gets_through_a_slow_line() {
+    const BLOCKS: u64 = 260;
+    let [provider, developer, behind] = free_addresses();
+    let slow = Line {
+        rate: 16_000,
+        ..Line::SHORT
+    };
+    let line = Relay::to(behind.clone(), slow).await;
+    // Until the backlog is there, nobody can call this peer. It fetches the blocks over connections of its own.
+    line.cut(true);
+    let mut network = Network::laid_out(&[provider, developer, line.address.clone()], 2, &[]);
+    network.listen_at("user", &behind);
+    network.start_peer("provider");
+    network.start_peer("developer");
+    let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
+    for _ in 0..BLOCKS {
+        collector.submit(vec![event("web", "start")]).await.unwrap();
+    }
+    network.start_peer("user");
+    let user = collector_at(&network, 2, "user", &behind).client;
+    let has_blocks = || async {
+        anyhow::ensure!(user.status().await?.applied_height == BLOCKS);
+        Ok(())
+    };
+    eventually("it has the blocks", PATIENCE, has_blocks)
+        .await
+        .unwrap();
+
+    line.cut(false);
+    let is_quiet = || async {
+        let before = line.sent_bytes();
+        tokio::time::sleep(Duration::from_secs(5)).await;
+        let (sent, status) = (line.sent_bytes() - before, collector.client.status().await?);
+        let is_linked = status
+            .peers
+            .iter()
+            .any(|one| one.actor == "user" && one.reachable);
+        anyhow::ensure!(is_linked && sent < 3 * slow.rate, "{sent} bytes: {status:?}");
+        Ok(())
+    };
+    eventually("the votes have arrived", 2 * PATIENCE, is_quiet)
+        .await
+        .unwrap();
 }
