@@ -241,7 +241,7 @@ impl LedgerClient {
     /// As [`LedgerClient::query`]; [`ClientError::Refused`] for `UNAVAILABLE` when the answering peer keeps that height
     /// no more, or has not come to it.
     pub async fn query_with(&self, request: wire::QueryRequest) -> Result<wire::QueryReply, ClientError> {
-        self.read("query", request, |mut stub, request| async move {
+        self.read_large("query", request, |mut stub, request| async move {
             stub.query(request).await
         })
         .await
@@ -253,8 +253,7 @@ impl LedgerClient {
     /// [`ClientError::NotFound`] when the answering peer has no final block of that height.
     pub async fn block(&self, height: u64) -> Result<wire::GetBlockReply, ClientError> {
         let request = wire::GetBlockRequest { height };
-        let wait = Wait::WhileBytesArrive(self.failover.options.read_timeout);
-        self.read_within(wait, "block", request, |mut stub, request| async move {
+        self.read_large("block", request, |mut stub, request| async move {
             stub.get_block(request).await
         })
         .await
@@ -291,8 +290,7 @@ impl LedgerClient {
         &self,
         request: wire::GetLogPageRequest,
     ) -> Result<wire::GetLogPageReply, ClientError> {
-        let wait = Wait::WhileBytesArrive(self.failover.options.read_timeout);
-        self.read_within(wait, "log page", request, |mut stub, request| async move {
+        self.read_large("log page", request, |mut stub, request| async move {
             stub.get_log_page(request).await
         })
         .await
@@ -306,7 +304,7 @@ impl LedgerClient {
         &self,
         request: wire::GetAncestryRequest,
     ) -> Result<wire::GetAncestryReply, ClientError> {
-        self.read("ancestry", request, |mut stub, request| async move {
+        self.read_large("ancestry", request, |mut stub, request| async move {
             stub.get_ancestry(request).await
         })
         .await
@@ -320,7 +318,7 @@ impl LedgerClient {
         &self,
         request: wire::IncidentsRequest,
     ) -> Result<wire::IncidentsReply, ClientError> {
-        self.read("incidents", request, |mut stub, request| async move {
+        self.read_large("incidents", request, |mut stub, request| async move {
             stub.incidents(request).await
         })
         .await
@@ -340,8 +338,7 @@ impl LedgerClient {
     /// # Errors
     /// See [`ClientError`].
     pub async fn collectors_of(&self, actor: &str) -> Result<wire::CollectorsReply, ClientError> {
-        self.read_within(
-            Wait::WhileBytesArrive(self.failover.options.read_timeout),
+        self.read_large(
             "collectors",
             wire::CollectorsRequest {
                 actor: actor.to_owned(),
@@ -356,8 +353,7 @@ impl LedgerClient {
     /// # Errors
     /// See [`ClientError`].
     pub async fn evidence(&self) -> Result<wire::EvidenceReply, ClientError> {
-        self.read_within(
-            Wait::WhileBytesArrive(self.failover.options.read_timeout),
+        self.read_large(
             "evidence",
             wire::EvidenceRequest {},
             |mut stub, request| async move { stub.evidence(request).await },
@@ -381,7 +377,7 @@ impl LedgerClient {
     /// # Errors
     /// See [`ClientError`].
     pub async fn chaincodes(&self) -> Result<wire::ChaincodesReply, ClientError> {
-        self.read(
+        self.read_large(
             "chaincodes",
             wire::ChaincodesRequest {},
             |mut stub, request| async move { stub.chaincodes(request).await },
@@ -414,8 +410,7 @@ impl LedgerClient {
         known: Option<&e2l_ledger::Digest>,
     ) -> Result<wire::CollectorCodeReply, ClientError> {
         let known = known.map(|digest| digest.0.to_vec().into()).unwrap_or_default();
-        self.read_within(
-            Wait::WhileBytesArrive(self.failover.options.read_timeout),
+        self.read_large(
             "collectors' component",
             wire::CollectorCodeRequest { known },
             |mut stub, request| async move { stub.collector_code(request).await },
@@ -479,6 +474,21 @@ impl LedgerClient {
         F: Future<Output = Result<tonic::Response<A>, tonic::Status>>,
     {
         let wait = Wait::Fixed(self.failover.options.read_timeout);
+        self.read_within(wait, name, request, ask).await
+    }
+
+    /// Like [`read`](Self::read), for an answer whose size another actor can choose.
+    async fn read_large<Q, A, F>(
+        &self,
+        name: &'static str,
+        request: Q,
+        ask: impl Fn(LedgerStub, Q) -> F,
+    ) -> Result<A, ClientError>
+    where
+        Q: Clone,
+        F: Future<Output = Result<tonic::Response<A>, tonic::Status>>,
+    {
+        let wait = Wait::WhileBytesArrive(self.failover.options.read_timeout);
         self.read_within(wait, name, request, ask).await
     }
 

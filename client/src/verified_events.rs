@@ -137,8 +137,19 @@ impl Reader {
     ) -> Result<VerifiedEvents, VerifyError> {
         let tip = *heights.end();
         let mut found: VecDeque<wire::LedgerEvent> = VecDeque::new();
-        let (mut at_tip, mut gaps) = (self.nothing(tip).await?, NewestGaps::default());
+        let mut gaps = NewestGaps::default();
         let mut replies = self.clone().replies(heights.rev(), tip);
+        // The newest block may be large, so it is fetched only once.
+        let newest = match replies.try_next().await? {
+            Some(newest) => newest,
+            None => self.nothing(tip).await?,
+        };
+        let mut at_tip = wire::EventsReply {
+            events: Vec::new(),
+            gaps: Vec::new(),
+            ..newest
+        };
+        let mut replies = futures::stream::iter([Ok(newest)]).chain(replies);
         while let Some(reply) = replies.try_next().await? {
             for gap in reply.gaps {
                 let event = brief_gap(&gap.event).map_err(Unproven::from)?.into();

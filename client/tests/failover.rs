@@ -125,6 +125,8 @@ async fn a_large_answer_on_a_slow_line_is_awaited_while_it_arrives() {
         client.collectors().await.unwrap().collectors[0].heartbeat.len(),
         4_000_000
     );
+    let answer = client.query("eventdb", "echo", vec![0; 4_000_000].into()).await;
+    assert_eq!(answer.unwrap().output.len(), 4_000_000);
 }
 
 #[tokio::test]

@@ -60,3 +60,27 @@ fn proposed(network: &Network, file: &Path) -> String {
     );
     id
 }
+
+#[test]
+fn closed_proposals_of_one_actor_do_not_all_come_with_each_list() {
+    let network = Network::start(0);
+    let propose = |number: usize| {
+        let limit = format!("output_max_bytes={}", 70_000 + number);
+        network.run("user", &["proposal", "create", "limits", &limit])
+    };
+    let closed = Vec::from_iter((0..11).map(|number| {
+        let id = propose(number);
+        network.run("user", &["proposal", "reject", &id]);
+        id
+    }));
+    let open = propose(11);
+    let listed = |arguments: &[&str]| {
+        let listed = network.json("user", arguments);
+        let listed = listed.as_array().unwrap().iter();
+        Vec::from_iter(listed.map(|one| one["id"].as_str().unwrap().to_owned()))
+    };
+    let all = Vec::from_iter(std::iter::once(open).chain(closed.into_iter().rev()));
+    assert_eq!(listed(&["proposal", "list"]), all[..11]);
+    assert_eq!(listed(&["proposal", "list", "--all"]), all);
+    network.run("user", &["proposal", "show", &all[11][..12]]);
+}

@@ -17,7 +17,7 @@ pub(crate) async fn resolve(session: &Session, text: &str) -> CliResult<Digest> 
     if let Ok(id) = text.parse() {
         return Ok(id);
     }
-    let (ids, _) = listed(session).await?;
+    let (ids, _) = listed(session, usize::MAX).await?;
     let found: Vec<&Digest> = ids.iter().filter(|id| id.to_string().starts_with(text)).collect();
     match found.as_slice() {
         [only] if !text.is_empty() => Ok(**only),
@@ -27,7 +27,7 @@ pub(crate) async fn resolve(session: &Session, text: &str) -> CliResult<Digest> 
         )),
         _ => Err(CliError::usage(
             format!("the ids of {} proposals start with `{text}`", found.len()),
-            "give more digits: `e2l proposal list -o json` shows whole ids",
+            "give more digits: `e2l proposal list --all -o json` shows whole ids",
         )),
     }
 }

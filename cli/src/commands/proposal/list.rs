@@ -6,6 +6,9 @@ use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table};
 use crate::session::Session;
 
+/// Closed proposals that are shown without `--all`. Each one is fetched whole, and an actor can make all of them 64 KB long.
+const NEWEST_CLOSED: usize = 10;
+
 const FIELDS: [&str; 9] = [
     "id",
     "status",
@@ -26,8 +29,8 @@ fn summary(changes: &[String]) -> String {
     }
 }
 
-pub(super) async fn list(session: &Session) -> CliResult<()> {
-    let (ids, block) = listed(session).await?;
+pub(super) async fn list(session: &Session, all: bool) -> CliResult<()> {
+    let (ids, block) = listed(session, if all { usize::MAX } else { NEWEST_CLOSED }).await?;
     session.current_config().await?;
     let mut table = Table::new([
         Column::new("PROPOSAL"),

@@ -47,8 +47,12 @@ pub enum ProposalCommand {
     /// It is closed when so many have rejected it that the policy cannot be met any more. This also stops an approved
     /// contract that is still being prepared, and removes what its preparation has written.
     Reject(DecideArgs),
-    /// Proposals that are open, and the last that were closed; proven against the genesis
-    List,
+    /// The open proposals and the last 10 closed ones; proven against the genesis
+    List {
+        /// Show the last 64 closed proposals
+        #[arg(long)]
+        all: bool,
+    },
     /// One proposal: what it changes, who has decided what, and what became of it; proven against the genesis
     Show(ShowArgs),
 }
@@ -96,7 +100,7 @@ impl ProposalCommand {
     pub fn role(&self) -> Role {
         match self {
             Self::Create(_) | Self::Approve(_) | Self::Reject(_) => Role::Admin,
-            Self::List | Self::Show(_) => Role::Client,
+            Self::List { .. } | Self::Show(_) => Role::Client,
         }
     }
 }
@@ -119,7 +123,7 @@ pub async fn run(session: &Session, command: &ProposalCommand) -> CliResult<()> 
             .await
         }
         ProposalCommand::Reject(args) => reject(session, &args.proposal).await,
-        ProposalCommand::List => list::list(session).await,
+        ProposalCommand::List { all } => list::list(session, *all).await,
         ProposalCommand::Show(args) => {
             let id = resolve(session, &args.proposal).await?;
             show(session, &id).await

@@ -45,13 +45,16 @@ async fn value_or_default<T: Canonical + Default>(
     ))
 }
 
-/// Lists proposal ids: open, then preparing, then recently closed. Also returns the block that proves the index.
-pub(super) async fn listed(session: &Session) -> CliResult<(Vec<Digest>, FinalHeader)> {
+/// Lists proposal ids: open, then preparing, then at most `most_closed` closed ones, newest first. Also returns the block that proves the index.
+pub(super) async fn listed(session: &Session, most_closed: usize) -> CliResult<(Vec<Digest>, FinalHeader)> {
     // The index counts a proposal that is being prepared as closed, so later proposals can push it out.
     let (Preparations { queue }, _) = value_or_default(session, &StateKey::preparations()).await?;
     let (ProposalIndex { open, closed }, block) = value_or_default(session, &StateKey::proposals()).await?;
     let preparing = queue.iter().map(|preparation| preparation.proposal);
-    let all = open.into_keys().chain(preparing).chain(closed.into_iter().rev());
+    let all = open
+        .into_keys()
+        .chain(preparing)
+        .chain(closed.into_iter().rev().take(most_closed));
     let mut seen = BTreeSet::new();
     Ok((all.filter(|id| seen.insert(*id)).collect(), block))
 }
