@@ -92,6 +92,23 @@ impl Relay {
     /// # Panics
     /// This machine has no port left.
     pub async fn to(target: String, line: Line) -> Self {
+        let shared = Shared {
+            there: Direction::of(line),
+            back: Direction::of(line),
+            only: watch::Sender::new(None),
+        };
+        Self::over(Arc::new(shared), target)
+    }
+
+    /// A relay to another target that shares this one's line.
+    ///
+    /// # Panics
+    /// This machine has no port left.
+    pub fn also_to(&self, target: String) -> Self {
+        Self::over(self.shared.clone(), target)
+    }
+
+    fn over(shared: Arc<Shared>, target: String) -> Self {
         let socket = TcpSocket::new_v4().expect("a socket");
         socket.set_recv_buffer_size(BUFFER).expect("its buffer");
         socket
@@ -100,11 +117,6 @@ impl Relay {
         let listener = socket.listen(64).expect("it listens");
         let address = listener.local_addr().expect("an address").to_string();
         let (cut, is_cut) = watch::channel(false);
-        let shared = Arc::new(Shared {
-            there: Direction::of(line),
-            back: Direction::of(line),
-            only: watch::Sender::new(None),
-        });
         let accepting = tokio::spawn(accept(listener, target, Arc::clone(&shared), is_cut));
         Self {
             address,

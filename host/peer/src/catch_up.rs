@@ -139,9 +139,6 @@ pub(crate) async fn fetch_up_to(
         patience = patience.saturating_sub(asked.elapsed());
         let mut taken = 0;
         loop {
-            if patience.is_zero() {
-                return Ok(Err("its blocks come slowly".to_owned()));
-            }
             let began = Instant::now();
             let next = next_block(node, (links, link), &mut blocks).await;
             patience = patience.saturating_sub(began.elapsed());
@@ -165,6 +162,10 @@ pub(crate) async fn fetch_up_to(
             }
             if is_overtaken {
                 return Ok(Err("others send blocks sooner".to_owned()));
+            }
+            // Only a block ends a turn. On a slow line every turn could otherwise end before its first one.
+            if patience.is_zero() {
+                return Ok(Err("its blocks come slowly".to_owned()));
             }
         }
         if target.is_none() && taken < PAGE {

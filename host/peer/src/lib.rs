@@ -45,6 +45,7 @@ mod decision_pace;
 mod dispute;
 mod dispute_book;
 mod divergence;
+mod downloads;
 mod election;
 mod engine;
 mod evidence;

@@ -1,5 +1,6 @@
 //! The connection to one other actor's peer.
 
+use crate::downloads::{Arrival, Downloads, HARDLY_ANYTHING};
 use bytes::Bytes;
 use e2l_client::wire::ledger_client::LedgerClient;
 use e2l_client::wire::peering_client::PeeringClient;
@@ -23,8 +24,6 @@ use tonic::{Status, Streaming};
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Bytes a second of the slowest line that is waited for.
 const SLOWEST_LINE: usize = 32 << 10;
-/// Bytes a second that must come of a block: several answers may share a line.
-const HARDLY_ANYTHING: u64 = 8 << 10;
 /// Longest time that an answer other than a block may take to arrive.
 const LONG_ANSWER: Duration = Duration::from_secs(30);
 /// How long a peer that was slow is asked last.
@@ -92,6 +91,8 @@ pub struct Link {
     urgent: Target,
     /// How the connection for large messages is opened.
     bulk: Target,
+    /// Shared by all links.
+    downloads: Arc<Downloads>,
     lines: watch::Sender<Lines>,
     /// Notified when this peer has a new certificate.
     renewal: Notify,
@@ -109,11 +110,17 @@ impl Link {
     ///
     /// # Errors
     /// The system gives no thread.
-    pub fn to(actor: &ActorConfig, peer: &PeerConfig, target: Target) -> std::io::Result<Self> {
+    pub fn to(
+        actor: &ActorConfig,
+        peer: &PeerConfig,
+        target: Target,
+        downloads: Arc<Downloads>,
+    ) -> std::io::Result<Self> {
         let threads = [Threads::one("ask-urgent")?, Threads::one("ask")?];
         let urgent = target.clone().for_urgent_calls().running_on(&threads[0]);
         let target = target.running_on(&threads[1]);
         let bulk = target.clone().for_large_messages();
+        downloads.add(&actor.name, &bulk);
         Ok(Self {
             actor: actor.name.clone(),
             peer: peer.clone(),
@@ -121,6 +128,7 @@ impl Link {
             target,
             urgent,
             bulk,
+            downloads,
             renewal: Notify::new(),
             shown_election: Mutex::default(),
             slow: Mutex::default(),
@@ -275,32 +283,49 @@ impl Link {
             unproven: what == Fetch::UnprovenBlocks,
             proofs_only: what == Fetch::Proofs,
         };
-        within(CALL_TIMEOUT, self.bulk().fetch_blocks(request)).await
+        // The answer waits behind what the other side has already sent of an abandoned one.
+        let mut stub = self.bulk();
+        let answer = self
+            .download(CALL_TIMEOUT, LONG_ANSWER, stub.fetch_blocks(request))
+            .await;
+        Ok(answer.map_err(Status::deadline_exceeded)??.into_inner())
     }
 
-    /// The next block of an answer; `None` at its end. A large one has the time that it takes, as long as it comes: who does not want
-    /// to wait so long asks another peer besides.
+    /// The next block of an answer; `None` at its end. A large block is awaited while it arrives. A caller that cannot wait so long
+    /// should ask another peer too.
     ///
     /// # Errors
-    /// Nothing comes for `limit`, or hardly anything, or the other side fails.
+    /// Hardly anything arrives within `limit`, or the other side fails.
     pub async fn next_block(
         &self,
         blocks: &mut Streaming<GetBlockReply>,
         limit: Duration,
     ) -> Result<Option<GetBlockReply>, String> {
-        let latest = Instant::now() + patience(MAX_MESSAGE_BYTES, 1);
-        let block = blocks.message();
-        tokio::pin!(block);
+        let block = self
+            .download(limit, patience(MAX_MESSAGE_BYTES, 1), blocks.message())
+            .await?;
+        block.map_err(|status| status.message().to_owned())
+    }
+
+    /// Waits for one `period`, and for further ones while bytes arrive, up to about `longest`.
+    async fn download<T>(
+        &self,
+        period: Duration,
+        longest: Duration,
+        answer: impl Future<Output = T>,
+    ) -> Result<T, String> {
+        let (began, mut arrival) = (Instant::now(), Arrival::default());
+        tokio::pin!(answer);
         loop {
-            let before = self.bulk.received();
-            match tokio::time::timeout(limit, &mut block).await {
-                Ok(Ok(block)) => return Ok(block),
-                Ok(Err(status)) => return Err(status.message().to_owned()),
+            let (own, all) = (self.bulk.received(), self.downloads.received());
+            match tokio::time::timeout(period, &mut answer).await {
+                Ok(answer) => return Ok(answer),
                 Err(_) => *self.slow.lock() = Some(Instant::now()),
             }
-            let came = self.bulk.received().saturating_sub(before);
-            if came < limit.as_secs() * HARDLY_ANYTHING || came == 0 || Instant::now() > latest {
-                return Err(format!("it has sent {came} bytes in {} s", limit.as_secs()));
+            let own = self.bulk.received().saturating_sub(own);
+            let all = self.downloads.received().saturating_sub(all);
+            if !arrival.goes_on(own, all, period) || began.elapsed() > longest {
+                return Err(format!("it has sent {own} bytes in {} s", period.as_secs()));
             }
         }
     }

@@ -2,6 +2,7 @@
 
 pub use crate::link::{Fetch, Link};
 
+use crate::downloads::Downloads;
 use crate::election::hear_vote;
 use crate::node::Node;
 use crate::options::MovedPeer;
@@ -27,6 +28,7 @@ const STAGING_TIMEOUT: Duration = Duration::from_secs(7);
 pub struct Links {
     /// Each fetch of blocks holds a clone.
     fetches: Arc<()>,
+    downloads: Arc<Downloads>,
     node: Arc<Node>,
     tls: Arc<ClientConfig>,
     moved: Vec<MovedPeer>,
@@ -52,6 +54,7 @@ impl Links {
             moved: moved.to_vec(),
             peers: RwLock::default(),
             fetches: Arc::default(),
+            downloads: Arc::default(),
         };
         links.follow_configuration();
         Arc::new(links)
@@ -129,7 +132,7 @@ impl Links {
         let target = target
             .expecting(Member::peer(&actor.name, name))
             .following(self.node.clone());
-        Link::to(actor, peer, target).map(Arc::new).map_err(|error| {
+        Link::to(actor, peer, target, self.downloads.clone()).map(Arc::new).map_err(|error| {
             cannot(format!(
                 "the system gives no thread for it: {error}; raise this process's limits of threads and open files"
             ))

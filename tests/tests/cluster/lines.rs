@@ -331,3 +331,40 @@ async fn a_backlog_of_votes_gets_through_a_slow_line() {
         .await
         .unwrap();
 }
+
+/// The block takes more than five seconds, so all three peers are asked for it. Each copy then has only a third of the line.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn copies_of_a_block_that_share_a_slow_line_are_not_all_given_up() {
+    const SOURCES: [&str; 3] = ["provider", "developer", "fourth"];
+    let [provider, developer, nowhere, fourth, user] = free_ports().map(|port| format!("127.0.0.1:{port}"));
+    let further = ["--actors", "fourth", "--addresses", &fourth];
+    let mut network = Network::laid_out(&[provider.clone(), developer.clone(), nowhere], 2, &further);
+    SOURCES.into_iter().for_each(|actor| network.start_peer(actor));
+    let mut large = event("web", "start");
+    large.attributes.insert("padding".to_owned(), "a".repeat(250_000));
+    let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
+    collector.submit(vec![large]).await.unwrap();
+
+    // Nobody can call the last peer, and it calls all others over one line.
+    let slow = Line {
+        rate: 18_000,
+        ..Line::SHORT
+    };
+    let first = Relay::to(provider, slow).await;
+    let lines = [&first, &first.also_to(developer), &first.also_to(fourth)];
+    let moved = SOURCES.iter().zip(lines).map(|(actor, Relay { address, .. })| {
+        format!("\n[[moved]]\nactor = {actor:?}\nname = \"peer\"\naddress = {address:?}\nuntil_height = 1\n")
+    });
+    let moved = String::from_iter(moved);
+    network.listen_at("user", &user);
+    network.configure_peer("user", |settings| format!("{settings}{moved}"));
+    network.start_peer("user");
+    let reader = collector_at(&network, 2, "user", &user).client;
+    let has_it = || async {
+        anyhow::ensure!(reader.status().await?.applied_height == 1);
+        Ok(())
+    };
+    eventually("it has the block", 3 * PATIENCE, has_it)
+        .await
+        .unwrap();
+}
