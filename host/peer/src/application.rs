@@ -261,7 +261,7 @@ impl LedgerApplication {
         if latest.drift_ms <= drift_ms {
             reached_nano = reached_nano.max(latest.nano);
         }
-        match check_time(&self.node, leader, header.height, nano, reached_nano) {
+        match check_time(&self.node, leader, drift_ms, nano, reached_nano) {
             Err(TimeError::Refused(why)) if nano <= latest.nano => return Err(early(why)),
             checked => checked?,
         }

@@ -36,15 +36,15 @@ pub fn allowed_drift_ms(node: &Node, height: u64) -> u64 {
     epochs.fold(0, |most, epoch| most.max(epoch.config.limits.clock_drift_ms))
 }
 
-/// Checks that the leader with this Raft id does not date the proposal for a height too far ahead. That leader may be this peer.
-/// `reached_nano` is the latest time that was accepted before.
+/// Checks that the leader with this Raft id does not date a proposal too far ahead. That leader may be this peer.
+/// `drift_ms` is the [allowed drift](allowed_drift_ms) of the proposal's height. `reached_nano` is the latest time that was accepted before.
 ///
 /// # Errors
 /// See [`TimeError`].
 pub fn check_time(
     node: &Node,
     leader: u64,
-    height: u64,
+    drift_ms: u64,
     time_nano: i64,
     reached_nano: i64,
 ) -> Result<(), TimeError> {
@@ -52,7 +52,7 @@ pub fn check_time(
     if time_nano <= reached_nano.max(node.clocks.accepted_nano()) {
         return Ok(());
     }
-    let (config, drift_ms) = (node.config(), allowed_drift_ms(node, height));
+    let config = node.config();
     let earliest_clock = time_nano.saturating_sub(nano_of(drift_ms));
     if now_nano() < earliest_clock {
         return Err(TimeError::Refused(format!(

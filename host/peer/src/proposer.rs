@@ -5,7 +5,7 @@ mod pace;
 
 use crate::admission::is_request_on_ledger;
 use crate::backdating::would_be_backdated;
-use crate::block_time::{TimeError, check_time};
+use crate::block_time::{TimeError, allowed_drift_ms, check_time};
 use crate::forwarder::refuse;
 use crate::node::Node;
 use crate::pool::{Load, Pooled};
@@ -154,7 +154,7 @@ async fn lead(
             match check_time(
                 node,
                 node.me.raft_id().unwrap_or_default(),
-                next.height,
+                allowed_drift_ms(node, next.height),
                 next.time_nano,
                 head.time_nano,
             ) {

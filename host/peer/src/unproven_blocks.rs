@@ -7,7 +7,7 @@
 
 use crate::application::execute;
 use crate::backdating::check_not_backdated;
-use crate::block_time::check_time;
+use crate::block_time::{allowed_drift_ms, check_time};
 use crate::catch_up::ordered_at;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
@@ -215,7 +215,7 @@ impl UnprovenBlocks {
         check_time(
             node,
             sender,
-            height,
+            allowed_drift_ms(node, height),
             header.time_nano,
             node.newest().header.time_nano,
         )
