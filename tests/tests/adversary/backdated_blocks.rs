@@ -68,7 +68,6 @@ async fn a_follower_that_lags_takes_an_old_block_with_the_batch_of_a_fast_clock(
     let (stage, clock, proposal) = stage().await;
     stage.liar.sign_no_votes();
     let entries = vec![Some(PackedProposal::pack(&proposal).encode().into())];
-    // A peer refuses entries until it knows the others' clocks, so each append is repeated.
     for (honest, hours) in [(0, 0), (1, 13)] {
         clock.set(hours * 3600);
         let append = || async {

@@ -468,9 +468,13 @@ impl MaliciousPeer {
     pub async fn append_after(&self, entry: u64, actor: &str, payloads: Vec<Option<Bytes>>, commits: bool) {
         let (term, me) = (self.term(), self.raft_id);
         let body = forge::append((term, me), (term, me, entry), payloads, commits).unwrap();
-        self.send(actor, me, MessageKind::AppendEntries, body)
-            .await
-            .unwrap();
+        // A peer refuses some entries until it has heard the others' clocks and heights. A real leader sends them again, too.
+        let send = || async {
+            Ok(self
+                .send(actor, me, MessageKind::AppendEntries, body.clone())
+                .await?)
+        };
+        eventually("the entries are taken", PATIENCE, send).await.unwrap();
     }
 
     /// Sends an actor's peer heartbeats that say nothing of new entries, until the task is aborted.
