@@ -514,10 +514,7 @@ fn check_engine(overlay: &Overlay, config: &InForce, engine: &EngineProfile) -> 
 /// What a peer has last declared with `can_execute`.
 fn declared_engines(overlay: &Overlay, peer: &Member) -> Result<Engines, ExecutionError> {
     let bytes = overlay.get(&StateKey::engine(peer))?;
-    Ok(bytes
-        .map(|bytes| Engines::read(&bytes))
-        .transpose()?
-        .unwrap_or_default())
+    Ok(Engines::stored(bytes.as_deref())?)
 }
 
 pub(crate) fn cannot_apply(why: CannotApply) -> Refused {

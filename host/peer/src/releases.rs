@@ -37,8 +37,7 @@ pub async fn tell_engines(node: Arc<Node>, releases: Vec<PathBuf>) {
 fn tell(node: &Node, releases: &[PathBuf]) -> Result<(), String> {
     let key = StateKey::engine(node.me.member());
     let known = node.newest().view.get(&key).map_err(|error| error.to_string())?;
-    let known = known.map(|bytes| Engines::read(&bytes)).transpose();
-    let known = known.map_err(|error| error.to_string())?.unwrap_or_default();
+    let known = Engines::stored(known.as_deref()).map_err(|error| error.to_string())?;
     let engines = releases.iter().filter_map(|program| match engine_of(program) {
         Ok(engine) => Some(engine),
         Err(error) => {

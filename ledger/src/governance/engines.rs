@@ -45,6 +45,14 @@ impl Engines {
         })
     }
 
+    /// Decodes a peer's declaration in the state. `None` means that it has declared nothing.
+    ///
+    /// # Errors
+    /// As [`read`](Self::read).
+    pub fn stored(value: Option<&[u8]>) -> Result<Self, DecodeError> {
+        value.map_or_else(|| Ok(Self::default()), Self::read)
+    }
+
     /// The declaration that replaces this one. It names each engine once, and at most eight.
     pub fn next(&self, engines: impl IntoIterator<Item = EngineProfile>) -> Self {
         let mut profiles = Vec::new();

@@ -65,8 +65,7 @@ async fn check_engine(session: &Session, proposed: &EngineProfile) -> CliResult<
     };
     let key = StateKey::engine(&Member::peer(actor, &peer.name));
     let (engines, _) = session.client().newest_state_value(&key).await?;
-    let engines = engines.and_then(|bytes| Engines::read(&bytes).ok());
-    if engines.is_some_and(|engines| engines.profiles().contains(proposed)) {
+    if Engines::stored(engines.as_deref()).is_ok_and(|engines| engines.profiles().contains(proposed)) {
         return Ok(());
     }
     Err(CliError::refused(
