@@ -6,6 +6,7 @@ use crate::outlook::outlook;
 use crate::standpoint::{compare_standpoint, height_to_compare, standpoint};
 use crate::vote_log::{KEPT, REPEATED};
 use crate::votes_in::take_votes;
+use bytes::Bytes;
 use e2l_client::wire::{AnnounceReply, AnnounceRequest};
 use e2l_consensus::Leadership;
 use e2l_store::StoreError;
@@ -22,6 +23,8 @@ const IDLE: Duration = Duration::from_millis(300);
 const RETRY: Duration = Duration::from_millis(150);
 /// How often chains are compared while the other's votes have not shown that they are the same.
 const COMPARE: Duration = Duration::from_millis(250);
+/// How often chains are compared again at the same height. A comparison takes over 1 KB each way, and a peer that lags needs its line.
+const COMPARE_AGAIN: Duration = Duration::from_secs(2);
 /// Most votes in the first message after a failure, about 3 KB. The number doubles with each answer. A backlog that is too large for
 /// the line would otherwise be sent again and again.
 const FIRST_VOTES: usize = 16;
@@ -33,7 +36,8 @@ struct Told {
     evidence: usize,
     /// Height that it has executed, by its own word.
     applied: u64,
-    compared: Option<Instant>,
+    /// When the chains were last compared, and the newest height that both peers had then.
+    compared: Option<(Instant, u64)>,
 }
 
 /// Runs until the process ends.
@@ -52,18 +56,18 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
         let evidence = Vec::from_iter(node.evidence.after(told.evidence));
         let passed_on = evidence.len();
         let mut request = AnnounceRequest {
+            certificate: match news.votes.is_empty() {
+                true => Bytes::new(),
+                false => news.certificate,
+            },
             votes: news.votes,
-            certificate: news.certificate,
             applied_height: node.newest().header.height,
             final_height: node.finalized().map_or(0, |finalized| finalized.at.header.height),
             evidence,
             outlook: Some(outlook(&node, &leadership.borrow())),
             ..AnnounceRequest::default()
         };
-        if told.compared.is_none_or(|at| at.elapsed() >= COMPARE) {
-            told.compared = Some(Instant::now());
-            ask_to_compare(&node, &link, &told, &mut request);
-        }
+        ask_to_compare(&node, &link, &mut told, &mut request);
         let asked = Instant::now();
         match say(&node, &mut line, &link, request).await {
             Ok(reply) => {
@@ -103,7 +107,17 @@ async fn say(
     line.announce(request, node.sharing_peers()).await
 }
 
-fn ask_to_compare(node: &Node, link: &Link, told: &Told, request: &mut AnnounceRequest) {
+/// Adds a comparison of the chains to the request, if one is due.
+fn ask_to_compare(node: &Node, link: &Link, told: &mut Told, request: &mut AnnounceRequest) {
+    let common = told.applied.min(request.applied_height);
+    let pause = |height| if height == common { COMPARE_AGAIN } else { COMPARE };
+    if told
+        .compared
+        .is_some_and(|(at, height)| at.elapsed() < pause(height))
+    {
+        return;
+    }
+    told.compared = Some((Instant::now(), common));
     request.compare_height = height_to_compare(node, &link.actor);
     if request.compare_height > 0 {
         request.standpoint = standpoint(node, told.applied).unwrap_or_else(|error| {

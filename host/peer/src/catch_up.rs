@@ -3,8 +3,8 @@
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
 use crate::evidence::check_vote;
-use crate::fetched::{BLOCK_TIMEOUT, checked_block, fetch_block};
-use crate::links::{Fetch, Link, Links};
+use crate::fetched::{checked_block, fetch_block};
+use crate::links::{BLOCK_TIMEOUT, Fetch, Link, Links};
 use crate::node::Node;
 use crate::vote_copies::stored_copy_stays;
 use e2l_client::wire::GetBlockReply;
@@ -105,10 +105,9 @@ async fn next_block(
     };
     let of_others = async {
         loop {
-            tokio::time::sleep(BLOCK_TIMEOUT).await;
-            let mut others = links.quickest_first();
-            others.retain(|other| !Arc::ptr_eq(other, link));
-            if let Ok((_, block, proof)) = fetch_block(node, others, node.newest().header.height + 1).await {
+            links.pause_before_another_copy().await;
+            let height = node.newest().header.height + 1;
+            if let Ok((_, block, proof)) = fetch_block(node, links, Some(link), height).await {
                 return Next::Overtaken(block, proof);
             }
         }

@@ -19,7 +19,7 @@ pub async fn report_divergence(node: Arc<Node>, links: Arc<Links>) {
         let Some(height) = node.with_finality(|finality| finality.outvoted()) else {
             continue;
         };
-        match fetch_block(&node, links.quickest_first(), height).await {
+        match fetch_block(&node, &links, None, height).await {
             Ok((link, theirs, _)) => return compare(&node, &link, &theirs),
             Err(why) => tracing::debug!(height, why, "nobody shows the block that the others have"),
         }

@@ -1,31 +1,79 @@
-//! Tells a peer that sends nothing from one that only has a small share of this peer's line.
+//! Shares this peer's line among the large answers that other peers send.
 //!
 //! Several peers may send a large block at once. If each copy had to be fast by itself, all would be given up on a slow line.
+//! Each further copy also slows the others down, so a busy line gets only two at first.
 
 use e2l_client::Target;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
 
 /// Bytes a second that must arrive from all peers together while an answer is awaited.
-pub const HARDLY_ANYTHING: u64 = 8 << 10;
+const HARDLY_ANYTHING: u64 = 4 << 10;
 /// Periods for which a connection may pause once its answer has begun. On a full line, TCP can starve one connection for seconds.
 const SILENT_PERIODS: u32 = 3;
+/// How long two peers may send blocks over a busy line before a third one is asked. Both may be liars.
+const HEAD_START: Duration = Duration::from_secs(120);
 
-/// The connections over which this peer gets large answers, by actor.
+/// The large answers that this peer gets.
 #[derive(Default)]
-pub struct Downloads(Mutex<BTreeMap<String, Target>>);
+pub struct Downloads {
+    /// Their connections, by actor.
+    connections: Mutex<BTreeMap<String, Target>>,
+    blocks: Mutex<Vec<Weak<AwaitedBlock>>>,
+}
+
+/// A block that an actor's peer was asked for.
+pub struct AwaitedBlock {
+    actor: String,
+    since: Instant,
+}
 
 impl Downloads {
     /// Counts what arrives from this target, in place of the actor's earlier one.
     pub fn add(&self, actor: &str, target: &Target) {
-        self.0.lock().insert(actor.to_owned(), target.clone());
+        self.connections.lock().insert(actor.to_owned(), target.clone());
     }
 
     /// Bytes that have arrived from all of them.
     pub fn received(&self) -> u64 {
-        self.0.lock().values().map(Target::received).sum()
+        self.connections.lock().values().map(Target::received).sum()
     }
+
+    /// Notes that a block is awaited from an actor's peer, until the result is dropped.
+    pub fn await_block(&self, actor: &str) -> Arc<AwaitedBlock> {
+        let awaited = Arc::new(AwaitedBlock {
+            actor: actor.to_owned(),
+            since: Instant::now(),
+        });
+        let mut blocks = self.blocks.lock();
+        blocks.retain(|block| block.strong_count() > 0);
+        blocks.push(Arc::downgrade(&awaited));
+        awaited
+    }
+
+    /// Waits for one `period`, and for further ones while another copy of a block would only slow down those that are arriving.
+    pub async fn pause_before_another_copy(&self, period: Duration) {
+        loop {
+            let before = self.received();
+            tokio::time::sleep(period).await;
+            if !is_busy(self.received().saturating_sub(before), period) || !self.is_crowded(Instant::now()) {
+                return;
+            }
+        }
+    }
+
+    /// Whether blocks are awaited from several actors, and one of these has not had its head start yet.
+    fn is_crowded(&self, now: Instant) -> bool {
+        let blocks = Vec::from_iter(self.blocks.lock().iter().filter_map(Weak::upgrade));
+        blocks.iter().any(|block| block.actor != blocks[0].actor)
+            && blocks.iter().any(|block| now < block.since + HEAD_START)
+    }
+}
+
+fn is_busy(bytes: u64, period: Duration) -> bool {
+    bytes >= period.as_secs() * HARDLY_ANYTHING
 }
 
 /// Follows the arrival of one answer.
@@ -42,7 +90,7 @@ impl Arrival {
             0 => self.may_pause.saturating_sub(1),
             _ => SILENT_PERIODS,
         };
-        self.may_pause > 0 && all.max(own) >= period.as_secs() * HARDLY_ANYTHING
+        self.may_pause > 0 && is_busy(all.max(own), period)
     }
 }
 
@@ -60,5 +108,17 @@ mod tests {
         let mut arrival = Arrival::default();
         let waits = [1000, 0, 1000, 0, 0, 0].map(|own| arrival.goes_on(own, busy, PERIOD));
         assert_eq!(waits, [true, true, true, true, true, false]);
+    }
+
+    #[test]
+    fn one_actor_cannot_keep_others_from_being_asked_and_two_only_for_a_while() {
+        let downloads = Downloads::default();
+        let _twice = ["liar", "liar"].map(|actor| downloads.await_block(actor));
+        assert!(!downloads.is_crowded(Instant::now()));
+        let second = downloads.await_block("second");
+        assert!(downloads.is_crowded(Instant::now()));
+        assert!(!downloads.is_crowded(Instant::now() + HEAD_START));
+        drop(second);
+        assert!(!downloads.is_crowded(Instant::now()));
     }
 }

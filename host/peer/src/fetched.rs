@@ -2,7 +2,7 @@
 
 use crate::below_change::proof_by_change;
 use crate::first_good::first_good;
-use crate::links::{Fetch, Link};
+use crate::links::{BLOCK_TIMEOUT, Fetch, Link, Links};
 use crate::lookahead::check_certificates;
 use crate::node::Node;
 use crate::off_workers::off_workers;
@@ -14,18 +14,15 @@ use e2l_ledger::{Block, Canonical};
 use e2l_reader::learn_changes_from;
 use std::error::Error;
 use std::sync::Arc;
-use std::time::Duration;
 
-/// A fetch fails if no data arrives for this long. If a block takes longer than this, another peer is asked too.
-pub(crate) const BLOCK_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Fetches a block with its proof. The first valid answer from these peers is used.
+/// Fetches a block with its proof. The first valid answer is used. `except` is not asked.
 ///
 /// # Errors
 /// No peer sends it. The message lists each peer's error.
 pub(crate) async fn fetch_block(
     node: &Node,
-    links: Vec<Arc<Link>>,
+    links: &Links,
+    except: Option<&Arc<Link>>,
     height: u64,
 ) -> Result<(Arc<Link>, Block, FinalHeaderProof), String> {
     let ask = |link: Arc<Link>| async move {
@@ -34,7 +31,9 @@ pub(crate) async fn fetch_block(
             Err(why) => Err(format!("{}: {why}", link.actor)),
         }
     };
-    let found = first_good(links, BLOCK_TIMEOUT, ask).await;
+    let mut sources = links.quickest_first();
+    sources.retain(|link| except.is_none_or(|except| !Arc::ptr_eq(link, except)));
+    let found = first_good(sources, || links.pause_before_another_copy(), ask).await;
     found.map_err(|said| said.join("; "))
 }
 

@@ -3,23 +3,22 @@
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use std::future::Future;
-use std::time::Duration;
 
-/// Most that are asked at once: on a slow line their answers share it.
+/// Most sources that are asked at once. On a slow line their answers share it.
 const AT_ONCE: usize = 4;
 
-/// The first good answer. Who fails is followed by the next one, and who has not answered for `patience` is not waited for alone: the
-/// next is asked besides.
+/// Returns the first good answer. If a source fails, the next one is asked. If a `pause` passes without an answer, the next one is asked too.
 ///
 /// # Errors
 /// Why each of them gave none.
-pub async fn first_good<S, T, E, A>(
+pub async fn first_good<S, T, E, A, P>(
     sources: impl IntoIterator<Item = S>,
-    patience: Duration,
+    pause: impl Fn() -> P,
     ask: impl Fn(S) -> A,
 ) -> Result<T, Vec<E>>
 where
     A: Future<Output = Result<T, E>>,
+    P: Future<Output = ()>,
 {
     let mut sources = sources.into_iter();
     let (mut asked, mut failed) = (FuturesUnordered::new(), Vec::new());
@@ -27,11 +26,14 @@ where
         if asked.len() < AT_ONCE {
             asked.extend(sources.next().map(&ask));
         }
-        match tokio::time::timeout(patience, asked.next()).await {
-            Ok(Some(Ok(found))) => return Ok(found),
-            Ok(Some(Err(why))) => failed.push(why),
-            Ok(None) => return Err(failed),
-            Err(_) => {}
+        tokio::select! {
+            biased;
+            answer = asked.next() => match answer {
+                Some(Ok(found)) => return Ok(found),
+                Some(Err(why)) => failed.push(why),
+                None => return Err(failed),
+            },
+            () = pause() => {}
         }
     }
 }
@@ -39,7 +41,8 @@ where
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Instant;
+    use std::time::{Duration, Instant};
+    use tokio::time::sleep;
 
     const SOON: Duration = Duration::from_millis(20);
 
@@ -56,19 +59,24 @@ mod tests {
     async fn a_slow_source_holds_nothing_up_and_may_still_be_the_only_one() {
         let began = Instant::now();
         let never = |name| (name, None, true);
-        let found = first_good([never(1), never(2), (3, Some(SOON), true)], SOON, answer).await;
+        let found = first_good(
+            [never(1), never(2), (3, Some(SOON), true)],
+            || sleep(SOON),
+            answer,
+        )
+        .await;
         assert_eq!(found, Ok(3));
         assert!(began.elapsed() < Duration::from_secs(5));
 
         let slow = (1, Some(10 * SOON), true);
-        let found = first_good([slow, (2, Some(SOON), false)], SOON, answer).await;
+        let found = first_good([slow, (2, Some(SOON), false)], || sleep(SOON), answer).await;
         assert_eq!(found, Ok(1), "the others have nothing");
     }
 
     #[tokio::test]
     async fn a_failure_is_followed_by_the_next_at_once() {
         let bad = |name| (name, Some(Duration::ZERO), false);
-        let patience = Duration::from_secs(60);
+        let patience = || sleep(Duration::from_secs(60));
         let found = first_good(
             [bad(1), bad(2), (3, Some(Duration::ZERO), true)],
             patience,

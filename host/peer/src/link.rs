@@ -1,6 +1,6 @@
 //! The connection to one other actor's peer.
 
-use crate::downloads::{Arrival, Downloads, HARDLY_ANYTHING};
+use crate::downloads::{Arrival, Downloads};
 use bytes::Bytes;
 use e2l_client::wire::ledger_client::LedgerClient;
 use e2l_client::wire::peering_client::PeeringClient;
@@ -20,6 +20,8 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
+/// A fetch fails if no data arrives for this long. If a block takes longer than this, another peer is asked too.
+pub const BLOCK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest wait for an answer that needs no disk.
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Bytes a second of the slowest line that is waited for.
@@ -284,11 +286,8 @@ impl Link {
             proofs_only: what == Fetch::Proofs,
         };
         // The answer waits behind what the other side has already sent of an abandoned one.
-        let mut stub = self.bulk();
-        let answer = self
-            .download(CALL_TIMEOUT, LONG_ANSWER, stub.fetch_blocks(request))
-            .await;
-        Ok(answer.map_err(Status::deadline_exceeded)??.into_inner())
+        self.long_answer(CALL_TIMEOUT, self.bulk().fetch_blocks(request))
+            .await
     }
 
     /// The next block of an answer; `None` at its end. A large block is awaited while it arrives. A caller that cannot wait so long
@@ -301,32 +300,45 @@ impl Link {
         blocks: &mut Streaming<GetBlockReply>,
         limit: Duration,
     ) -> Result<Option<GetBlockReply>, String> {
+        let _awaited = self.downloads.await_block(&self.actor);
         let block = self
             .download(limit, patience(MAX_MESSAGE_BYTES, 1), blocks.message())
             .await?;
         block.map_err(|status| status.message().to_owned())
     }
 
-    /// Waits for one `period`, and for further ones while bytes arrive, up to about `longest`.
+    /// Waits for an answer whose size a third actor may have chosen, or that waits behind such an answer.
+    async fn long_answer<T>(
+        &self,
+        first: Duration,
+        call: impl Future<Output = Result<tonic::Response<T>, Status>>,
+    ) -> Result<T, Status> {
+        let answer = self.download(first, LONG_ANSWER, call).await;
+        Ok(answer.map_err(Status::deadline_exceeded)??.into_inner())
+    }
+
+    /// Waits for `first`, and then while bytes arrive, for about `further` at most.
     async fn download<T>(
         &self,
-        period: Duration,
-        longest: Duration,
+        first: Duration,
+        further: Duration,
         answer: impl Future<Output = T>,
     ) -> Result<T, String> {
-        let (began, mut arrival) = (Instant::now(), Arrival::default());
+        let (latest, mut arrival) = (Instant::now() + first + further, Arrival::default());
+        let (mut wait, period) = (first, first.min(BLOCK_TIMEOUT));
         tokio::pin!(answer);
         loop {
             let (own, all) = (self.bulk.received(), self.downloads.received());
-            match tokio::time::timeout(period, &mut answer).await {
+            match tokio::time::timeout(wait, &mut answer).await {
                 Ok(answer) => return Ok(answer),
                 Err(_) => *self.slow.lock() = Some(Instant::now()),
             }
             let own = self.bulk.received().saturating_sub(own);
             let all = self.downloads.received().saturating_sub(all);
-            if !arrival.goes_on(own, all, period) || began.elapsed() > longest {
-                return Err(format!("it has sent {own} bytes in {} s", period.as_secs()));
+            if !arrival.goes_on(own, all, period) || Instant::now() >= latest {
+                return Err(format!("it has sent {own} bytes in {} s", wait.as_secs()));
             }
+            wait = period;
         }
     }
 
@@ -336,7 +348,7 @@ impl Link {
     /// No link, or the other side refuses.
     pub async fn config_changes(&self, after: u64) -> Result<ConfigChangesReply, Status> {
         let request = ConfigChangesRequest { after };
-        self.while_it_comes(CALL_TIMEOUT, self.ledger().config_changes(request))
+        self.long_answer(CALL_TIMEOUT, self.ledger().config_changes(request))
             .await
     }
 
@@ -384,7 +396,7 @@ impl Link {
     pub async fn fetch_log(&self, log: &StateKey, from: u64, limit: u32) -> Result<FetchLogReply, Status> {
         let log = log.as_bytes().to_vec().into();
         let request = FetchLogRequest { log, from, limit };
-        self.while_it_comes(CALL_TIMEOUT, self.bulk().fetch_log(request))
+        self.long_answer(CALL_TIMEOUT, self.bulk().fetch_log(request))
             .await
     }
 
@@ -418,28 +430,7 @@ impl Link {
         sharing: usize,
     ) -> Result<FetchProposalReply, Status> {
         let first = patience(request.votes.iter().map(Bytes::len).sum(), sharing);
-        self.while_it_comes(first, self.bulk().fetch_proposal(request))
-            .await
-    }
-
-    /// Waits for an answer whose size a third actor may have chosen: for `first`, and then while bytes come, up to [`LONG_ANSWER`].
-    async fn while_it_comes<T>(
-        &self,
-        first: Duration,
-        call: impl Future<Output = Result<tonic::Response<T>, Status>>,
-    ) -> Result<T, Status> {
-        let stalled = async {
-            let (latest, mut before) = (Instant::now() + first + LONG_ANSWER, self.bulk.received());
-            tokio::time::sleep(first).await;
-            while self.bulk.received() >= before + HARDLY_ANYTHING && Instant::now() < latest {
-                before = self.bulk.received();
-                tokio::time::sleep(CALL_TIMEOUT).await;
-            }
-        };
-        tokio::select! {
-            answer = call => answer.map(tonic::Response::into_inner),
-            () = stalled => Err(Status::deadline_exceeded("no answer in time")),
-        }
+        self.long_answer(first, self.bulk().fetch_proposal(request)).await
     }
 }
 

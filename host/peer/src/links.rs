@@ -1,6 +1,6 @@
 //! Connections to the other actors' peers.
 
-pub use crate::link::{Fetch, Link};
+pub use crate::link::{BLOCK_TIMEOUT, Fetch, Link};
 
 use crate::downloads::Downloads;
 use crate::election::hear_vote;
@@ -221,6 +221,11 @@ impl Links {
         let mut links = self.all();
         links.sort_by_key(|link| link.is_slow());
         links
+    }
+
+    /// Waits until another peer should be asked for a block that has not come: for [`BLOCK_TIMEOUT`], or longer on a busy line.
+    pub async fn pause_before_another_copy(&self) {
+        self.downloads.pause_before_another_copy(BLOCK_TIMEOUT).await;
     }
 
     /// Notes that blocks are being fetched, until the result is dropped.

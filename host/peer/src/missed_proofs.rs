@@ -154,7 +154,7 @@ async fn prove_from(node: &Arc<Node>, links: &Links, height: u64) -> Result<u64,
     };
     // Do both at once. A liar can delay the proofs, and a block's proof need not prove the change that the block makes.
     let (found, collected) = tokio::join!(
-        first_good(links.quickest_first(), PAGE_PATIENCE, ask),
+        first_good(links.quickest_first(), || tokio::time::sleep(PAGE_PATIENCE), ask),
         collect_endorsements(node, links, height)
     );
     found.unwrap_or(collected.map(|()| height))

@@ -152,7 +152,7 @@ impl Repairer {
         let quarantined = self.node.store.quarantine_block(height, &case(damage))?;
         self.incidents.opened(&self.node, damage, quarantined)?;
         loop {
-            match fetch_block(&self.node, self.links.quickest_first(), height).await {
+            match fetch_block(&self.node, &self.links, None, height).await {
                 Ok((link, block, proof)) => {
                     let kept = self.write_block(&block, &proof, damage)?;
                     return self.incidents.closed(&self.node, &damage.what, &link.actor, kept);

@@ -12,8 +12,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// How long the leader has to bring a block that another follower has executed.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// The pause after the first failed fetch.
+const FIRST_PAUSE: Duration = Duration::from_secs(10);
 /// The pause after a failed fetch doubles up to this. This peer's own line may be slow, and the fetch then takes from the leader's share.
 const LONGEST: Duration = Duration::from_secs(160);
 
@@ -27,7 +27,8 @@ pub async fn fetch_withheld(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Lin
             .into_iter()
             .map(|link| Lag::behind(&node, link))
             .collect();
-        tokio::time::sleep(PATIENCE).await;
+        // Meanwhile the leader can bring the blocks that another follower has executed.
+        links.pause_before_another_copy().await;
         for lag in lags {
             let link = &lag.link;
             let failure = failed.get(&link.actor).copied();
@@ -40,7 +41,7 @@ pub async fn fetch_withheld(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Lin
             match fetch_up_to(&node, (&links, link), &chain, None).await {
                 Ok(Err(why)) if node.newest().header.height < before + u64::from(PAGE) => {
                     tracing::debug!(peer = %link.actor, why, "blocks that the leader has not sent cannot be fetched");
-                    let pause = LONGEST.min(failure.map_or(PATIENCE, |(_, pause)| pause) * 2);
+                    let pause = failure.map_or(FIRST_PAUSE, |(_, pause)| LONGEST.min(2 * pause));
                     failed.insert(link.actor.clone(), (Instant::now(), pause));
                 }
                 Ok(_) => drop(failed.remove(&link.actor)),

@@ -332,22 +332,25 @@ async fn a_backlog_of_votes_gets_through_a_slow_line() {
         .unwrap();
 }
 
-/// The block takes more than five seconds, so all three peers are asked for it. Each copy then has only a third of the line.
+/// The block takes more than five seconds, so a second peer is asked for it. A third copy would only slow these two down.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn copies_of_a_block_that_share_a_slow_line_are_not_all_given_up() {
+async fn a_block_comes_over_a_slow_line_in_two_copies_at_most() {
+    const BLOCK: usize = 600_000;
     const SOURCES: [&str; 3] = ["provider", "developer", "fourth"];
     let [provider, developer, nowhere, fourth, user] = free_ports().map(|port| format!("127.0.0.1:{port}"));
     let further = ["--actors", "fourth", "--addresses", &fourth];
     let mut network = Network::laid_out(&[provider.clone(), developer.clone(), nowhere], 2, &further);
     SOURCES.into_iter().for_each(|actor| network.start_peer(actor));
     let mut large = event("web", "start");
-    large.attributes.insert("padding".to_owned(), "a".repeat(250_000));
+    large
+        .attributes
+        .insert("padding".to_owned(), "a".repeat(BLOCK / 3));
     let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
-    collector.submit(vec![large]).await.unwrap();
+    collector.submit(vec![large; 3]).await.unwrap();
 
     // Nobody can call the last peer, and it calls all others over one line.
     let slow = Line {
-        rate: 18_000,
+        rate: 36_000,
         ..Line::SHORT
     };
     let first = Relay::to(provider, slow).await;
@@ -367,4 +370,24 @@ async fn copies_of_a_block_that_share_a_slow_line_are_not_all_given_up() {
     eventually("it has the block", 3 * PATIENCE, has_it)
         .await
         .unwrap();
+    let bytes = first.answered_bytes();
+    assert!(bytes < 5 * BLOCK as u64 / 2, "{bytes} bytes");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_idle_ledger_sends_few_bytes() {
+    let (network, lines) = network_over(Line::SHORT).await;
+    let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
+    collector.submit(vec![event("web", "start")]).await.unwrap();
+    // The quietest line leads to the leader. It carries the two followers' announcements and cross-checks, and no heartbeats of Raft.
+    let is_quiet = || async {
+        let passed = || lines.iter().map(|line| line.sent_bytes() + line.answered_bytes());
+        let (before, began) = (Vec::from_iter(passed()), std::time::Instant::now());
+        tokio::time::sleep(Duration::from_secs(6)).await;
+        let grown = Vec::from_iter(passed().zip(before).map(|(after, before)| after - before));
+        let rate = grown.iter().min().unwrap() / began.elapsed().as_secs();
+        anyhow::ensure!(rate < 4000, "{rate} bytes a second");
+        Ok(())
+    };
+    eventually("the line is quiet", PATIENCE, is_quiet).await.unwrap();
 }

@@ -15,10 +15,13 @@ use e2l_store::StoreError;
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 use tonic::{Status, Streaming};
 
 /// Signatures in a message that are checked where others are served; more take a thread of their own.
 const FEW: usize = 16;
+/// How often the same votes are repeated to a peer that does not ask for them. With their certificate they take about 1 KB.
+const REPEAT: Duration = Duration::from_secs(3);
 
 /// One peer's announcements.
 pub(super) struct Announcements {
@@ -27,6 +30,8 @@ pub(super) struct Announcements {
     pub(super) log: Arc<LogLimit>,
     /// Of the peer that speaks.
     pub(super) certificate: Certificate,
+    /// The number of the newest vote in an answer of this stream, and when it was last sent.
+    pub(super) repeated: Option<(u64, Instant)>,
 }
 
 impl Announcements {
@@ -65,7 +70,7 @@ impl Announcements {
         .boxed()
     }
 
-    fn answer(&self, announced: &AnnounceRequest) -> Result<AnnounceReply, Status> {
+    fn answer(&mut self, announced: &AnnounceRequest) -> Result<AnnounceReply, Status> {
         let node = &self.node;
         // It was checked when the stream began, but it may have expired, or its peer may have left.
         endorsing_peer(node, &self.certificate)?;
@@ -90,13 +95,22 @@ impl Announcements {
             clock_nano: now_nano(),
             ..AnnounceReply::default()
         };
-        // This peer's own announcements tell its votes; here it repeats the newest to one that may lack them.
-        let told = node.heard_peers.get(actor).is_some_and(|heard| heard.linked);
-        if announced.votes.is_empty() || announced.compare_height > 0 || !told {
-            let newest = node.votes.newest();
-            reply.votes = newest.votes;
-            reply.certificate = newest.certificate;
-        }
+        self.repeat_votes(announced, &mut reply);
         Ok(reply)
+    }
+
+    /// This peer's own announcements tell its votes. An answer repeats the newest ones, in case the other peer lacks them.
+    fn repeat_votes(&mut self, announced: &AnnounceRequest, reply: &mut AnnounceReply) {
+        let (node, actor) = (&self.node, &self.certificate.member().actor);
+        let asks = announced.compare_height > 0;
+        if !asks && !announced.votes.is_empty() && node.heard_peers.is_linked(actor) {
+            return;
+        }
+        let newest = node.votes.newest();
+        let is_recent = |(last, at): (u64, Instant)| last == newest.last && at.elapsed() < REPEAT;
+        if asks || !self.repeated.is_some_and(is_recent) {
+            self.repeated = Some((newest.last, Instant::now()));
+            (reply.votes, reply.certificate) = (newest.votes, newest.certificate);
+        }
     }
 }

@@ -256,6 +256,7 @@ impl Peering for PeeringApi {
             raft: self.raft.clone(),
             log: self.log.clone(),
             certificate: caller(&request)?,
+            repeated: None,
         };
         Ok(Response::new(announcements.answers(request.into_inner())))
     }
