@@ -7,6 +7,7 @@ mod backdated_changes;
 mod change_pages;
 mod claims;
 mod copies;
+mod engine_change;
 mod equivocation;
 mod leaving;
 mod leftovers;

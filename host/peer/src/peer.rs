@@ -24,7 +24,7 @@ use crate::options::PeerOptions;
 use crate::pinned_blocks::{check_pins, fetch_pinned};
 use crate::proposer::propose;
 use crate::reach::watch_reach;
-use crate::releases::tell_engines;
+use crate::releases::{tell_engines, until_change_is_handed_on};
 use crate::repair::Repairer;
 use crate::restore::restore;
 use crate::rotation::{get_introduced, rotate, tell_expiry};
@@ -44,6 +44,7 @@ use e2l_identity::{
 use e2l_ledger::{Genesis, GenesisFile, Role, Signer};
 use e2l_runtime::{Runtime, TEST_CACHE_VARIABLE};
 use std::future::Future;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
@@ -76,6 +77,8 @@ pub struct Peer {
     routes: Routes,
     incoming: TlsIncoming,
     address: String,
+    /// The other installed releases.
+    releases: Vec<PathBuf>,
 }
 
 impl Peer {
@@ -240,6 +243,7 @@ impl Peer {
             routes,
             incoming,
             address,
+            releases: options.releases.clone(),
         })
     }
 
@@ -259,6 +263,7 @@ impl Peer {
             in_role,
             routes,
             incoming,
+            releases,
             ..
         } = self;
         let (mut ordering, mut ledger) = (raft.fatal(), node.stopping.reason());
@@ -271,11 +276,13 @@ impl Peer {
                 }
             };
             // A channel closes when what it watches has stopped on its own.
-            tokio::select! {
+            let failure = tokio::select! {
                 _ = ordering.wait_for(|failure| failure.is_some()) => None,
                 _ = ledger.wait_for(|failure| failure.is_some()) => None,
                 failure = out_of_role => Some(failure),
-            }
+            };
+            until_change_is_handed_on(&node, releases).await;
+            failure
         };
         let mut out_of_role = None;
         let served = serve(

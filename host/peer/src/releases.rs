@@ -12,10 +12,14 @@ use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Pause before the programs are asked again: another one may be installed.
 const PAUSE: Duration = Duration::from_secs(30);
+/// Longest wait for the other voters before an installed release takes over. A voter that is down or lies delays the ledger by that much.
+const HANDING_ON: Duration = Duration::from_secs(30);
+/// Pause between two looks at the other voters' endorsements.
+const LOOK: Duration = Duration::from_millis(100);
 
 /// Says on the ledger which engines the other releases have, whenever that has changed. Runs until the process ends.
 pub async fn tell_engines(node: Arc<Node>, releases: Vec<PathBuf>) {
@@ -59,6 +63,42 @@ fn tell(node: &Node, releases: &[PathBuf]) -> Result<(), String> {
     taken.map(|_| ()).map_err(|refused| refused.message)
 }
 
+/// Waits until this peer may stop for another engine. Returns at once if the network demands no other one.
+///
+/// A leader can give the block that changes the engine to this peer alone. If this peer stopped then, the leader could give the others a
+/// rival block. So it waits until all other voters or two of them have the block. A single holder could be the liar.
+pub async fn until_change_is_handed_on(node: &Node, releases: Vec<PathBuf>) {
+    let Some(demanded) = node.engine.demanded().cloned() else {
+        return;
+    };
+    let height = node.newest().header.height;
+    let is_handed_on = || {
+        let (mut holders, voters) =
+            node.with_finality(|finality| (finality.endorsed_by(height), finality.voters(height)));
+        let is_voter = node.me.votes_under(&node.anchor.config_at(height));
+        holders.retain(|actor| *actor != node.me.member().actor);
+        !is_voter || holders.len() >= voters.saturating_sub(1).min(2)
+    };
+    let installed = tokio::task::spawn_blocking(move || release_with(&releases, &demanded).is_some());
+    let is_installed = installed.await.unwrap_or(false);
+    if !is_installed {
+        node.alarms.raise(format!(
+            "the network has changed its engine at height {height}, and no release under `releases` in peer.toml has it: install \
+             that release, and restart this peer"
+        ));
+    }
+    // Without that release, stopping gains nothing.
+    let latest = is_installed.then(|| Instant::now() + HANDING_ON);
+    while !is_handed_on() && latest.is_none_or(|latest| Instant::now() < latest) {
+        tokio::time::sleep(LOOK).await;
+    }
+}
+
+fn release_with<'a>(releases: &'a [PathBuf], engine: &EngineProfile) -> Option<&'a PathBuf> {
+    let has_it = |program: &&PathBuf| engine_of(program).is_ok_and(|found| found == *engine);
+    releases.iter().find(has_it)
+}
+
 /// Starts the release that has an engine in the place of this program, with these arguments. Returns only if that fails, or `None` if there is
 /// no such release.
 pub fn take_over(
@@ -66,7 +106,6 @@ pub fn take_over(
     engine: &EngineProfile,
     arguments: &[&std::ffi::OsStr],
 ) -> Option<io::Error> {
-    let has_it = |program: &&PathBuf| engine_of(program).is_ok_and(|found| found == *engine);
-    let program = releases.iter().find(has_it)?;
+    let program = release_with(releases, engine)?;
     Some(Command::new(program).args(arguments).exec())
 }

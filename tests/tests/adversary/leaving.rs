@@ -4,6 +4,7 @@ use super::malicious_peer::{ACTOR, Story};
 use super::stage::{HONEST, Stage};
 use super::unprovable::{endorsement_of, tell};
 use e2l_client::wire::CrossCheckRequest;
+use e2l_identity::Identity;
 use e2l_ledger::governance::{
     Change, Decision, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function,
 };
@@ -33,14 +34,24 @@ const EXPIRY: u64 = 500;
 /// An administrator's request to the governance, and its certificate.
 fn request(stage: &Stage, actor: &str, function: &str, argument: Vec<u8>) -> (Envelope, Vec<u8>) {
     let admin = stage.members.identity(actor, Role::Admin, "admin").unwrap();
+    request_of(stage, &admin, function, argument)
+}
+
+/// A member's request to the governance, and its certificate.
+pub fn request_of(
+    stage: &Stage,
+    member: &Identity,
+    function: &str,
+    argument: Vec<u8>,
+) -> (Envelope, Vec<u8>) {
     let call = Call {
         chaincode: GOVERNANCE.to_owned(),
         function: function.to_owned(),
         argument,
     };
     let nonce = i128::from(super::malicious_peer::now_nano()).to_le_bytes();
-    let request = SignedRequest::sign(stage.members.digest(), nonce, EXPIRY, call, &*admin);
-    (Envelope::Request(request), admin.certificate().der().to_vec())
+    let request = SignedRequest::sign(stage.members.digest(), nonce, EXPIRY, call, member);
+    (Envelope::Request(request), member.certificate().der().to_vec())
 }
 
 /// The leader orders a change that these actors approve. The story ends with the deciding block.

@@ -1,0 +1,46 @@
+//! A leader uses a change of the engine to stop an honest peer, and gives the other one a rival block meanwhile.
+
+use super::leaving::{deciding_blocks, has_change, request_of};
+use super::malicious_peer::ACTOR;
+use super::stage::{HONEST, Stage};
+use e2l_ledger::governance::{Change, Engines, function};
+use e2l_ledger::{Canonical, Role};
+use e2l_tests::{PATIENCE, binary, wait_until};
+use std::time::Duration;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_without_the_new_engine_runs_until_the_others_have_the_change() {
+    let mut stage = Stage::set_with(&["--finality", "majority", "--lifecycle", "majority"]).await;
+    stage.liar.sign_no_votes();
+    let engine = e2l_client::engine_of(&binary("e2l-next-peer")).unwrap();
+    let mut story = stage.liar.beginning.clone();
+    let mut blocks = Vec::from_iter([ACTOR, HONEST[1]].map(|actor| {
+        let peer = stage.members.identity(actor, Role::Peer, "peer").unwrap();
+        let declared = Engines::default().next([engine.clone()]).encode();
+        let request = request_of(&stage, &peer, function::CAN_EXECUTE, declared);
+        stage.liar.continue_story(&mut story, request)
+    }));
+    let (mut other_story, mut other_blocks) = (story.clone(), blocks.clone());
+    let changes = vec![Change::Engine(engine)];
+    blocks.extend(deciding_blocks(&stage, &mut story, HONEST[1], changes, &[ACTOR]));
+    let height = story.height;
+    let (next, rival) = (stage.batch(0), stage.batch(1));
+    blocks.push(stage.liar.continue_story(&mut story, next));
+    other_blocks.push(stage.liar.continue_story(&mut other_story, rival));
+
+    let entries = |blocks: Vec<_>| blocks.into_iter().map(Some).collect();
+    stage.liar.append(HONEST[0], entries(blocks), true).await;
+    wait_until("one peer has the change", PATIENCE, || {
+        has_change(&stage, 0).then_some(())
+    });
+    // A peer that does not wait has stopped by then.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    stage.liar.append(HONEST[1], entries(other_blocks), true).await;
+    stage
+        .until_one(1, "the other peer has the change", |status| {
+            status.applied_height == height
+        })
+        .await;
+    assert!(has_change(&stage, 1));
+    assert!(stage.network.is_running(HONEST[0]), "one holder could be a liar");
+}
