@@ -2,7 +2,7 @@
 
 use super::authorities::{self, check_cost, check_newcomer, read_certificate};
 use super::decide::conclude;
-use super::holders::Holders;
+use super::holders::{Holders, other_holder};
 use super::labels::DroppedLabels;
 use super::readable::{only_removes, sole_change};
 use super::unfinal::{base_config, follow_unfinal_changes};
@@ -305,17 +305,13 @@ async fn check_holder(
         ));
         return Ok(());
     };
-    if holders.iter().any(|holder| holder.member().actor == named.actor) {
-        return Ok(());
-    }
-    let Some(holder) = holders.first() else {
+    let holders = Vec::from_iter(holders.iter().map(Certificate::member));
+    let own = &session.signer().certificate().member().actor;
+    let Some(holder) = other_holder(&holders, &named.actor, own) else {
         return Ok(());
     };
     Err(CliError::refused(
-        format!(
-            "{text} names {named}, but on the ledger its key is that of {}; nothing was proposed",
-            holder.member()
-        ),
+        format!("{text} names {named}, but on the ledger its key is that of {holder}; nothing was proposed"),
         format!(
             "to revoke that key anyway, name its digest: {}",
             certificate.key_digest()

@@ -88,7 +88,13 @@ pub(super) async fn conclude(
     let refused = || {
         CliError::refused(
             format!("the ledger refuses, {code}: {}", crate::output::sanitise(&why)),
-            code.remedy(),
+            match code {
+                // Another actor can foresee a proposal's id, and use it up.
+                ValidationCode::DuplicateTxid => format!(
+                    "see `e2l proposal show {id}`; if it is closed, repeat this command with another `--note TEXT`"
+                ),
+                _ => code.remedy().to_owned(),
+            },
         )
     };
     let said_before = match code {

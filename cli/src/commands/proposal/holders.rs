@@ -3,7 +3,7 @@
 use crate::error::CliResult;
 use crate::session::Session;
 use e2l_ledger::proof::FinalHeaderProof;
-use e2l_ledger::{Canonical, Certificate, Digest, StateKey};
+use e2l_ledger::{Canonical, Certificate, Digest, Member, StateKey};
 use std::collections::BTreeSet;
 
 /// Looks up the holders of keys.
@@ -56,6 +56,17 @@ impl<'a> Holders<'a> {
     }
 }
 
+/// A holder of a key who does not belong to the actor that a certificate names.
+///
+/// It does not help that the named actor is a holder too. An endorsement does not name its signer, so a liar can repeat an honest
+/// peer's endorsement under a certificate of its own. The caller's `own` actor is trusted not to do that.
+pub(super) fn other_holder<'a>(holders: &[&'a Member], named: &str, own: &str) -> Option<&'a Member> {
+    if named == own && holders.iter().any(|holder| holder.actor == own) {
+        return None;
+    }
+    holders.iter().copied().find(|holder| holder.actor != named)
+}
+
 /// The certificates in a block's proof of finality; `None` without a valid proof.
 async fn endorsers_of(session: &Session, height: u64) -> Option<Vec<Certificate>> {
     let reply = session.client().block(height).await.ok()?;
@@ -63,4 +74,19 @@ async fn endorsers_of(session: &Session, height: u64) -> Option<Vec<Certificate>
     proof.verify(session.anchor()).ok()?;
     let certificates = proof.certificates.iter();
     certificates.map(|der| Certificate::parse(der).ok()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeated_endorsement_neither_gets_a_key_revoked_nor_protects_a_stolen_one() {
+        let (liar, honest) = (Member::peer("liar", "peer"), Member::peer("honest", "peer"));
+        assert_eq!(other_holder(&[&liar, &honest], "liar", "third"), Some(&honest));
+        assert_eq!(other_holder(&[&liar, &honest], "liar", "honest"), Some(&honest));
+        assert_eq!(other_holder(&[&liar, &honest], "honest", "honest"), None);
+        assert_eq!(other_holder(&[&honest], "third", "third"), Some(&honest));
+        assert_eq!(other_holder(&[&honest], "honest", "third"), None);
+    }
 }
