@@ -7,7 +7,7 @@ use e2l_billing::contract::{Deed, Exchange, Message, logs};
 use e2l_billing::{Biller, BillingError, CHAINCODE, Corrected, Record, TariffName};
 use e2l_client::{Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
-use e2l_ledger::{Call, ValidationCode};
+use e2l_ledger::{Call, StateKey, ValidationCode};
 use e2l_reader::{EVENTS_CONTRACT, Source};
 use std::collections::BTreeSet;
 
@@ -139,12 +139,34 @@ pub async fn tariffs(
 ) -> CliResult<Vec<TariffName>> {
     let mut found = Vec::new();
     for name in tariff_names(session, Whose { all: false }).await? {
-        let exchange = biller(session)?.of(&name).record().await?.exchange;
-        if is_meant(&name, &exchange) {
+        if is_meant(&name, &exchange_of(session, &name).await?) {
             found.push(name);
         }
     }
     Ok(found)
+}
+
+/// What has become of a tariff.
+///
+/// # Errors
+/// No peer answers, or what it says is not proven.
+pub async fn exchange_of(session: &Session, name: &TariffName) -> CliResult<Exchange> {
+    match unagreed(session, name).await? {
+        Some(exchange) => Ok(exchange),
+        None => Ok(biller(session)?.of(name).record().await?.exchange),
+    }
+}
+
+/// The contract's short summary of a tariff, if its customer has agreed to no version. Any actor can propose large tariffs to anybody,
+/// so lists do not read their logs. An agreement is never taken on the contract's word.
+///
+/// # Errors
+/// No peer answers, or what it says is not proven.
+pub async fn unagreed(session: &Session, name: &TariffName) -> CliResult<Option<Exchange>> {
+    let key = StateKey::value(CHAINCODE, &logs::exchange(&name.issuer, &name.name));
+    let (summary, _) = session.verifier()?.state_value(&key).await?;
+    let exchange = summary.and_then(|json| serde_json::from_slice::<Exchange>(&json).ok());
+    Ok(exchange.filter(|exchange| exchange.agreed_version().is_none()))
 }
 
 /// The only one of these.

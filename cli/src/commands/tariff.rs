@@ -1,6 +1,6 @@
 //! `e2l tariff`: what containers cost, agreed on by who issues the bills and who pays them.
 
-use crate::commands::billing::{Wanted, Whose, biller, caller, say, sole, tariff_names};
+use crate::commands::billing::{Wanted, Whose, biller, caller, exchange_of, say, sole, tariff_names};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
 use crate::session::Session;
@@ -205,7 +205,7 @@ async fn list(session: &Session, whose: Whose) -> CliResult<()> {
     ]);
     let mut items: Vec<Value> = Vec::new();
     for name in tariff_names(session, whose).await? {
-        let exchange = biller(session)?.of(&name).record().await?.exchange;
+        let exchange = exchange_of(session, &name).await?;
         for (version, state) in (1_u32..).zip(&exchange.versions) {
             let said = if state.is_agreed { "agreed" } else { "proposed" };
             let style = if state.is_agreed { Style::Good } else { Style::Warn };

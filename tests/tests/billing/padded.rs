@@ -5,7 +5,7 @@ use crate::usage::Scene;
 use e2l_client::LedgerClient;
 use e2l_identity::Identity;
 use e2l_ledger::{Call, Canonical, Digest, Envelope, Role, SignedRequest};
-use e2l_tests::Members;
+use e2l_tests::{Line, Members, Network, Relay, free_addresses};
 use serde_json::{Value, json};
 
 /// A network with one recorded container, and a tariff of the provider that the user has agreed to.
@@ -187,4 +187,30 @@ fn a_line_that_the_issuer_has_not_counted_can_be_disputed() {
     };
     office.is_refused("user", &dispute("3"), "has 2 lines");
     office.does("user", &dispute("2"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lists_do_not_read_a_tariff_that_nobody_has_agreed_to() {
+    let [provider, developer, behind] = free_addresses();
+    let line = Relay::to(behind.clone(), Line::SHORT).await;
+    let mut network = Network::laid_out(&[provider, developer, line.address.clone()], 1, &[]);
+    network.listen_at("user", &behind);
+    network.start_peers();
+    network.decide(&["chaincode", "propose", "billing"]);
+    let members = Members::of(&network).unwrap();
+    let admin = members.identity("provider", Role::Admin, "admin").unwrap();
+    let client = members.client(&admin, "user").unwrap();
+    for version in 1..=8 {
+        let deed = json!({"propose": {
+            "name": "shop", "version": version, "customer": "user", "currency": "EUR", "from": "2026-01-01", "recorded_by": "provider",
+            "containers": ["project=shop"], "lines": [{"name": "Run time", "per": "hour", "price": "1"}],
+        }});
+        assert!(say(&client, (members.digest(), &admin), version, deed).await);
+    }
+
+    let before = line.answered_bytes();
+    assert_eq!(network.json("user", &["statement", "list"]), json!([]));
+    assert_eq!(network.json("user", &["tariff", "list"])[7]["state"], "proposed");
+    let bytes = line.answered_bytes() - before;
+    assert!(bytes < 8 * 65_000, "{bytes} bytes");
 }

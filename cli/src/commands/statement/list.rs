@@ -2,7 +2,7 @@
 
 use super::show;
 use super::state::{day_and_time, state_of};
-use crate::commands::billing::{Whose, biller, corrected, tariff_names};
+use crate::commands::billing::{Whose, biller, corrected, tariff_names, unagreed};
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table};
 use crate::session::Session;
@@ -20,6 +20,9 @@ pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
     ]);
     let mut items: Vec<Value> = Vec::new();
     for name in tariff_names(session, whose).await? {
+        if unagreed(session, &name).await?.is_some() {
+            continue;
+        }
         let live = biller(session)?;
         let biller = live.of(&name);
         let record = biller.record().await?;
