@@ -2,7 +2,7 @@
 //! event is recorded with all that the engine says of it, its labels are shortened, and it says so itself.
 
 use e2l_ledger::attributes::SHORTENED;
-use e2l_ledger::event::{Event, Resources};
+use e2l_ledger::event::{Event, Resources, is_probe};
 use e2l_record::RESERVED;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -10,6 +10,8 @@ use std::sync::OnceLock;
 
 /// Most bytes of attributes that are kept of an event before the network's own limit is looked at: many events may wait in memory.
 pub const MOST: usize = 256 << 10;
+/// Most bytes of an event that a running container can cause again and again.
+const MOST_REPEATED: usize = 4 << 10;
 /// Bytes of the lengths around a name and its value.
 const AROUND: usize = 8;
 /// The longest text that [`Shortened`] makes, bytes.
@@ -133,6 +135,14 @@ pub fn fit(event: &mut Event, most: usize) -> bool {
     event.attributes.extend(others);
     shortened.after(before).note(&mut event.attributes);
     encoded_len(event) <= most
+}
+
+/// Shortens the labels of a health check, an `exec` or an `oom`. The engine repeats all labels in each of them, so one container could
+/// use up its actor's quota. Call this only if an earlier event has recorded the container with its labels.
+pub fn fit_repeated(event: &mut Event) {
+    if is_probe(&event.action) || event.action == "oom" {
+        fit(event, MOST_REPEATED);
+    }
 }
 
 /// Bytes of an event's encoding.

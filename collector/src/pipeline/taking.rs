@@ -7,7 +7,7 @@ use crate::lack_of_memory;
 use crate::recent::fingerprint;
 use crate::reconcile::{self, Context};
 use crate::recording::{self, Recorded, Recorder};
-use crate::shortening::{encoded_len, fit};
+use crate::shortening::{encoded_len, fit, fit_repeated};
 use crate::source::{Asked, Sourced};
 use crate::spool::Spool;
 use crate::stats::SharedStats;
@@ -117,6 +117,9 @@ pub(super) fn take(
         spool.pass_over(&event, print);
         spool.touch(&event.actor_id, number);
         return;
+    }
+    if spool.recorded().container(&event.actor_id).is_some() {
+        fit_repeated(&mut event);
     }
     let most = options.limits.event_bytes;
     if !fit(&mut event, most) {
