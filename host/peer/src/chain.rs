@@ -371,6 +371,7 @@ impl Chain {
         if let Some(config) = next_config {
             self.node.on_config(height + 1, config);
             self.config = self.node.config();
+            self.node.engine.on_config(&self.config);
         }
         let executed = Executed {
             header: block.header.clone(),

@@ -21,11 +21,11 @@ const HEAD_START: Duration = Duration::from_secs(120);
 pub struct Downloads {
     /// Their connections, by actor.
     connections: Mutex<BTreeMap<String, Target>>,
-    blocks: Mutex<Vec<Weak<AwaitedBlock>>>,
+    answers: Mutex<Vec<Weak<Awaited>>>,
 }
 
-/// A block that an actor's peer was asked for.
-pub struct AwaitedBlock {
+/// An answer that an actor's peer was asked for.
+pub struct Awaited {
     actor: String,
     since: Instant,
 }
@@ -41,15 +41,15 @@ impl Downloads {
         self.connections.lock().values().map(Target::received).sum()
     }
 
-    /// Notes that a block is awaited from an actor's peer, until the result is dropped.
-    pub fn await_block(&self, actor: &str) -> Arc<AwaitedBlock> {
-        let awaited = Arc::new(AwaitedBlock {
+    /// Notes that an answer is awaited from an actor's peer, until the result is dropped.
+    pub fn begin(&self, actor: &str) -> Arc<Awaited> {
+        let awaited = Arc::new(Awaited {
             actor: actor.to_owned(),
             since: Instant::now(),
         });
-        let mut blocks = self.blocks.lock();
-        blocks.retain(|block| block.strong_count() > 0);
-        blocks.push(Arc::downgrade(&awaited));
+        let mut answers = self.answers.lock();
+        answers.retain(|answer| answer.strong_count() > 0);
+        answers.push(Arc::downgrade(&awaited));
         awaited
     }
 
@@ -64,11 +64,11 @@ impl Downloads {
         }
     }
 
-    /// Whether blocks are awaited from several actors, and one of these has not had its head start yet.
+    /// Whether answers are awaited from several actors, and one of these has not had its head start yet.
     fn is_crowded(&self, now: Instant) -> bool {
-        let blocks = Vec::from_iter(self.blocks.lock().iter().filter_map(Weak::upgrade));
-        blocks.iter().any(|block| block.actor != blocks[0].actor)
-            && blocks.iter().any(|block| now < block.since + HEAD_START)
+        let answers = Vec::from_iter(self.answers.lock().iter().filter_map(Weak::upgrade));
+        answers.iter().any(|answer| answer.actor != answers[0].actor)
+            && answers.iter().any(|answer| now < answer.since + HEAD_START)
     }
 }
 
@@ -113,9 +113,9 @@ mod tests {
     #[test]
     fn one_actor_cannot_keep_others_from_being_asked_and_two_only_for_a_while() {
         let downloads = Downloads::default();
-        let _twice = ["liar", "liar"].map(|actor| downloads.await_block(actor));
+        let _twice = ["liar", "liar"].map(|actor| downloads.begin(actor));
         assert!(!downloads.is_crowded(Instant::now()));
-        let second = downloads.await_block("second");
+        let second = downloads.begin("second");
         assert!(downloads.is_crowded(Instant::now()));
         assert!(!downloads.is_crowded(Instant::now() + HEAD_START));
         drop(second);

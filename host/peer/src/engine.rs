@@ -3,12 +3,14 @@
 use e2l_execution::ExecutionError;
 use e2l_ledger::{Digest, EngineProfile, NetworkConfig};
 use std::sync::OnceLock;
+use std::time::Instant;
 
 /// The engine that this program executes contracts with.
 #[derive(Debug)]
 pub struct Engine {
     mine: EngineProfile,
     demanded: OnceLock<EngineProfile>,
+    replaced_at: OnceLock<Instant>,
 }
 
 impl Default for Engine {
@@ -29,6 +31,7 @@ impl Engine {
         Self {
             mine,
             demanded: OnceLock::new(),
+            replaced_at: OnceLock::new(),
         }
     }
 
@@ -50,6 +53,18 @@ impl Engine {
             expected: expected.to_string(),
             found: self.mine.to_string(),
         })
+    }
+
+    /// Notes that this peer has executed the block that puts this configuration in force.
+    pub(crate) fn on_config(&self, config: &NetworkConfig) {
+        if config.engine != self.mine {
+            self.replaced_at.get_or_init(Instant::now);
+        }
+    }
+
+    /// When this process executed the block that puts another engine in force.
+    pub(crate) fn replaced_at(&self) -> Option<Instant> {
+        self.replaced_at.get().copied()
     }
 
     /// The engine that the network demands instead, once [`check`](Self::check) has failed: this program cannot go on.

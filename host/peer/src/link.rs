@@ -300,7 +300,6 @@ impl Link {
         blocks: &mut Streaming<GetBlockReply>,
         limit: Duration,
     ) -> Result<Option<GetBlockReply>, String> {
-        let _awaited = self.downloads.await_block(&self.actor);
         let block = self
             .download(limit, patience(MAX_MESSAGE_BYTES, 1), blocks.message())
             .await?;
@@ -324,6 +323,7 @@ impl Link {
         further: Duration,
         answer: impl Future<Output = T>,
     ) -> Result<T, String> {
+        let _awaited = self.downloads.begin(&self.actor);
         let (latest, mut arrival) = (Instant::now() + first + further, Arrival::default());
         let (mut wait, period) = (first, first.min(BLOCK_TIMEOUT));
         tokio::pin!(answer);

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 /// Pause before the programs are asked again: another one may be installed.
 const PAUSE: Duration = Duration::from_secs(30);
-/// Longest wait for the other voters before an installed release takes over. A voter that is down or lies delays the ledger by that much.
+/// Longest wait for the other voters before an installed release takes over, counted from the change. A voter that is down or lies delays the ledger by that much.
 const HANDING_ON: Duration = Duration::from_secs(30);
 /// Pause between two looks at the other voters' endorsements.
 const LOOK: Duration = Duration::from_millis(100);
@@ -68,7 +68,7 @@ fn tell(node: &Node, releases: &[PathBuf]) -> Result<(), String> {
 /// A leader can give the block that changes the engine to this peer alone. If this peer stopped then, the leader could give the others a
 /// rival block. So it waits until all other voters or two of them have the block. A single holder could be the liar.
 pub async fn until_change_is_handed_on(node: &Node, releases: Vec<PathBuf>) {
-    let Some(demanded) = node.engine.demanded().cloned() else {
+    let Some((demanded, replaced_at)) = node.engine.demanded().cloned().zip(node.engine.replaced_at()) else {
         return;
     };
     let height = node.newest().header.height;
@@ -88,7 +88,7 @@ pub async fn until_change_is_handed_on(node: &Node, releases: Vec<PathBuf>) {
         ));
     }
     // Without that release, stopping gains nothing.
-    let latest = is_installed.then(|| Instant::now() + HANDING_ON);
+    let latest = is_installed.then(|| replaced_at + HANDING_ON);
     while !is_handed_on() && latest.is_none_or(|latest| Instant::now() < latest) {
         tokio::time::sleep(LOOK).await;
     }
