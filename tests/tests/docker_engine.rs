@@ -10,6 +10,9 @@ fn identity(kind: &str, action: &str, id: &str, attributes: &Value, time_nano: &
     format!("{kind} {action} {id} {attributes} {time_nano}")
 }
 
+/// How the long label ends where it is shortened, which it is in the events of an `exec`.
+const CUT: &str = "xxxxxxxx…";
+
 #[test]
 fn containers_handled_by_hand_are_on_every_ledger() {
     let Some(docker) = Docker::reachable() else {
@@ -87,8 +90,12 @@ fn containers_handled_by_hand_are_on_every_ledger() {
                 _ => action.to_owned(),
             };
             let (actor, id) = (&event["Actor"], event["Actor"]["ID"].as_str().unwrap());
-            let attributes = &actor["Attributes"];
-            identity("container", &action, id, attributes, &event["timeNano"])
+            let mut attributes = actor["Attributes"].clone();
+            if action.starts_with("exec_") {
+                attributes["long"] = CUT.into();
+                attributes["event2ledger.shortened"] = "1 shortened, 0 left out".into();
+            }
+            identity("container", &action, id, &attributes, &event["timeNano"])
         })
         .collect();
     assert!(expected.len() >= 15, "the engine emitted only {}", expected.len());
@@ -104,11 +111,18 @@ fn containers_handled_by_hand_are_on_every_ledger() {
             .iter()
             .map(|event| {
                 let text = |name: &str| event[name].as_str().unwrap();
+                let mut attributes = event["attributes"].clone();
+                if attributes["long"]
+                    .as_str()
+                    .is_some_and(|label| label.ends_with(CUT))
+                {
+                    attributes["long"] = CUT.into();
+                }
                 identity(
                     text("type"),
                     text("action"),
                     text("actor_id"),
-                    &event["attributes"],
+                    &attributes,
                     &event["time_nano"],
                 )
             })
