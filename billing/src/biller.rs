@@ -1,8 +1,8 @@
 //! Computes statements from verified reading.
 
+mod exchange;
 mod validity;
 
-use crate::CHAINCODE;
 use crate::error::BillingError;
 use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};
 use crate::money::{self, Exact, fixed, parse, round};
@@ -10,10 +10,10 @@ use crate::record::{Record, TariffName};
 use crate::reporting::Words;
 use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement, metering_of};
 use crate::terms::Terms;
-use billing_terms::{Extra, Issued, logs};
+use billing_terms::{Extra, Issued};
 use e2l_reader::{
-    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, Metering, Question, ReadLimit, Source,
-    Unproven, Verifier, actor_of, actors_of, rfc3339,
+    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, Metering, Question, ReadLimit, Shelf,
+    Source, Unproven, Verifier, actor_of, actors_of, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -49,6 +49,7 @@ pub struct Biller<'a, S> {
     name: TariffName,
     /// Counts all that this biller reads and computes.
     budget: Budget,
+    shelf: Option<&'a dyn Shelf>,
 }
 
 /// Which statements of a tariff later statements correct.
@@ -78,28 +79,15 @@ impl<'a, S: Source> Biller<'a, S> {
             events,
             name,
             budget: Budget::new(ReadLimit::NONE),
+            shelf: None,
         }
     }
 
-    /// All that was said about the tariff.
-    ///
-    /// # Errors
-    /// There is no answer, it is not proven, or there is no such tariff.
-    pub async fn record(&self) -> Result<Record, BillingError<S::Error>> {
-        let log = logs::exchange(&self.name.issuer, &self.name.name);
-        let read = self
-            .verifier
-            .log(CHAINCODE, &log)
-            .await
-            .map_err(BillingError::Source)?;
-        let height = read.block.header.height;
-        let record = Record::of(self.name.clone(), &read.entries, height);
-        match record.said.is_empty() {
-            false => Ok(record),
-            true => Err(BillingError::Tariff(format!(
-                "there is no tariff {}, as of height {}",
-                self.name, height
-            ))),
+    /// Keeps the tariff's messages in a cache, so that each is fetched only once.
+    pub fn with_shelf(self, shelf: &'a dyn Shelf) -> Self {
+        Self {
+            shelf: Some(shelf),
+            ..self
         }
     }
 

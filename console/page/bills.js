@@ -48,10 +48,18 @@ const prices = (terms, isAgreed) => [
     `Each line is rounded ${terms.rounding} to ${terms.decimals} decimals.`),
 ];
 
+const parties = (one) => h("h3", {}, name(one.tariff), `: ${one.issuer} bills `, name(one.customer));
+
+const unread = (one) => h("article", {},
+  parties(one),
+  note("This tariff is too large for the list: ", name(one.unread.actor), ` has written ${Math.ceil(one.unread.bytes / 1024)} KiB about it. `,
+    link(`/bills/${one.tariff}`, "Read its prices and statements")));
+
 function tariff(one) {
+  if (one.unread) return unread(one);
   const versions = one.said.map(({ deed }) => deed.propose).filter((terms) => terms && [one.agreed, one.versions].includes(terms.version));
   return h("article", {},
-    h("h3", {}, name(one.tariff), `: ${one.issuer} bills `, name(one.customer)),
+    parties(one),
     table([
       ["Statement", ({ number }) => link(`/bills/${one.tariff}/${number}`, `${one.tariff}/${number}`)],
       ["State", (row) => [state(row.state), row.corrected_by && `, corrected by statement ${row.corrected_by}`]],
@@ -127,7 +135,8 @@ function statement({ statement: one, state: standing, runs, events, said }) {
 
 export function render({ path: [, issuer, tariff, number], signal }) {
   const card = (title, question, draw) => panel(title, { signal, draw, load: (options) => ask(question, options) });
-  if (!number) return [heading("Bills"), card("Tariffs and statements, as their issuers signed them", { ask: "bills" }, tariffs)];
+  const question = tariff ? { ask: "tariff", tariff: `${issuer}/${tariff}` } : { ask: "bills" };
+  if (!number) return [heading("Bills"), card("Tariffs and statements, as their issuers signed them", question, tariffs)];
   return [
     heading(["Statement ", quote(`${issuer}/${tariff}/${number}`)]),
     card("Computed again from the ledger", { ask: "statement", tariff: `${issuer}/${tariff}`, number: Number(number) }, statement),

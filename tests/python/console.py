@@ -3,6 +3,7 @@
 console.py ADDRESS DIRECTORY use SOCKET IMAGE    every view, while containers run on the engine at SOCKET
 console.py ADDRESS DIRECTORY lies FILE ID        the peer tells the lie that FILE names; ID is a container that has ended
 console.py ADDRESS DIRECTORY overview TEXT       each card of the overview that the page verifies shows TEXT
+console.py ADDRESS DIRECTORY large-tariff        the list of bills links to a padded tariff
 console.py ADDRESS DIRECTORY times               how long views take, on the ledger of `e2l bench suite --only month`
 """
 import subprocess
@@ -199,6 +200,14 @@ def left_out(page, actor, container):
     assert not page.complaints(), page.complaints()
 
 
+def large_tariff(page):
+    page.go("/bills")
+    page.check("large-tariff")
+    assert "too large for the list" in page.text() and "Run time" not in page.text(), page.text()
+    page.go(page.address_of("article a").removeprefix(page.root))
+    page.says("Version 8, agreed")
+
+
 def preview_is_not_green(page):
     def previewed():
         page.go("/")
@@ -304,6 +313,6 @@ def times(page):
 if __name__ == "__main__":
     page = Page(sys.argv[1], sys.argv[2])
     try:
-        {"use": use, "lies": lies, "overview": overview, "left-out": left_out, "times": times}[sys.argv[3]](page, *sys.argv[4:])
+        {"use": use, "lies": lies, "overview": overview, "left-out": left_out, "large-tariff": large_tariff, "times": times}[sys.argv[3]](page, *sys.argv[4:])
     finally:
         page.browser.quit()

@@ -17,14 +17,14 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 
 /// A running console; dropping it ends it.
-struct Console {
+pub(crate) struct Console {
     process: Child,
     /// The address that gives a browser its key.
     entrance: String,
 }
 
 impl Console {
-    fn open(network: &Network, arguments: &[&str]) -> Self {
+    pub(crate) fn open(network: &Network, arguments: &[&str]) -> Self {
         let mut command = network.e2l_command("user", &[&["console", "--port", "0"], arguments].concat());
         let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
         let mut said = BufReader::new(process.stderr.take().unwrap()).lines();
@@ -116,7 +116,7 @@ fn shop() -> Scene {
     scene
 }
 
-fn use_console(console: &Console, arguments: &[&str]) {
+pub(crate) fn use_console(console: &Console, arguments: &[&str]) {
     let directory = screenshots();
     let mut all = vec![Path::new(&console.entrance), &directory];
     all.extend(arguments.iter().map(Path::new));

@@ -3,11 +3,12 @@
 use crate::error::{CliError, CliResult};
 use crate::request::request;
 use crate::session::Session;
+use crate::shelf::CacheShelf;
 use e2l_billing::contract::{Deed, Exchange, Message, logs};
 use e2l_billing::{Biller, BillingError, CHAINCODE, Corrected, Record, TariffName};
 use e2l_client::{Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
-use e2l_ledger::{Call, StateKey, ValidationCode};
+use e2l_ledger::{Call, ValidationCode};
 use e2l_reader::{EVENTS_CONTRACT, Source};
 use std::collections::BTreeSet;
 
@@ -30,12 +31,12 @@ impl From<BillingError<VerifyError>> for CliError {
 }
 
 /// Computes from what peers prove.
-pub struct LiveBiller(Verifier);
+pub struct LiveBiller(Verifier, CacheShelf);
 
 impl LiveBiller {
     /// Of one tariff.
     pub fn of(&self, name: &TariffName) -> Biller<'_, e2l_client::LedgerClient> {
-        Biller::new(&self.0, EVENTS_CONTRACT, name.clone())
+        Biller::new(&self.0, EVENTS_CONTRACT, name.clone()).with_shelf(&self.1)
     }
 }
 
@@ -44,7 +45,10 @@ impl LiveBiller {
 /// # Errors
 /// The checkpoint is not there.
 pub fn biller(session: &Session) -> CliResult<LiveBiller> {
-    session.verifier().map(LiveBiller)
+    Ok(LiveBiller(
+        session.verifier()?,
+        CacheShelf::new(&session.network(), CHAINCODE),
+    ))
 }
 
 /// Which statements of a tariff are corrected. Tells the user if the read limit hides some.
@@ -163,9 +167,7 @@ pub async fn exchange_of(session: &Session, name: &TariffName) -> CliResult<Exch
 /// # Errors
 /// No peer answers, or what it says is not proven.
 pub async fn unagreed(session: &Session, name: &TariffName) -> CliResult<Option<Exchange>> {
-    let key = StateKey::value(CHAINCODE, &logs::exchange(&name.issuer, &name.name));
-    let (summary, _) = session.verifier()?.state_value(&key).await?;
-    let exchange = summary.and_then(|json| serde_json::from_slice::<Exchange>(&json).ok());
+    let exchange = biller(session)?.of(name).summary().await?;
     Ok(exchange.filter(|exchange| exchange.agreed_version().is_none()))
 }
 

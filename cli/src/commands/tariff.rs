@@ -1,6 +1,8 @@
 //! `e2l tariff`: what containers cost, agreed on by who issues the bills and who pays them.
 
-use crate::commands::billing::{Wanted, Whose, biller, caller, exchange_of, say, sole, tariff_names};
+use crate::commands::billing::{
+    Wanted, Whose, biller, caller, exchange_of, say, sole, tariff_names, unagreed,
+};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
 use crate::session::Session;
@@ -168,6 +170,9 @@ async fn warn_of_overlap(session: &Session, name: &TariffName, terms: &Terms) ->
         .iter()
         .filter(|other| *other != name && other.issuer == name.issuer)
     {
+        if unagreed(session, other).await?.is_some() {
+            continue;
+        }
         let record = biller(session)?.of(other).record().await?;
         // An agreed version may start in the future, so the earlier ones count too. A version that is only proposed does not.
         let agreed = record.agreed(u32::MAX).unwrap_or_default();

@@ -13,6 +13,10 @@ use std::collections::BTreeSet;
 const TARIFF: u64 = 256 << 10;
 /// A JSON value takes about so many times the bytes of its text.
 const VALUE_FACTOR: u64 = 8;
+/// The list leaves a tariff unread if one side has said more bytes about it. That is enough for 400 ordinary statements.
+const LISTED_BYTES: u32 = 256 << 10;
+/// The same for a tariff that nobody has agreed to. Any actor can propose many of those.
+const LISTED_BYTES_UNAGREED: u32 = 8 << 10;
 
 fn failed(error: BillingError<Failure>) -> Failure {
     match error {
@@ -24,7 +28,7 @@ fn failed(error: BillingError<Failure>) -> Failure {
 }
 
 fn biller<'a>(desk: &'a Desk, name: &TariffName) -> Biller<'a, crate::page_source::PageSource> {
-    Biller::new(&desk.verifier, EVENTS_CONTRACT, name.clone())
+    Biller::new(&desk.verifier, EVENTS_CONTRACT, name.clone()).with_shelf(&*desk.shelf)
 }
 
 /// Every tariff with its statements; none if the network has no contract for them.
@@ -48,16 +52,51 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
         if desk.budget.charge(&name.issuer, TARIFF).is_err() || !desk.budget.admits(&name.issuer) {
             continue;
         }
-        let biller = biller(desk, &name);
-        let record = biller.record().await.map_err(failed)?;
-        let corrected = biller.corrected(&record, desk.budget.limit()).await?;
-        let mut shown = tariff(&record, &corrected);
-        shown["said"] = said_within(&record, &desk.budget).into();
+        let shown = match unread(desk, &name).await? {
+            Some(unread) => unread,
+            None => whole(desk, &name).await?,
+        };
         tariffs.push((name.issuer, shown));
     }
     tariffs.retain(|(issuer, _)| desk.budget.admits(issuer));
     let tariffs: Vec<Value> = tariffs.into_iter().map(|(_, shown)| shown).collect();
     Ok(json!({ "tariffs": tariffs, "is_deployed": true }))
+}
+
+/// One tariff with its statements, however much was said about it.
+pub async fn one_tariff(desk: &Desk, tariff: &str) -> Result<Value, Failure> {
+    let shown = whole(desk, &tariff.parse().map_err(Failure::NoAnswer)?).await?;
+    Ok(json!({ "tariffs": [shown], "is_deployed": true }))
+}
+
+/// What the list shows in place of a tariff that is too large for it. `None` if the tariff is small.
+async fn unread(desk: &Desk, name: &TariffName) -> Result<Option<Value>, Failure> {
+    let biller = biller(desk, name);
+    let Some(summary) = biller.summary().await? else {
+        return Ok(None);
+    };
+    let most = summary
+        .agreed_version()
+        .map_or(LISTED_BYTES_UNAGREED, |_| LISTED_BYTES);
+    for actor in [&name.issuer, &summary.customer] {
+        let bytes = biller.bytes_said_by(actor).await?;
+        if bytes > most {
+            return Ok(Some(json!({
+                "tariff": name.to_string(), "issuer": name.issuer, "customer": summary.customer,
+                "unread": { "actor": actor, "bytes": bytes },
+            })));
+        }
+    }
+    Ok(None)
+}
+
+async fn whole(desk: &Desk, name: &TariffName) -> Result<Value, Failure> {
+    let biller = biller(desk, name);
+    let record = biller.record().await.map_err(failed)?;
+    let corrected = biller.corrected(&record, desk.budget.limit()).await?;
+    let mut shown = tariff(&record, &corrected);
+    shown["said"] = said_within(&record, &desk.budget).into();
+    Ok(shown)
 }
 
 fn tariff(record: &Record, corrected: &Corrected) -> Value {

@@ -71,6 +71,11 @@ pub enum Question {
     },
     /// Tariffs and statements.
     Bills,
+    /// One tariff and its statements.
+    Tariff {
+        /// `ISSUER/NAME`.
+        tariff: String,
+    },
     /// A statement, computed anew from the ledger.
     Statement {
         /// `ISSUER/NAME`.
@@ -110,6 +115,7 @@ impl Question {
                 | Self::Running { .. }
                 | Self::History { .. }
                 | Self::Bills
+                | Self::Tariff { .. }
         );
         let answer = match self {
             Self::Runs { since, until, of } => usage::runs(desk, period(since, until), of.as_deref()).await?,
@@ -128,6 +134,7 @@ impl Question {
             Self::Find { text } => find::find(desk, &text).await?,
             Self::Blocks { from, count } => ledger::blocks(desk, from, count, newest).await?,
             Self::Bills => money::bills(desk).await?,
+            Self::Tariff { tariff } => money::one_tariff(desk, &tariff).await?,
             Self::Statement { tariff, number } => money::statement(desk, &tariff, number).await?,
             Self::Network => ledger::network(desk, newest).await?,
         };

@@ -8,6 +8,9 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
 use e2l_ledger::{Domain, LogEntry, LogHead};
 
+/// A summary of so many bytes is kept, however few entries its log has.
+const LARGE: u64 = 128 << 10;
+
 /// A cache for what was verified. Its content is trusted, and may be gone the next time.
 pub trait Shelf: Sync {
     /// What was kept under a name, unchanged.
@@ -20,7 +23,7 @@ pub trait Shelf: Sync {
 pub(crate) trait Summary: Default + BorshSerialize + BorshDeserialize {
     /// Name and version on the shelf. Raise the version when the encoding or the meaning changes.
     const NAME: &str;
-    /// Logs with fewer entries are not kept.
+    /// Logs with fewer entries are kept only if they are [`LARGE`].
     const SHORTEST: u64 = 1;
 
     /// Takes the log's entry at a position. Returns by how many bytes of memory the summary has grown.
@@ -167,7 +170,8 @@ impl<S: Source> Verifier<S> {
             None => self.read_on(chaincode, log, of, Default::default()).await?,
         };
         let is_new = kept_as != Some((summary.is_cut, head.clone()));
-        if let Some(shelf) = shelf.filter(|_| is_new && head.length >= T::SHORTEST)
+        let is_large = summary.costs.iter().any(|(_, bytes)| bytes >= LARGE);
+        if let Some(shelf) = shelf.filter(|_| is_new && (is_large || head.length >= T::SHORTEST))
             && let Ok(bytes) = borsh::to_vec(&(&summary, &head))
         {
             shelf.put(&name(summary.is_cut), &bytes);

@@ -1,6 +1,7 @@
 //! One side of a tariff pads what it says, to make the other side's work large.
 
 use super::{Office, PROJECT, TARIFF};
+use crate::console::{Console, use_console};
 use crate::usage::Scene;
 use e2l_client::LedgerClient;
 use e2l_identity::Identity;
@@ -190,7 +191,7 @@ fn a_line_that_the_issuer_has_not_counted_can_be_disputed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lists_do_not_read_a_tariff_that_nobody_has_agreed_to() {
+async fn lists_read_a_padded_tariff_only_once_and_only_if_it_is_agreed() {
     let [provider, developer, behind] = free_addresses();
     let line = Relay::to(behind.clone(), Line::SHORT).await;
     let mut network = Network::laid_out(&[provider, developer, line.address.clone()], 1, &[]);
@@ -208,9 +209,16 @@ async fn lists_do_not_read_a_tariff_that_nobody_has_agreed_to() {
         assert!(say(&client, (members.digest(), &admin), version, deed).await);
     }
 
-    let before = line.answered_bytes();
-    assert_eq!(network.json("user", &["statement", "list"]), json!([]));
-    assert_eq!(network.json("user", &["tariff", "list"])[7]["state"], "proposed");
-    let bytes = line.answered_bytes() - before;
+    let bytes_of_lists = |state: &str| {
+        let before = line.answered_bytes();
+        assert_eq!(network.json("user", &["statement", "list"]), json!([]));
+        assert_eq!(network.json("user", &["tariff", "list"])[7]["state"], state);
+        line.answered_bytes() - before
+    };
+    let bytes = bytes_of_lists("proposed");
     assert!(bytes < 8 * 65_000, "{bytes} bytes");
+    network.run("user", &["tariff", "agree", "provider/shop", "--version", "8"]);
+    let bytes = bytes_of_lists("agreed");
+    assert!(bytes < 8 * 65_000, "{bytes} bytes");
+    use_console(&Console::open(&network, &[]), &["large-tariff"]);
 }

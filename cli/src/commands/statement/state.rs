@@ -1,12 +1,12 @@
 //! How far a statement has come, and whether it is what the ledger gives.
 
 use super::StatementName;
+use crate::commands::billing::biller;
 use crate::error::{CliError, CliResult};
 use crate::output::stamp;
 use crate::session::Session;
 use e2l_billing::contract::Deed;
-use e2l_billing::{Biller, Record, Statement};
-use e2l_reader::EVENTS_CONTRACT;
+use e2l_billing::{Record, Statement};
 
 /// How far a statement has come, in words; `None` if it was not issued.
 pub(super) fn state_of(record: &Record, number: u32) -> Option<String> {
@@ -62,8 +62,8 @@ pub(super) fn day_and_time(nano: i64) -> String {
 
 /// What was said of a tariff, and one of its statements as the ledger gives it.
 pub(super) async fn computed(session: &Session, name: &StatementName) -> CliResult<(Record, Statement)> {
-    let verifier = session.verifier()?;
-    let biller = Biller::new(&verifier, EVENTS_CONTRACT, name.tariff.clone());
+    let live = biller(session)?;
+    let biller = live.of(&name.tariff);
     let record = biller.record().await?;
     let statement = biller.again(&record, name.number).await?;
     Ok((record, statement))
