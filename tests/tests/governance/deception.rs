@@ -264,3 +264,19 @@ async fn many_or_large_authorities_are_not_approved() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_proposal_whose_id_was_used_up_gets_another_one() {
+    let network = Network::start(0);
+    let removal = [Change::RemoveChaincode("eventdb".to_owned())];
+    let used = propose_unchecked(&Members::of(&network).unwrap(), &removal).await;
+    network.run("provider", &["proposal", "reject", &used]);
+    let height = network.view("provider").unwrap().final_height;
+    network.wait_until_final(height);
+    let lifetime = format!("--expires-in={}", 1000 - height);
+    let id = network.run(
+        "user",
+        &["proposal", "create", "remove-chaincode", "eventdb", &lifetime],
+    );
+    assert_ne!(id, used);
+}

@@ -4,6 +4,7 @@ use super::authorities::{self, check_cost, check_newcomer, read_certificate};
 use super::decide::conclude;
 use super::holders::{Holders, other_holder};
 use super::labels::DroppedLabels;
+use super::read::newest;
 use super::readable::{only_removes, sole_change};
 use super::unfinal::{base_config, follow_unfinal_changes};
 use crate::component::engine;
@@ -12,7 +13,7 @@ use crate::file_digest::file_digest;
 use crate::limits::{parse_setting, with_settings};
 use crate::session::Session;
 use e2l_ledger::governance::{
-    Change, GOVERNANCE, GovernanceProposal, MAX_NOTE, ProposedChange, Proposing, function,
+    Change, GOVERNANCE, GovernanceProposal, MAX_NOTE, ProposalStatus, ProposedChange, Proposing, function,
 };
 use e2l_ledger::{Call, Canonical, Certificate, Digest, EngineProfile, Policy, StateKey};
 use std::collections::BTreeSet;
@@ -255,6 +256,7 @@ async fn propose_changes(
         check_cost(session, change).await?;
     }
     follow_unfinal_changes(session, &mut proposal).await?;
+    avoid_used_id(session, &mut proposal).await;
     let id = proposal.id();
     let call = Call {
         chaincode: GOVERNANCE.to_owned(),
@@ -263,6 +265,17 @@ async fn propose_changes(
     };
     session.note(&format!("proposal {id}"));
     conclude(session, &id, call, ("proposed", true)).await
+}
+
+/// Adds a random tag to the note if a closed proposal has this id. Another actor can foresee an id, and use it up.
+async fn avoid_used_id(session: &Session, proposal: &mut GovernanceProposal) {
+    if let Ok(Some((used, _))) = newest(session.client(), &proposal.id()).await
+        && used.outcome != ProposalStatus::Open
+    {
+        let tag = format!(" #{:016x}", rand::random::<u64>());
+        let note = &proposal.note[..proposal.note.floor_char_boundary(MAX_NOTE - tag.len())];
+        proposal.note = format!("{note}{tag}").trim_start().to_owned();
+    }
 }
 
 /// The ledger knows the holder of a key only once the key has signed something there. So the note names the holders, as far as it has room.

@@ -89,10 +89,9 @@ pub(super) async fn conclude(
         CliError::refused(
             format!("the ledger refuses, {code}: {}", crate::output::sanitise(&why)),
             match code {
-                // Another actor can foresee a proposal's id, and use it up.
-                ValidationCode::DuplicateTxid => format!(
-                    "see `e2l proposal show {id}`; if it is closed, repeat this command with another `--note TEXT`"
-                ),
+                ValidationCode::DuplicateTxid => {
+                    format!("see `e2l proposal show {id}`; if it is closed, repeat this command")
+                }
                 _ => code.remedy().to_owned(),
             },
         )

@@ -77,7 +77,7 @@ pub(crate) async fn record(session: &Session, id: &Digest) -> CliResult<(Proposa
 
 /// A proposal as one peer has it, even if its block is not final yet, and the height of that peer's newest block. `None` if the peer does not
 /// have it. The peer cannot show another text: the id is the text's digest.
-async fn newest(client: &LedgerClient, id: &Digest) -> CliResult<Option<(ProposalRecord, u64)>> {
+pub(super) async fn newest(client: &LedgerClient, id: &Digest) -> CliResult<Option<(ProposalRecord, u64)>> {
     let (value, height) = client.newest_state_value(&StateKey::proposal(id)).await?;
     let Some(bytes) = value else { return Ok(None) };
     let record = ProposalRecord::decode(&bytes).map_err(|error| unreadable(&error))?;
