@@ -2,7 +2,7 @@
 
 use crate::output::{Cell, Column, Style, Table, Terminal, clock, short_id, short_stamp, span, stamp};
 use e2l_ledger::ValidationCode;
-use e2l_ledger::attributes::{OOM, SHORTENED};
+use e2l_ledger::attributes::{OOM, SHORTENED, THROTTLED};
 use e2l_reader::EventRecord;
 use std::time::Duration;
 
@@ -227,6 +227,10 @@ fn particulars(event: &EventRecord) -> Vec<String> {
     if let Some(reason) = attribute("reason") {
         parts.push(reason.to_owned());
     }
+    parts.extend(attribute(THROTTLED).map(|skipped| match skipped {
+        "0" => "throttled".to_owned(),
+        _ => format!("throttled, {skipped} skipped"),
+    }));
     if let Some(shortened) = attribute(SHORTENED) {
         parts.push(format!("labels: {shortened}"));
     }

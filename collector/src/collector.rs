@@ -9,7 +9,8 @@ use crate::heartbeat::Heartbeat;
 use crate::inventory::Inventories;
 use crate::metrics::Watched;
 use crate::options::CollectorOptions;
-use crate::pipeline::{Clocks, Drained, Pace, Pipeline, PipelineOptions, Signing, Standstill};
+use crate::pipeline::{Clocks, Drained, Pace, Pipeline, PipelineOptions, Signing, Standstill, Throttling};
+use crate::quota_watch::QuotaWatch;
 use crate::recording::{CodeFollower, CodeStore, CurrentCode, Recorder, code_name, executable_digest};
 use crate::renewal::{Reason, Renewal};
 use crate::saved_changes::SavedChanges;
@@ -273,7 +274,18 @@ impl Collector {
         let watches_engine = !self.source.waits();
         let started = (Instant::now(), now_nano());
         let limits = BatchLimits::new(&self.anchor.newest().limits, self.options.batch.max_events);
+        let throttling = watches_engine.then(|| {
+            let (quota, follow) = QuotaWatch::new(
+                self.client.clone(),
+                self.anchor.clone(),
+                self.spool.sender(),
+                self.stats.clone(),
+            );
+            followers.spawn(follow);
+            Throttling::new(quota)
+        });
         let pipeline = Pipeline {
+            throttling,
             anchor: self.anchor,
             inventories: watches_engine.then(|| Inventories::new(self.options.inventory_every())),
             heartbeat: watches_engine.then(|| Heartbeat::new(self.options.heartbeat_every(), &name, started)),

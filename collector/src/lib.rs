@@ -23,6 +23,7 @@ mod metrics;
 mod options;
 mod pipeline;
 pub mod privileges;
+mod quota_watch;
 mod recent;
 pub mod reconcile;
 pub mod recording;
@@ -34,6 +35,7 @@ pub mod spool;
 mod statement;
 mod stats;
 pub mod submit;
+mod throttle;
 
 pub use collector::Collector;
 pub use daemon::collect;

@@ -129,6 +129,16 @@ fn text(stats: &Stats) -> Result<String, String> {
         count(stats.left_out),
     );
     gauge(
+        "skipped",
+        "Events of throttled containers that were only counted, since the start",
+        count(stats.skipped),
+    );
+    gauge(
+        "quota_used_percent",
+        "How much of their quota the actor's collectors have used; throttling begins above 50",
+        count(stats.quota_used_percent),
+    );
+    gauge(
         "component_failures",
         "Events that the component in force gave no answer about, since the start",
         count(stats.component_failures),

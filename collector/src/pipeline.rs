@@ -4,17 +4,19 @@
 //! or when an event has waited as long as it may for its batch. Nothing is handed on before it is durable.
 //!
 //! [`taking`] has what is taken, [`pace`] when batches are cut, [`returned`] what comes of events that the ledger did not execute,
-//! [`own_word`] what the collector says itself, [`room`] what it does where there is none.
+//! [`own_word`] what the collector says itself, [`room`] what it does when spool or disk are full, [`throttling`] what it does before that.
 
 mod own_word;
 mod pace;
 mod returned;
 mod room;
 mod taking;
+mod throttling;
 
 pub use own_word::Clocks;
 pub use pace::Pace;
 pub use returned::Standstill;
+pub use throttling::Throttling;
 
 use crate::clock::now_nano;
 use crate::error::CollectorError;
@@ -34,7 +36,6 @@ use room::{Full, FullDisk};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
-use taking::take;
 use tokio::sync::mpsc;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
@@ -115,6 +116,8 @@ pub struct Pipeline {
     pub(crate) inventories: Option<Inventories>,
     /// `None` where the source is no engine.
     pub(crate) heartbeat: Option<Heartbeat>,
+    /// `None` where the source is no engine.
+    pub(crate) throttling: Option<Throttling>,
     /// What is recorded of each event.
     pub(crate) recorder: Recorder,
     /// What comes into force.
@@ -277,6 +280,7 @@ impl Pipeline {
         self.options.limits = BatchLimits::new(&config.limits, self.options.max_events);
         self.watch_contract(&config);
         self.renew()?;
+        self.watch_pressure(config.limits.actor_daily_bytes);
         let gap = self.watch_bound();
         if !taken.is_empty() {
             self.watch_clock();
@@ -338,11 +342,12 @@ impl Pipeline {
     }
 
     fn take_all(&mut self, taken: &mut Vec<Given>) {
-        let mut line = 0;
+        let (mut line, quota) = (0, self.anchor.newest().limits.actor_daily_bytes);
         self.recorder.begin_round();
         for given in taken.drain(..) {
             // One round of large events can fill the disk.
             self.watch_bound();
+            self.watch_pressure(quota);
             if let Some(full) = &mut self.full
                 && full.drops(&given)
             {
@@ -351,12 +356,7 @@ impl Pipeline {
             match given {
                 Given::Event(sourced) => {
                     line = line.max(sourced.line);
-                    take(
-                        (&mut self.spool, &mut self.recorder),
-                        &self.options,
-                        &self.stats,
-                        sourced,
-                    );
+                    self.take(sourced);
                 }
                 Given::Inventory(asked) => self.reconcile(*asked),
                 Given::LeftOut(prints) => prints.into_iter().for_each(|print| self.spool.leave_out(print)),

@@ -18,10 +18,19 @@ const AROUND: usize = 8;
 const WIDEST: usize = 64;
 /// Ends a value that was cut.
 const ELLIPSIS: &str = "…";
-/// What says whom an event is about, and what became of it: it is kept before anything else.
-const FIRST: [&str; 14] = [
+/// Bytes of a value that are always enough for a tariff's selector.
+const SELECTOR_BYTES: usize = 1024;
+/// Bytes that a throttled event keeps of each of the [`DETAILS`].
+const DETAIL_BYTES: usize = 128;
+/// Attributes by which tariffs can select in every network.
+const SELECTORS: [&str; 4] = [
     "name",
     "image",
+    "com.docker.swarm.service.name",
+    "com.docker.compose.project",
+];
+/// Further attributes that say whom an event is about, and what became of it.
+const DETAILS: [&str; 10] = [
     "exitCode",
     "signal",
     "execID",
@@ -31,8 +40,6 @@ const FIRST: [&str; 14] = [
     "com.docker.swarm.task.id",
     "com.docker.swarm.service.id",
     "com.docker.swarm.node.id",
-    "com.docker.swarm.service.name",
-    "com.docker.compose.project",
     "com.docker.compose.service",
 ];
 
@@ -61,8 +68,9 @@ impl Shortened {
         }
     }
 
-    /// What was noted.
-    fn read(text: &str) -> Self {
+    /// Removes the note from the attributes, and returns what it said.
+    fn take(attributes: &mut BTreeMap<String, String>) -> Self {
+        let text = attributes.remove(SHORTENED).unwrap_or_default();
         let mut numbers = text.split(' ').filter_map(|word| word.parse().ok());
         Self {
             cut: numbers.next().unwrap_or_default(),
@@ -124,8 +132,7 @@ pub fn fit(event: &mut Event, most: usize) -> bool {
     if encoded_len(event) <= most {
         return true;
     }
-    let before = event.attributes.remove(SHORTENED);
-    let before = before.map_or_else(Shortened::default, |text| Shortened::read(&text));
+    let before = Shortened::take(&mut event.attributes);
     let all = std::mem::take(&mut event.attributes).into_iter();
     let (own, mut others): (BTreeMap<_, _>, BTreeMap<_, _>) =
         all.partition(|(name, _)| name.starts_with(RESERVED));
@@ -143,6 +150,29 @@ pub fn fit_repeated(event: &mut Event) {
     if is_probe(&event.action) || event.action == "oom" {
         fit(event, MOST_REPEATED);
     }
+}
+
+/// Keeps the attributes that tariffs and searches need, among them the `indexed` labels. All other labels share `room` bytes.
+pub fn keep_billed_labels(event: &mut Event, indexed: &BTreeSet<String>, room: usize) {
+    let before = Shortened::take(&mut event.attributes);
+    let (mut others, mut cuts) = (BTreeMap::new(), 0);
+    for (name, mut value) in std::mem::take(&mut event.attributes) {
+        let most = match name.as_str() {
+            name if name.starts_with(RESERVED) => usize::MAX,
+            name if SELECTORS.contains(&name) || indexed.contains(name) => SELECTOR_BYTES,
+            name if DETAILS.contains(&name) => DETAIL_BYTES,
+            _ => {
+                others.insert(name, value);
+                continue;
+            }
+        };
+        cuts += u64::from(cut(&mut value, most));
+        event.attributes.insert(name, value);
+    }
+    let mut shortened = shorten(&mut others, room);
+    shortened.cut += cuts;
+    event.attributes.extend(others);
+    shortened.after(before).note(&mut event.attributes);
 }
 
 /// Bytes of an event's encoding.
@@ -183,7 +213,9 @@ pub fn size(attributes: &BTreeMap<String, String>) -> usize {
 
 /// Whether an attribute says whom an event is about, what became of it, or who pays for it.
 pub fn is_kept_first(name: &str) -> bool {
-    FIRST.contains(&name) || BILLED_LABELS.get().is_some_and(|labels| labels.contains(name))
+    SELECTORS.contains(&name)
+        || DETAILS.contains(&name)
+        || BILLED_LABELS.get().is_some_and(|labels| labels.contains(name))
 }
 
 /// The order in which attributes get room. A workload can set most of the preferred names, so short values come first among those.
@@ -197,7 +229,7 @@ fn rank(name: &str, value: &str) -> (u8, usize) {
 
 /// So much of a value is kept if there is room for it at all, bytes.
 fn beginning(name: &str) -> usize {
-    if is_kept_first(name) { 1024 } else { 64 }
+    if is_kept_first(name) { SELECTOR_BYTES } else { 64 }
 }
 
 /// Whether it had to.
@@ -290,7 +322,7 @@ mod tests {
             assert!(fit(&mut found, most), "{most}");
             assert!(found.encode().len() <= most);
             let left = found.attributes.len() as u64 - 4;
-            let shortened = Shortened::read(&found.attributes[SHORTENED]);
+            let shortened = Shortened::take(&mut found.attributes.clone());
             assert_eq!(shortened.left_out + left, 10_001, "all are accounted for");
             assert!(left >= least_left, "{left}");
             assert_eq!(found.attributes["image"], "busybox");

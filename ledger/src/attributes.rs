@@ -11,3 +11,6 @@ pub const OOM: &str = "event2ledger.oom";
 
 /// With which validation code the ledger did not execute the event before.
 pub const REFUSED: &str = "event2ledger.refused";
+
+/// Marks an event of a throttled container. The value is the number of its events that were skipped just before this one.
+pub const THROTTLED: &str = "event2ledger.throttled";

@@ -34,7 +34,7 @@ impl Canonical for QuotaUse {
 impl QuotaUse {
     /// Bytes that are used at a time: what was used comes back evenly, a whole quota in a day. When the quota is lowered, what was used goes
     /// down with it: nobody is to be locked out for what was allowed.
-    fn at(&self, quota: u64, time_nano: i64) -> u64 {
+    pub fn at(&self, quota: u64, time_nano: i64) -> u64 {
         let used = match quota < self.quota {
             true => part(self.used, quota, self.quota),
             false => self.used,
@@ -92,7 +92,8 @@ impl QuotaUse {
         self.after(bytes, quota, time_nano)
     }
 
-    fn after(&self, bytes: u64, quota: u64, time_nano: i64) -> Self {
+    /// The use after so many more bytes.
+    pub fn after(&self, bytes: u64, quota: u64, time_nano: i64) -> Self {
         Self {
             used: self.at(quota, time_nano).saturating_add(bytes),
             quota,

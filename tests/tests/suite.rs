@@ -31,5 +31,6 @@ mod rotation;
 mod running;
 mod subjects;
 mod swarm;
+mod throttling;
 mod usage;
 mod verified_reads;

@@ -1,6 +1,6 @@
 //! What is taken into the spool: events as they came, and what the engine's state says besides.
 
-use super::{Pipeline, PipelineOptions};
+use super::Pipeline;
 use crate::clock::now_nano;
 use crate::gap;
 use crate::lack_of_memory;
@@ -9,7 +9,6 @@ use crate::reconcile::{self, Context};
 use crate::recording::{self, Recorded, Recorder};
 use crate::shortening::{encoded_len, fit, fit_repeated};
 use crate::source::{Asked, Sourced};
-use crate::spool::Spool;
 use crate::stats::SharedStats;
 use e2l_ledger::event::{Event, EventKind, Observation};
 
@@ -46,12 +45,7 @@ impl Pipeline {
                 kind = %event.kind, action = %event.action, id = %event.actor_id, observed = %event.observation,
                 "the engine's state differs from what its events said: what is missing is inferred"
             );
-            take(
-                (&mut self.spool, &mut self.recorder),
-                &self.options,
-                &self.stats,
-                Sourced::once(event, now_nano),
-            );
+            self.take(Sourced::once(event, now_nano));
         }
         self.spool.note_comparison(&inventory);
         self.unsettled += plan.again.len();
@@ -66,89 +60,97 @@ impl Pipeline {
             let _ = again.send(plan.again);
         }
     }
-}
 
-pub(super) fn take(
-    (spool, recorder): (&mut Spool, &mut Recorder),
-    options: &PipelineOptions,
-    stats: &SharedStats,
-    sourced: Sourced,
-) {
-    let Sourced {
-        mut event,
-        print,
-        number,
-        since_nano,
-        ..
-    } = sourced;
-    // The engine repeats what it has told, not what the collector says.
-    let is_told = event.observation == Observation::Observed && event.kind != EventKind::Collector;
-    let repeats = options.repeats && is_told;
-    let print = repeats.then(|| print.unwrap_or_else(|| fingerprint(&event)));
-    if print.is_some_and(|print| spool.knows(&print)) {
-        stats.change(|stats| stats.repeats += 1);
-        return;
+    /// Takes an event into the spool, unless it is a repeat or is left out.
+    pub(super) fn take(&mut self, sourced: Sourced) {
+        let Sourced {
+            mut event,
+            print,
+            number,
+            since_nano,
+            ..
+        } = sourced;
+        // The engine repeats what it has told, not what the collector says.
+        let is_told = event.observation == Observation::Observed && event.kind != EventKind::Collector;
+        let repeats = self.options.repeats && is_told;
+        let print = repeats.then(|| print.unwrap_or_else(|| fingerprint(&event)));
+        if print.is_some_and(|print| self.spool.knows(&print)) {
+            self.stats.change(|stats| stats.repeats += 1);
+            return;
+        }
+        if let Some(print) = print
+            && self.spool.recorded().has_inferred(&event)
+        {
+            self.spool.leave_out(print);
+            self.stats.change(|stats| stats.repeats += 1);
+            return;
+        }
+        // What no engine tells is taken as it comes.
+        let missed = match self.options.repeats {
+            true => reconcile::before(self.spool.recorded(), &event, now_nano()),
+            false => Vec::new(),
+        };
+        for missed in missed {
+            tracing::warn!(
+                action = %missed.action, id = %missed.actor_id, observed = %missed.observation,
+                "an event shows that an earlier one was missed: that one is inferred"
+            );
+            let missed = Sourced::once(missed, since_nano);
+            self.take(missed);
+        }
+        if event.kind == EventKind::Collector && event.actor_id == self.spool.sender().to_string() {
+            reconcile::narrow_gap(self.spool.recorded(), &mut event);
+        }
+        lack_of_memory::judge(&mut event);
+        if !is_recorded(&mut self.recorder, &self.stats, &mut event) {
+            self.spool.pass_over(&event, print);
+            self.spool.touch(&event.actor_id, number);
+            return;
+        }
+        let is_known = self.spool.recorded().container(&event.actor_id).is_some();
+        if is_known {
+            fit_repeated(&mut event);
+        }
+        if !self.passes_throttle(&mut event, is_known) {
+            // After a restart, the engine may send this event again.
+            print.into_iter().for_each(|print| self.spool.leave_out(print));
+            return;
+        }
+        let mut event = self.acceptable(event);
+        self.spool.take(&mut event, print, since_nano);
+        self.spool.touch(&event.actor_id, number);
+        self.stats.change(|stats| {
+            stats.taken += 1;
+            stats.inferred += u64::from(event.observation == Observation::Inferred);
+            stats.gaps += u64::from(event.observation == Observation::Gap);
+        });
     }
-    if let Some(print) = print
-        && spool.recorded().has_inferred(&event)
-    {
-        spool.leave_out(print);
-        stats.change(|stats| stats.repeats += 1);
-        return;
+
+    /// Returns the event in a form that the ledger accepts, or a gap in its place.
+    fn acceptable(&self, mut event: Event) -> Event {
+        let most = self.options.limits.event_bytes;
+        if !fit(&mut event, most) {
+            let size = encoded_len(&event);
+            tracing::error!(
+                alarm = true, size, limit = most, action = %event.action, id = %event.actor_id,
+                "an event is larger than the network's limits, even without its labels: a gap is recorded in its place"
+            );
+            event = gap::too_large(&event, size);
+        }
+        event.sequence = 1;
+        if event.check().is_err() {
+            // What follows the verb is a command line, or what a component makes of it.
+            event.action = recording::verb(&event.action).to_owned();
+        }
+        if let Err(error) = event.check() {
+            tracing::error!(
+                alarm = true, %error, action = %event.action, id = %event.actor_id,
+                "the contract would reject an event: a gap is recorded in its place"
+            );
+            event = gap::malformed(&self.spool.sender().to_string(), &event, &error);
+        }
+        event
     }
-    // What no engine tells is taken as it comes.
-    let missed = match options.repeats {
-        true => reconcile::before(spool.recorded(), &event, now_nano()),
-        false => Vec::new(),
-    };
-    for missed in missed {
-        tracing::warn!(
-            action = %missed.action, id = %missed.actor_id, observed = %missed.observation,
-            "an event shows that an earlier one was missed: that one is inferred"
-        );
-        let missed = Sourced::once(missed, since_nano);
-        take((&mut *spool, &mut *recorder), options, stats, missed);
-    }
-    if event.kind == EventKind::Collector && event.actor_id == spool.sender().to_string() {
-        reconcile::narrow_gap(spool.recorded(), &mut event);
-    }
-    lack_of_memory::judge(&mut event);
-    if !is_recorded(recorder, stats, &mut event) {
-        spool.pass_over(&event, print);
-        spool.touch(&event.actor_id, number);
-        return;
-    }
-    if spool.recorded().container(&event.actor_id).is_some() {
-        fit_repeated(&mut event);
-    }
-    let most = options.limits.event_bytes;
-    if !fit(&mut event, most) {
-        let size = encoded_len(&event);
-        tracing::error!(
-            alarm = true, size, limit = most, action = %event.action, id = %event.actor_id,
-            "an event is larger than the network's limits, even without its labels: a gap is recorded in its place"
-        );
-        event = gap::too_large(&event, size);
-    }
-    event.sequence = 1;
-    if event.check().is_err() {
-        // What follows the verb is a command line, or what a component makes of it.
-        event.action = recording::verb(&event.action).to_owned();
-    }
-    if let Err(error) = event.check() {
-        tracing::error!(
-            alarm = true, %error, action = %event.action, id = %event.actor_id,
-            "the contract would reject an event: a gap is recorded in its place"
-        );
-        event = gap::malformed(&spool.sender().to_string(), &event, &error);
-    }
-    spool.take(&mut event, print, since_nano);
-    spool.touch(&event.actor_id, number);
-    stats.change(|stats| {
-        stats.taken += 1;
-        stats.inferred += u64::from(event.observation == Observation::Inferred);
-        stats.gaps += u64::from(event.observation == Observation::Gap);
-    });
 }
 
 /// Makes an event what is recorded of it; of one that is not recorded leaves what the collector itself has to know.

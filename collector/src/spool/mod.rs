@@ -182,6 +182,14 @@ impl Spool {
         self.segments.iter().map(|segment| segment.size).sum()
     }
 
+    /// Bytes that wait for the ledger, and how many fit into `max_bytes` and onto the disk. Neither counts the first segment, which may be final.
+    pub fn backlog(&self, max_bytes: u64) -> (u64, u64) {
+        let backlog = (self.bytes() + self.buffer.len() as u64).saturating_sub(SEGMENT_BYTES);
+        let free = (backlog > 0).then(|| self.directory.free_bytes()).flatten();
+        let on_disk = backlog.saturating_add(free.unwrap_or(u64::MAX).saturating_sub(HEADROOM));
+        (backlog, on_disk.min(max_bytes.saturating_sub(SEGMENT_BYTES)))
+    }
+
     /// Whether a backlog has nearly filled the disk. With more events, there would be no room to sign the batches that drain it.
     pub fn fills_disk(&self) -> bool {
         let unwritten = self.buffer.len() as u64;

@@ -70,6 +70,12 @@ pub struct Stats {
     pub executable: String,
     /// Events that the component does not record, since the start.
     pub left_out: u64,
+    /// Events of throttled containers that were only counted, since the start.
+    #[serde(default)]
+    pub skipped: u64,
+    /// How much of their quota the actor's collectors have used, in percent. This collector's backlog is included.
+    #[serde(default)]
+    pub quota_used_percent: u64,
     /// Events that the component gave no answer about, since the start.
     pub component_failures: u64,
     /// Events that were recorded anew, because peers did not take what was signed; since the start.

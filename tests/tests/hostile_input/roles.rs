@@ -20,7 +20,7 @@ const READERS: &str = "only clients, admins, auditors and peers may read the led
 const PEERS: &str = "only the network's peers may call this";
 
 /// Method, roles that may call it, what the others are told.
-const METHODS: [(&str, &[Role], &str); 11] = [
+const METHODS: [(&str, &[Role], &str); 12] = [
     (
         "Ledger/Submit",
         &[Role::Collector, Role::Admin],
@@ -45,6 +45,11 @@ const METHODS: [(&str, &[Role], &str); 11] = [
     ),
     (
         "Ledger/Chaincodes",
+        &[Role::Client, Role::Admin, Role::Auditor, Role::Peer],
+        READERS,
+    ),
+    (
+        "Ledger/GetState",
         &[Role::Client, Role::Admin, Role::Auditor, Role::Peer],
         READERS,
     ),

@@ -1,6 +1,6 @@
 //! The `Ledger` service.
 
-use super::access::{Action, authorize};
+use super::access::{Action, authorize, permit};
 use super::query::checked_query;
 use super::submit::submit;
 use super::{collectors, events, kept, status};
@@ -456,9 +456,13 @@ impl Ledger for LedgerApi {
     }
 
     async fn get_state(&self, request: Request<GetStateRequest>) -> Result<Response<GetStateReply>, Status> {
-        authorize(&self.node, &request, Action::Read)?;
+        let caller = authorize(&self.node, &request, Action::Ask)?;
         let GetStateRequest { key, newest } = request.into_inner();
         let key = StateKey::from_bytes(key.to_vec());
+        // A collector may read its own quota, and nothing else.
+        if key != StateKey::quota(caller.member()) {
+            permit(&self.node, &caller, Action::Read)?;
+        }
         if newest {
             let read = self.chain.ask(move |chain| chain.value(&key)).await;
             let (at, value) = read.map_err(|error| unsound(&self.node, error.into()))?;
