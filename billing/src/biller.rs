@@ -1,6 +1,7 @@
 //! Computes statements from verified reading.
 
 mod exchange;
+mod tasks;
 mod validity;
 
 use crate::error::BillingError;

@@ -48,11 +48,11 @@ const prices = (terms, isAgreed) => [
     `Each line is rounded ${terms.rounding} to ${terms.decimals} decimals.`),
 ];
 
-const parties = (one) => h("h3", {}, name(one.tariff), `: ${one.issuer} bills `, name(one.customer));
+const parties = (one) => h("h3", {}, name(one.tariff), `: ${one.issuer} bills `, one.customer ? name(one.customer) : "no other actor");
 
 const unread = (one) => h("article", {},
   parties(one),
-  note("This tariff is too large for the list: ", name(one.unread.actor), ` has written ${Math.ceil(one.unread.bytes / 1024)} KiB about it. `,
+  note(one.unread.actor && ["This tariff is too large for the list: ", name(one.unread.actor), ` has written ${Math.ceil(one.unread.bytes / 1024)} KiB about it. `],
     link(`/bills/${one.tariff}`, "Read its prices and statements")));
 
 function tariff(one) {

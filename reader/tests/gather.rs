@@ -26,6 +26,8 @@ struct Ledger {
     height: u64,
     /// How long ago the blocks of new entries were made, nanoseconds.
     age: i64,
+    /// The positions at which pages were asked for.
+    asked: Mutex<Vec<u64>>,
 }
 
 impl Ledger {
@@ -123,6 +125,7 @@ impl Source for &Ledger {
     type Error = Unproven;
 
     async fn log_page(&self, _: &str, log: &[u8], from: u64, _: u32) -> Result<Bytes, Unproven> {
+        self.asked.lock().unwrap().push(from);
         Ok(self.page(log, from).encode().into())
     }
 
@@ -489,4 +492,23 @@ fn a_search_finds_a_name_that_only_a_rename_mentions() {
             .len(),
         1
     );
+}
+
+#[test]
+fn the_newest_entries_are_fetched_only_as_far_as_they_are_kept() {
+    let (mut ledger, sender) = (Ledger::default(), Arc::new(Member::peer(ACTOR, "peer")));
+    for position in 0..500 {
+        // 32 of the large entries fit into the reader's memory.
+        let bytes = if (260..300).contains(&position) {
+            1_020_000
+        } else {
+            1
+        };
+        ledger.append(b"log".to_vec(), vec![0; bytes], &sender);
+    }
+    let read = futures::executor::block_on(verifier(&ledger).newest_of_log("eventdb", b"log", 450)).unwrap();
+    assert!(read.entries.iter().map(|entry| entry.position).eq(268..500));
+    // The first page only tells the length.
+    let asked = ledger.asked.lock().unwrap();
+    assert!(asked[1..].iter().all(|from| *from >= 244), "{asked:?}");
 }

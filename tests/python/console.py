@@ -203,6 +203,7 @@ def left_out(page, actor, container):
 def large_tariff(page):
     page.go("/bills")
     page.check("large-tariff")
+    page.says("user bills no other actor")
     assert "too large for the list" in page.text() and "Run time" not in page.text(), page.text()
     page.go(page.address_of("article a").removeprefix(page.root))
     page.says("Version 8, agreed")

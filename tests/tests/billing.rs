@@ -74,7 +74,7 @@ impl Office {
     }
 }
 
-const TARIFF: &str = r#"
+pub(crate) const TARIFF: &str = r#"
 name = "shop"
 version = 1
 customer = "user"

@@ -6,6 +6,7 @@ mod list;
 mod reconcile;
 mod show;
 mod state;
+mod tasks;
 
 pub use file::verify_file;
 pub use reconcile::{
@@ -27,6 +28,7 @@ use list::list;
 use state::{answered_lines, check_earlier, computed, is_as_issued, state, state_of};
 use std::path::PathBuf;
 use std::str::FromStr;
+use tasks::{not_accepted, warn_of_unconfirmed};
 
 /// What to do with statements.
 #[derive(Debug, Clone, clap::Subcommand)]
@@ -50,6 +52,9 @@ pub enum StatementCommand {
     Accept {
         /// The statement, as ISSUER/TARIFF/NUMBER
         statement: StatementName,
+        /// Accept it even if it bills containers that no Swarm manager confirms as tasks
+        #[arg(long)]
+        allow_unconfirmed: bool,
     },
     /// Object to a line of a statement, as the customer
     Dispute {
@@ -147,7 +152,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
                 statement: statement.number,
             },
         ),
-        StatementCommand::Accept { statement } => (
+        StatementCommand::Accept { statement, .. } => (
             statement,
             Deed::Accept {
                 statement: statement.number,
@@ -188,6 +193,16 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
                 .check_height(&computed.0, &computed.1)
                 .await?;
             check_earlier(session, name, &computed.0).await?;
+            let is_allowed = matches!(
+                command,
+                StatementCommand::Accept {
+                    allow_unconfirmed: true,
+                    ..
+                }
+            );
+            if !is_allowed && warn_of_unconfirmed(session, &computed.0, &computed.1).await? {
+                return Err(not_accepted());
+            }
             said = Some(amounts(&computed.1));
             for line in answered_lines(&computed.0, name.number) {
                 let statement = name.number;
@@ -278,6 +293,7 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
     let state = state(&record, name.number);
     write(session, &statement, &verifier, (args.out.as_ref(), &state))?;
     show::statement(session, &statement, Some(&record))?;
+    warn_of_unconfirmed(session, &record, &statement).await?;
     if let Some(later) = corrected(session, &biller, &record).await?.by.get(&name.number) {
         session.note(&format!("{name} is corrected by statement {later}"));
     }

@@ -7,7 +7,7 @@ use e2l_billing::contract::{StatementState, logs};
 use e2l_billing::{Biller, BillingError, CHAINCODE, Corrected, Record, TariffName};
 use e2l_reader::{Budget, EVENTS_CONTRACT, actors_of};
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 /// What each tariff costs its issuer's budget, bytes. That is more than its memory, because it takes requests of its own.
 const TARIFF: u64 = 256 << 10;
@@ -36,23 +36,17 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
     if desk.verifier.anchor().newest().chaincode(CHAINCODE).is_none() {
         return Ok(json!({ "tariffs": [], "is_deployed": false }));
     }
-    let mut names = BTreeSet::new();
-    for actor in actors_of(desk.verifier.anchor()) {
-        let (read, _) = desk
-            .verifier
-            .cached_log(CHAINCODE, &logs::tariffs(&actor), &desk.budget, None)
-            .await?;
-        let read = read.entries.iter();
-        names.extend(
-            read.filter_map(|entry| std::str::from_utf8(&entry.value).ok()?.parse::<TariffName>().ok()),
-        );
-    }
     let mut tariffs = Vec::new();
-    for name in names {
+    for (name, has_customer) in names(desk).await? {
         if desk.budget.charge(&name.issuer, TARIFF).is_err() || !desk.budget.admits(&name.issuer) {
             continue;
         }
-        let shown = match unread(desk, &name).await? {
+        let unread = match has_customer {
+            true => unread(desk, &name).await?,
+            // An actor needs nobody's consent to bill itself, so it can make thousands of such tariffs.
+            false => Some(json!({ "tariff": name.to_string(), "issuer": name.issuer, "unread": {} })),
+        };
+        let shown = match unread {
             Some(unread) => unread,
             None => whole(desk, &name).await?,
         };
@@ -61,6 +55,25 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
     tariffs.retain(|(issuer, _)| desk.budget.admits(issuer));
     let tariffs: Vec<Value> = tariffs.into_iter().map(|(_, shown)| shown).collect();
     Ok(json!({ "tariffs": tariffs, "is_deployed": true }))
+}
+
+/// The names of all tariffs, and for each whether another actor than its issuer is the customer.
+async fn names(desk: &Desk) -> Result<BTreeMap<TariffName, bool>, Failure> {
+    let mut names = BTreeMap::new();
+    for actor in actors_of(desk.verifier.anchor()) {
+        let (read, _) = desk
+            .verifier
+            .cached_log(CHAINCODE, &logs::tariffs(&actor), &desk.budget, None)
+            .await?;
+        let read = read.entries.iter();
+        for name in
+            read.filter_map(|entry| std::str::from_utf8(&entry.value).ok()?.parse::<TariffName>().ok())
+        {
+            let is_customer = name.issuer != actor;
+            *names.entry(name).or_default() |= is_customer;
+        }
+    }
+    Ok(names)
 }
 
 /// One tariff with its statements, however much was said about it.

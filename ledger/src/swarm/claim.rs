@@ -44,9 +44,13 @@ pub struct Life {
 impl Life {
     /// From the container's events in ledger order: action, engine's time, time of the block. Of a clock that differs and of an
     /// event that came late the shorter life is taken. `None` if there is no event.
+    ///
+    /// `create` does not count, because a manager names a task's container only when it starts.
     pub fn of<'a>(events: impl IntoIterator<Item = (&'a str, i64, i64)>) -> Option<Self> {
         let mut life: Option<Self> = None;
-        for (action, time_nano, block_time_nano) in events {
+        for (action, time_nano, block_time_nano) in
+            events.into_iter().filter(|(action, ..)| *action != "create")
+        {
             let life = life.get_or_insert(Self {
                 from_nano: time_nano.max(block_time_nano),
                 to_nano: None,

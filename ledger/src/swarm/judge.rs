@@ -109,6 +109,11 @@ impl ServiceTasks {
         self.has_statements
     }
 
+    /// The ids of the containers that managers have named as tasks.
+    pub fn containers(&self) -> impl Iterator<Item = &String> {
+        self.by_container.keys()
+    }
+
     /// Compares a claim with the statements. `life` is needed only where no statement names the task: it tells whether one should have.
     pub fn judge(&self, claim: &SwarmClaim, life: Option<Life>) -> Judgement {
         let found = |verdict, why| Judgement { verdict, why };
@@ -243,6 +248,16 @@ mod tests {
 
     fn verdict(claim: &SwarmClaim, life: Option<Life>, statements: &[TaskStatement]) -> SwarmVerdict {
         judge(claim, life, statements).verdict
+    }
+
+    #[test]
+    fn a_task_that_waits_for_its_start_is_not_contradicted() {
+        let waited = Life::of([("create", 0, 0), ("destroy", 200 * SECOND, 200 * SECOND)]);
+        let manager = [said("provider", 100, &["t1@n1@1@c1"])];
+        assert_eq!(
+            verdict(&claim("c2", "t2"), waited, &manager),
+            SwarmVerdict::Unconfirmed
+        );
     }
 
     #[test]

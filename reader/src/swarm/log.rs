@@ -18,7 +18,7 @@ pub struct SwarmLog {
     statements: Vec<Statement>,
     /// All tasks that they name, as text.
     tasks: BTreeSet<String>,
-    /// The container's first event, and its first `die` or `destroy`: action, the engine's time, and the time of the block.
+    /// The container's first event after `create`, and its first `die` or `destroy`: action, the engine's time, and the time of the block.
     life: Vec<(String, i64, i64)>,
     /// Bytes of memory that the statements take, estimated. This goes on counting statements that were dropped for the read limit.
     size: u64,
@@ -56,7 +56,7 @@ impl From<Statement> for TaskStatement {
 }
 
 impl Summary for SwarmLog {
-    const NAME: &str = "swarm-1";
+    const NAME: &str = "swarm-2";
     // A short log comes with the one page that is needed in any case.
     const SHORTEST: u64 = 64;
 
@@ -66,7 +66,8 @@ impl Summary for SwarmLog {
             return Ok(Event::decode(&entry.value).map(|_| 0)?);
         };
         let is_end = matches!(event.action, "die" | "destroy");
-        if event.kind == EventKind::Container && (self.life.is_empty() || is_end && self.life.len() == 1) {
+        let is_first = self.life.is_empty() && event.action != "create";
+        if event.kind == EventKind::Container && (is_first || is_end && self.life.len() == 1) {
             self.life.push((
                 event.action.to_owned(),
                 event.time_nano,
@@ -129,8 +130,8 @@ impl SwarmLog {
         )
     }
 
-    /// What an actor's managers say in it.
-    pub(super) fn tasks(self, actor: &str) -> ServiceTasks {
+    /// What this actor's managers have said about the service.
+    pub fn tasks(self, actor: &str) -> ServiceTasks {
         let statements = self.statements.into_iter().map(TaskStatement::from);
         ServiceTasks::of(actor, statements.collect())
     }

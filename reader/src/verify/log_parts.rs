@@ -11,6 +11,8 @@ use std::ops::Range;
 
 /// Most memory that the newest entries of a log take once they are decoded, bytes. That is about 8,000 usual events.
 const NEWEST_BYTES: u64 = 32 << 20;
+/// The newest entries are read backwards in steps of so many. One step of the largest events has about [`NEWEST_BYTES`].
+const STEP: u64 = 128;
 
 impl<S: Source> Verifier<S> {
     /// The first page of a log, with about `wanted` entries. It proves how long the log is.
@@ -45,6 +47,30 @@ impl<S: Source> Verifier<S> {
         Ok(entries.collect())
     }
 
+    /// The last entries at these positions that fit into `room` bytes of memory, and the bytes that they take.
+    async fn end_of_range(
+        &self,
+        chaincode: &str,
+        log: &[u8],
+        mut range: Range<u64>,
+        room: u64,
+    ) -> Result<(VecDeque<LogEntry>, u64), S::Error> {
+        let (mut entries, mut size) = (VecDeque::new(), 0);
+        while !range.is_empty() {
+            for entry in self.start_of_range(chaincode, log, range.clone()).await? {
+                range.start += 1;
+                size += decoded_size(&entry.value);
+                entries.push_back(entry);
+            }
+            while size > room
+                && let Some(oldest) = entries.pop_front()
+            {
+                size -= decoded_size(&oldest.value);
+            }
+        }
+        Ok((entries, size))
+    }
+
     /// The newest `count` entries of a log, or all if it has fewer. Of very large entries only the newest 32 MiB are returned. The result has no `proofs`.
     ///
     /// # Errors
@@ -52,19 +78,17 @@ impl<S: Source> Verifier<S> {
     pub async fn newest_of_log(&self, chaincode: &str, log: &[u8], count: u64) -> Result<LogRead, S::Error> {
         let Page { proof, block } = self.first_of_log(chaincode, log, 1).await?;
         let length = proof.head.length;
-        let (mut entries, mut size) = (VecDeque::new(), 0);
-        let mut range = length.saturating_sub(count)..length;
-        while !range.is_empty() {
-            for entry in self.start_of_range(chaincode, log, range.clone()).await? {
-                range.start += 1;
-                size += decoded_size(&entry.value);
-                entries.push_back(entry);
+        let (mut entries, mut room) = (VecDeque::new(), NEWEST_BYTES);
+        let (first, mut end) = (length.saturating_sub(count), length);
+        while end > first {
+            let start = end.saturating_sub(STEP).max(first);
+            let (step, size) = self.end_of_range(chaincode, log, start..end, room).await?;
+            let is_whole = step.len() as u64 == end - start;
+            step.into_iter().rev().for_each(|entry| entries.push_front(entry));
+            if !is_whole {
+                break;
             }
-            while size > NEWEST_BYTES
-                && let Some(oldest) = entries.pop_front()
-            {
-                size -= decoded_size(&oldest.value);
-            }
+            (end, room) = (start, room - size);
         }
         Ok(LogRead {
             entries: entries.into(),

@@ -220,5 +220,8 @@ async fn lists_read_a_padded_tariff_only_once_and_only_if_it_is_agreed() {
     network.run("user", &["tariff", "agree", "provider/shop", "--version", "8"]);
     let bytes = bytes_of_lists("agreed");
     assert!(bytes < 8 * 65_000, "{bytes} bytes");
+    let own = network.root().join("own.toml");
+    std::fs::write(&own, TARIFF).unwrap();
+    network.run("user", &["tariff", "propose", own.to_str().unwrap()]);
     use_console(&Console::open(&network, &[]), &["large-tariff"]);
 }

@@ -79,6 +79,7 @@ fn a_container_is_the_task_that_its_labels_claim_if_the_manager_says_so() {
     };
     let forged = run(&[&labels[0], &labels[1], &labels[2]]);
     let invented = run(&["com.docker.swarm.task.id=neverheardof", &labels[1], &labels[2]]);
+    let by_name = run(&[&label("service.name")]);
     let plain = run(&[]);
     for container in [&honest, &forged, &invented] {
         wait_for_claim(&scene, container, "unconfirmed");
@@ -116,6 +117,32 @@ fn a_container_is_the_task_that_its_labels_claim_if_the_manager_says_so() {
     let table = scene.network.e2l("user", &["events", "--container", &forged]);
     let table = String::from_utf8_lossy(&table.stdout).into_owned();
     assert!(table.contains("CONFLICT swarm contradicted"), "{table}");
-    scene.swarm.all()[1].run(&["rm", "-f", &forged, &invented, &plain]);
+    a_statement_names_the_forgery(&scene, &by_name);
+    scene.swarm.all()[1].run(&["rm", "-f", &by_name, &forged, &invented, &plain]);
     scene.service(&["rm", SERVICE]);
+}
+
+/// Bills the service, whose name the container `forged` has in its label.
+fn a_statement_names_the_forgery(scene: &Scene, forged: &str) {
+    let network = &scene.network;
+    // The service is older than the manager's collector. This event brings its name to the ledger.
+    scene.service(&["update", "--detach", "--label-add", "billed", SERVICE]);
+    network.decide(&["chaincode", "propose", "billing"]);
+    let file = network.root().join("tariff.toml");
+    let tariff = crate::billing::TARIFF.replace("project=shop", &format!("service={SERVICE}"));
+    std::fs::write(&file, tariff).unwrap();
+    network.run("provider", &["tariff", "propose", file.to_str().unwrap()]);
+    network.run("user", &["tariff", "agree", "provider/shop"]);
+    network.run("provider", &["statement", "issue"]);
+    for (command, succeeds) in [("show", true), ("accept", false)] {
+        let output = network.e2l("user", &["statement", command, "provider/shop/1"]);
+        let text = e2l_tests::said(&output);
+        assert_eq!(text.matches("NOT CONFIRMED").count(), 1, "{text}");
+        assert!(text.contains(&forged[..12]), "{text}");
+        assert_eq!(output.status.success(), succeeds, "{text}");
+    }
+    network.run(
+        "user",
+        &["statement", "accept", "provider/shop/1", "--allow-unconfirmed"],
+    );
 }

@@ -2,6 +2,7 @@
 
 use super::file::write_file;
 use super::state::{is_as_issued, state};
+use super::tasks::warn_of_unconfirmed;
 use super::{StatementName, show};
 use crate::commands::billing::{Wanted, caller, only, say};
 use crate::commands::events::moment;
@@ -150,7 +151,8 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) 
             &verifier,
             (args.out.as_ref(), "draft, not issued"),
         )?;
-        show::statement(session, &statement, None)
+        show::statement(session, &statement, None)?;
+        warn_of_unconfirmed(session, &record, &statement).await.map(drop)
     }
 }
 
