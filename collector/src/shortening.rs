@@ -2,7 +2,8 @@
 //! event is recorded with all that the engine says of it, its labels are shortened, and it says so itself.
 
 use e2l_ledger::attributes::SHORTENED;
-use e2l_ledger::event::{Event, Resources, is_probe};
+use e2l_ledger::event::{Event, EventKind, Resources, is_probe};
+use e2l_ledger::swarm::TASKS_ACTION;
 use e2l_record::RESERVED;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -10,6 +11,8 @@ use std::sync::OnceLock;
 
 /// Most bytes of attributes that are kept of an event before the network's own limit is looked at: many events may wait in memory.
 pub const MOST: usize = 256 << 10;
+/// Most attributes that are kept of an event. A short one takes far more memory than its bytes.
+const MOST_ATTRIBUTES: usize = 1000;
 /// Most bytes of an event that a running container can cause again and again.
 const MOST_REPEATED: usize = 4 << 10;
 /// Bytes of the lengths around a name and its value.
@@ -97,7 +100,7 @@ impl fmt::Display for Shortened {
 /// find no room, those with the longest names are left out.
 pub fn shorten(attributes: &mut BTreeMap<String, String>, most: usize) -> Shortened {
     let mut shortened = Shortened::default();
-    if size(attributes) <= most {
+    if size(attributes) <= most && attributes.len() <= MOST_ATTRIBUTES {
         return shortened;
     }
     let mut all: Vec<(String, String)> = std::mem::take(attributes).into_iter().collect();
@@ -105,7 +108,7 @@ pub fn shorten(attributes: &mut BTreeMap<String, String>, most: usize) -> Shorte
     let (mut room, mut kept) = (most, Vec::new());
     for (name, value) in all {
         let least = AROUND + name.len() + value.len().min(beginning(&name));
-        if least <= room {
+        if least <= room && kept.len() < MOST_ATTRIBUTES {
             room -= least;
             kept.push((name, value));
         } else {
@@ -141,6 +144,10 @@ pub fn fit(event: &mut Event, most: usize) -> bool {
     let shortened = shorten(&mut others, most.saturating_sub(others_begin));
     event.attributes.extend(others);
     shortened.after(before).note(&mut event.attributes);
+    // Readers would take the tasks that were cut off for forgeries.
+    if event.kind == EventKind::Collector && event.action == TASKS_ACTION {
+        event.attributes.remove("whole");
+    }
     encoded_len(event) <= most
 }
 
@@ -289,6 +296,14 @@ mod tests {
     }
 
     #[test]
+    fn a_shortened_list_of_tasks_does_not_claim_to_be_whole() {
+        let attributes = [("whole", "true".to_owned()), ("tasks", "t@n@1@c ".repeat(1000))];
+        let mut tasks = crate::statement::statement("s1", TASKS_ACTION, attributes, 7);
+        assert!(fit(&mut tasks, 4096));
+        assert!(!tasks.attributes.contains_key("whole"));
+    }
+
+    #[test]
     fn six_long_labels_hide_nothing() {
         let label = |number: u8| (format!("l{number}"), "ü".repeat(25_000));
         let mut found = event(
@@ -318,13 +333,13 @@ mod tests {
     fn neither_many_labels_nor_long_names_hide_anything() {
         let many = (0..10_000).map(|number| (format!("label {number}"), "x".repeat(number % 200)));
         let mut found = event(many.chain([("n".repeat(500_000), String::new())]));
-        for (most, least_left) in [(262_144, 3000), (10_000, 100), (400, 0)] {
+        for (most, least_left) in [(262_144, 998), (10_000, 100), (400, 0)] {
             assert!(fit(&mut found, most), "{most}");
             assert!(found.encode().len() <= most);
             let left = found.attributes.len() as u64 - 4;
             let shortened = Shortened::take(&mut found.attributes.clone());
             assert_eq!(shortened.left_out + left, 10_001, "all are accounted for");
-            assert!(left >= least_left, "{left}");
+            assert!((least_left..1000).contains(&left), "{left}");
             assert_eq!(found.attributes["image"], "busybox");
         }
         assert!(!fit(&mut found, 50), "without any of them it is too long");

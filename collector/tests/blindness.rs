@@ -137,3 +137,22 @@ async fn labels_of_any_length_hide_neither_their_container_nor_others() {
     assert!(!others[1].attributes.contains_key("event2ledger.shortened"));
     troubles(&stats, str::is_empty).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn comparisons_do_not_read_old_events_again() {
+    let engine = FakeEngine::start(0);
+    let (_stats, mut events) = read(&engine);
+    tokio::spawn(async move { while events.recv().await.is_some() {} });
+    engine.followed(1).await;
+    let replays = async |count| {
+        while !engine.replayed().contains(&count) {
+            sleep(Duration::from_millis(5)).await;
+        }
+    };
+    let now = engine.now_nano();
+    engine.emit(now - 200..now);
+    timeout(PATIENCE, replays(1)).await.unwrap();
+    // After a step of the clock, only a whole reading shows that nothing was missed.
+    engine.emit([now - 1000].into_iter());
+    timeout(PATIENCE, replays(201)).await.unwrap();
+}

@@ -26,6 +26,8 @@ struct Log {
     refused: Mutex<Option<&'static str>>,
     /// How many times somebody has begun to read on, not only what is remembered.
     followed: AtomicUsize,
+    /// How many remembered events each answer had.
+    replayed: Mutex<Vec<usize>>,
     ahead_nano: i64,
 }
 
@@ -50,6 +52,7 @@ impl FakeEngine {
             hangs: AtomicBool::new(false),
             refused: Mutex::new(None),
             followed: AtomicUsize::new(0),
+            replayed: Mutex::default(),
             ahead_nano,
         });
         let serving = Arc::clone(&log);
@@ -117,6 +120,11 @@ impl FakeEngine {
         }
     }
 
+    /// How many remembered events each answer has had since the last call.
+    pub fn replayed(&self) -> Vec<usize> {
+        std::mem::take(&mut self.log.replayed.lock())
+    }
+
     /// Its clock.
     pub fn now_nano(&self) -> i64 {
         now_nano() + self.log.ahead_nano
@@ -152,7 +160,7 @@ fn serve(log: &Log, stream: &UnixStream) -> std::io::Result<()> {
     }
     match path {
         "/_ping" => answer(stream, "200 OK", "OK"),
-        _ if path.contains("/events") => tell(log, stream, until(path)),
+        _ if path.contains("/events") => tell(log, stream, moment(path, "since="), moment(path, "until=")),
         _ if path.contains("/version") => {
             answer(stream, "200 OK", r#"{"Version":"fake","ApiVersion":"1.41"}"#)
         }
@@ -173,9 +181,9 @@ fn answer(mut stream: &UnixStream, status: &str, body: &str) -> std::io::Result<
     write!(stream, "{head}\r\nConnection: close\r\n\r\n{body}")
 }
 
-/// The end that is asked for, nanoseconds since the Unix epoch.
-fn until(path: &str) -> Option<i64> {
-    let (_, end) = path.split_once("until=")?;
+/// The moment in a parameter, nanoseconds since the Unix epoch.
+fn moment(path: &str, name: &str) -> Option<i64> {
+    let (_, end) = path.split_once(name)?;
     let end = end.split('&').next()?;
     let (seconds, nanos) = end.split_once('.').unwrap_or((end, "0"));
     Some(seconds.parse::<i64>().ok()? * 1_000_000_000 + nanos.parse::<i64>().ok()?)
@@ -187,13 +195,20 @@ fn time_of(line: &str) -> i64 {
 }
 
 /// What is remembered and, if an end is asked for, not later by its time, as an engine has it; else what happens then, too.
-fn tell(log: &Log, mut stream: &UnixStream, until: Option<i64>) -> std::io::Result<()> {
+fn tell(log: &Log, mut stream: &UnixStream, since: Option<i64>, until: Option<i64>) -> std::io::Result<()> {
     let past_only = until.is_some();
     write!(
         stream,
         "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n"
     )?;
-    let mut told = log.lines.lock().len().saturating_sub(REMEMBERED);
+    let mut told = {
+        let lines = log.lines.lock();
+        // Docker walks backwards, and stops at the first older event.
+        let remembered = lines.iter().rev().take(REMEMBERED);
+        let count = remembered.take_while(|line| Some(time_of(line)) >= since).count();
+        log.replayed.lock().push(count);
+        lines.len() - count
+    };
     log.followed.fetch_add(usize::from(!past_only), Ordering::SeqCst);
     loop {
         let mut lines = log.lines.lock();

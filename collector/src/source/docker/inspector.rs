@@ -21,6 +21,7 @@ use crate::clock::now_nano;
 use crate::recent::Fingerprint;
 use crate::reconcile::{Inspected, InspectedService, Inventory};
 use futures::{StreamExt, TryStreamExt, stream};
+use parking_lot::Mutex;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -62,6 +63,8 @@ pub struct Inspector {
     pub skips: Arc<Notify>,
     /// Takes what is not known.
     pub unknown: Unknown,
+    /// An event and its time. Everything that Docker remembered up to it has been taken.
+    pub checked: Mutex<Option<(Fingerprint, i64)>>,
 }
 
 /// What a part is asked for with.
@@ -202,8 +205,7 @@ impl Inspector {
             if services.is_some() {
                 sleep(TOLD_LATER).await;
             }
-            let reach = self.history.reach_of_moment(&self.intake, asking.engine);
-            let remembered = memory::read(&self.address, asking.engine, reach).await?;
+            let remembered = self.remembered(asking.engine, newest).await?;
             if *self.epoch.borrow() != asking.epoch {
                 // Another subscription, or none: its beginning asks again.
                 return Ok(());
@@ -227,6 +229,8 @@ impl Inspector {
             };
             before = remembered.last().cloned();
             if complete {
+                let event = reaches_back.and_then(|place| remembered.get(place));
+                *self.checked.lock() = newest.zip(event.map(|event| event.time_nano));
                 let inventory = Inventory {
                     asked_at,
                     read_nano: (!asking.epoch.is_multiple_of(2))
@@ -255,6 +259,26 @@ impl Inspector {
         // The receiver lives as long as this task.
         let _ = asking.again.send(ids.to_vec());
         Ok(())
+    }
+
+    /// What the engine remembers. Its 256 events can have 256 MB, so the part that was checked before is left out where that is safe.
+    async fn remembered(
+        &self,
+        engine: &Engine,
+        newest: Option<Fingerprint>,
+    ) -> Result<Vec<EngineEvent>, EngineError> {
+        let reach = self.history.reach_of_moment(&self.intake, engine);
+        let checked = self.checked.lock().take();
+        if let (Dialect::Docker, Some((checked, time_nano)), Some(newest)) = (engine.dialect, checked, newest)
+            && time_nano <= engine.nano(now_nano())
+        {
+            let recent = memory::read_since(&self.address, engine, reach, time_nano).await?;
+            // An event with an earlier time cuts the answer short.
+            if place_of(&recent, checked).is_some() && place_of(&recent, newest).is_some() {
+                return Ok(recent);
+            }
+        }
+        memory::read(&self.address, engine, reach).await
     }
 
     /// The services of a Swarm. A manager without a majority cannot tell.

@@ -98,11 +98,39 @@ pub async fn read(
     if engine.dialect == Dialect::Podman {
         return log::read(address, reach.since_nano).await;
     }
+    read_docker(address, engine, reach, ALL).await
+}
+
+/// Like [`read`], but Docker sends only what follows its last event from before `since_nano` (by its clock, since the Unix epoch).
+///
+/// # Errors
+/// As [`read`].
+pub async fn read_since(
+    address: &Endpoint,
+    engine: &Engine,
+    reach: Reach,
+    since_nano: i64,
+) -> Result<Vec<EngineEvent>, EngineError> {
+    read_docker(
+        address,
+        engine,
+        reach,
+        &format!("/events?since={}", seconds(since_nano)),
+    )
+    .await
+}
+
+async fn read_docker(
+    address: &Endpoint,
+    engine: &Engine,
+    reach: Reach,
+    path: &str,
+) -> Result<Vec<EngineEvent>, EngineError> {
     let now = engine.nano(now_nano());
     let mut events = Vec::new();
     if reach.highest_nano <= now {
         // With an end, the engine tells what it remembers and closes the stream.
-        let path = format!("{ALL}&until={}", seconds(now + MARGIN));
+        let path = format!("{path}&until={}", seconds(now + MARGIN));
         let mut told = Told::open(address, engine.dialect, &path).await?;
         while let Some(event) = told.next().await? {
             events.push(event);
@@ -110,7 +138,7 @@ pub async fn read(
         return Ok(events);
     }
     // Its clock was set back: it would leave out what has a later time than the end.
-    let mut told = Told::open(address, engine.dialect, ALL).await?;
+    let mut told = Told::open(address, engine.dialect, path).await?;
     let end = Instant::now() + SURELY;
     while let Ok(event) = timeout_at(end.min(Instant::now() + QUIET), told.next()).await
         && let Some(event) = event?

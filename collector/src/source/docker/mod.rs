@@ -165,6 +165,7 @@ impl Source for DockerSource {
                 address: engine.clone(),
                 intake: intake.clone(),
                 every: self.options.reconcile_every,
+                checked: Default::default(),
                 epoch: epochs,
                 places: Arc::new(Semaphore::new(ANSWERS)),
                 history,
