@@ -176,6 +176,15 @@ fn oddities(event: &EventRecord) -> Vec<String> {
     if event.observed != "observed" {
         parts.push(event.observed.to_owned());
     }
+    parts.extend(
+        event
+            .attributes
+            .get(THROTTLED)
+            .map(|skipped| match skipped.as_str() {
+                "0" => "throttled".to_owned(),
+                _ => format!("throttled, {skipped} skipped"),
+            }),
+    );
     if event.late {
         let by = span(Duration::from_millis(event.delay_ms.unsigned_abs()));
         // The engine's clock was ahead.
@@ -227,10 +236,11 @@ fn particulars(event: &EventRecord) -> Vec<String> {
     if let Some(reason) = attribute("reason") {
         parts.push(reason.to_owned());
     }
-    parts.extend(attribute(THROTTLED).map(|skipped| match skipped {
-        "0" => "throttled".to_owned(),
-        _ => format!("throttled, {skipped} skipped"),
-    }));
+    parts.extend(
+        attribute("troubles")
+            .filter(|_| event.r#type == "collector")
+            .map(str::to_owned),
+    );
     if let Some(shortened) = attribute(SHORTENED) {
         parts.push(format!("labels: {shortened}"));
     }

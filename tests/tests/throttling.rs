@@ -98,6 +98,8 @@ async fn a_flood_is_throttled_when_another_host_has_used_half_of_the_quota() {
             .as_str()
             .map_or(0, |count| count.parse().unwrap());
     }
+    let alarm = format!("(actor_daily_bytes): stop noisy containers such as {noisy}");
+    assert!(network.collector_log(1).contains(&alarm));
     assert!(skipped >= 30, "{skipped}");
     let shown = network.run("user", &["history", &noisy]);
     assert!(shown.contains("throttled, "), "{shown}");

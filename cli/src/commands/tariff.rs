@@ -9,8 +9,7 @@ use crate::session::Session;
 use e2l_billing::contract::{Bills, Deed, Tariff};
 use e2l_billing::{Record, TariffName, Terms, unit_name};
 use e2l_ledger::Role;
-use e2l_reader::Filter;
-use e2l_reader::actor_of;
+use e2l_reader::{Filter, Key, actor_of};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
@@ -94,6 +93,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
     };
     biller(session)?.of(&name).can_bill(&terms)?;
     warn_of_overlap(session, &name, &terms).await?;
+    warn_of_unprotected_labels(session, &terms.tariff);
     let (version, customer) = (terms.tariff.version, terms.tariff.customer.clone());
     say(session, &name, Deed::Propose(Box::new(terms.tariff))).await?;
     let which = if version > 1 {
@@ -105,6 +105,22 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
         "version {version} of {name} is proposed: {customer} agrees with `e2l tariff agree {name}{which}`"
     ));
     Ok(())
+}
+
+/// Collectors protect only the labels of the genesis when they shorten an event. A customer can push any other label out with labels of its own.
+fn warn_of_unprotected_labels(session: &Session, tariff: &Tariff) {
+    let genesis = session.anchor().config_at(0);
+    for filter in tariff
+        .lines
+        .iter()
+        .filter_map(|line| Filter::parse(line.of.as_deref()?).ok())
+    {
+        if let Key::Label(label) = &filter.key
+            && !genesis.labels.contains(label)
+        {
+            session.note(&format!("the label `{}` is not in the genesis: its line can miss containers whose labels were shortened", sanitise(label)));
+        }
+    }
 }
 
 async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {

@@ -2,20 +2,26 @@
 
 use super::Pipeline;
 use crate::quota_watch::QuotaWatch;
+use crate::stats::SharedStats;
 use crate::throttle::{self, Pressure, Throttle, Verdict};
 use e2l_ledger::event::Event;
 use std::time::{Duration, Instant};
 
-/// The trouble that is reported while containers are throttled.
-const THROTTLING: &str = "containers are throttled: the quota or the spool is more than half full";
-/// The trouble ends so long after the last throttled event.
+/// The troubles that are reported while containers are throttled.
+const QUOTA_LOW: &str = "containers are throttled to save the quota (actor_daily_bytes)";
+const SPOOL_LOW: &str = "containers are throttled to save the spool (spool_max_bytes, or its disk)";
+/// Pause between two reports. Each names the container of the current event, which is most often the noisiest one.
+const REPORT_EVERY: Duration = Duration::from_secs(10);
+/// The trouble ends so long after the last report.
 const QUIET: Duration = Duration::from_secs(60);
 
 /// The state of throttling. Only engines are throttled, because other sources can wait.
 pub struct Throttling {
     throttle: Throttle,
     quota: QuotaWatch,
-    last_throttled: Option<Instant>,
+    /// The trouble that names what is scarcer now.
+    cause: &'static str,
+    reported: Option<Instant>,
 }
 
 impl Throttling {
@@ -24,7 +30,21 @@ impl Throttling {
         Self {
             throttle: Throttle::default(),
             quota,
-            last_throttled: None,
+            cause: QUOTA_LOW,
+            reported: None,
+        }
+    }
+
+    /// Tells the operator that this container is throttled, unless a report was made a moment ago.
+    fn report(&mut self, container: &str, stats: &SharedStats, now: Instant) {
+        if self.reported.is_some_and(|last| now < last + REPORT_EVERY) {
+            return;
+        }
+        self.reported = Some(now);
+        let advice = format!("stop noisy containers such as {container}, or raise that limit");
+        tracing::error!(alarm = true, "{}: {advice}", self.cause);
+        for trouble in [QUOTA_LOW, SPOOL_LOW] {
+            stats.trouble_because(trouble, (trouble == self.cause).then(|| advice.clone()));
         }
     }
 }
@@ -37,16 +57,19 @@ impl Pipeline {
         };
         let (backlog, capacity) = self.spool.backlog(self.options.max_bytes);
         let used = throttling.quota.used(quota, backlog);
-        throttling.throttle.pressure = Pressure::of(used, quota).max(Pressure::of(backlog, capacity));
+        let (of_quota, of_spool) = (Pressure::of(used, quota), Pressure::of(backlog, capacity));
+        throttling.throttle.pressure = of_quota.max(of_spool);
+        throttling.cause = if of_spool > of_quota { SPOOL_LOW } else { QUOTA_LOW };
         self.stats
             .change(|stats| stats.quota_used_percent = used.saturating_mul(100) / quota.max(1));
         if throttling
-            .last_throttled
+            .reported
             .take_if(|last| last.elapsed() > QUIET)
             .is_some()
         {
             tracing::info!("no container is throttled any more");
-            self.stats.trouble(THROTTLING, false);
+            self.stats.trouble(QUOTA_LOW, false);
+            self.stats.trouble(SPOOL_LOW, false);
         }
     }
 
@@ -57,12 +80,8 @@ impl Pipeline {
         };
         let now = Instant::now();
         let verdict = throttling.throttle.judge(event, now);
-        if verdict != Verdict::Whole && throttling.last_throttled.replace(now).is_none() {
-            tracing::error!(
-                alarm = true, first = %event.actor_id,
-                "{THROTTLING}; stop the containers that `e2l events` shows as throttled, or raise `actor_daily_bytes` or `spool_max_bytes`"
-            );
-            self.stats.trouble(THROTTLING, true);
+        if verdict != Verdict::Whole {
+            throttling.report(&event.actor_id, &self.stats, now);
         }
         match verdict {
             Verdict::Whole => {}

@@ -225,3 +225,11 @@ async fn lists_read_a_padded_tariff_only_once_and_only_if_it_is_agreed() {
     network.run("user", &["tariff", "propose", own.to_str().unwrap()]);
     use_console(&Console::open(&network, &[]), &["large-tariff"]);
 }
+
+#[test]
+fn an_issuer_is_warned_of_a_label_that_padding_can_push_out() {
+    let office = Office::set(&[], Scene::set());
+    let tariff = office.file("tariff.toml", &format!("{TARIFF}of = \"label:gpu=yes\""));
+    let said = office.does("provider", &["tariff", "propose", tariff.to_str().unwrap()]);
+    assert!(said.contains("`gpu` is not in the genesis"), "{said}");
+}

@@ -14,8 +14,8 @@ pub const KEPT: usize = 1 << 20;
 const LONGEST: usize = 512 << 10;
 /// Replaces [`LONGEST`] beyond [`KEPT`], for labels and in lists. There can be many such strings.
 const LONGEST_WHEN_FULL: usize = 1 << 10;
-/// Members of a Swarm task that lie as deep as labels, and are needed.
-const OF_TASK: [&str; 2] = ["ContainerStatus", "Resources"];
+/// Members of a Swarm task or service that lie as deep as labels, and are needed.
+const OF_SWARM: [&str; 3] = ["ContainerStatus", "Name", "Resources"];
 /// Labels are members of an object in an object in an object, or in a list.
 const DEEP: usize = 3;
 /// Bytes of a member's name that are read. Every name that is always kept is shorter.
@@ -97,6 +97,9 @@ struct Trimmer {
     /// The member that is left out now is counted.
     counted: bool,
     left_out: u64,
+    /// A list within a member that is always kept, such as a task's generic resources: its depth, and where its elements begin in the kept text.
+    /// It is emptied when it ends.
+    inner_list: Option<(usize, usize)>,
 }
 
 impl Trimmer {
@@ -124,6 +127,14 @@ impl Trimmer {
         }
         match byte {
             b',' if self.depth == self.deep() && is_full => return self.leave_out(),
+            b'[' if self.depth >= self.deep() && is_full => {
+                self.inner_list.get_or_insert((self.depth + 1, kept.len() + 1));
+            }
+            b']' => {
+                if let Some((_, elements)) = self.inner_list.take_if(|(depth, _)| *depth == self.depth) {
+                    kept.truncate(elements);
+                }
+            }
             b'}' if self.depth == 1 && self.left_out > 0 => {
                 kept.extend_from_slice(format!(",\"{LEFT_OUT}\":{}", self.left_out).as_bytes());
                 self.left_out = 0;
@@ -180,7 +191,7 @@ impl Trimmer {
     /// Behind the name of a member.
     fn decide(&mut self, name: &[u8], kept: &mut BytesMut) {
         self.asks = false;
-        if std::str::from_utf8(name).is_ok_and(|name| is_kept_first(name) || OF_TASK.contains(&name)) {
+        if std::str::from_utf8(name).is_ok_and(|name| is_kept_first(name) || OF_SWARM.contains(&name)) {
             let comma: &[u8] = if self.is_empty { b"" } else { b"," };
             kept.extend_from_slice(&[comma, b"\"", name, b"\""].concat());
             self.is_empty = false;
@@ -276,6 +287,14 @@ mod tests {
 
     fn event(labels: &Value) -> Value {
         json!({ "Action": "create", "Actor": { "ID": "c1", "Attributes": labels }, "timeNano": 7 })
+    }
+
+    #[test]
+    fn padded_resources_hide_neither_names_nor_reservations() {
+        let padding = vec![json!({ "Kind": "]".repeat(150), "More": [1] }); 1000];
+        let spec = |generic: &[Value]| json!({ "Name": "shop", "Resources": { "Reservations": { "GenericResources": generic, "NanoCPUs": 5 } } });
+        let tasks = json!(vec![json!({ "Spec": spec(&padding) }); 20]);
+        assert_eq!(kept(&tasks.to_string(), 1000)[19]["Spec"], spec(&[]));
     }
 
     #[test]
