@@ -21,8 +21,8 @@ const BURST: u64 = 64 << 10;
 const RATE: u64 = 2 << 10;
 /// A throttled container still records one event in this time. That event is a sign of life, and brings the count to the ledger.
 const SAMPLE_EVERY: Duration = Duration::from_secs(300);
-/// Bytes for other labels than the billed ones, in a throttled container's first event.
-const FIRST_LABELS: usize = 2 << 10;
+/// Bytes for other labels than the billed ones, in a throttled container's first event. Ordinary containers keep all their labels.
+const FIRST_LABELS: usize = 8 << 10;
 /// The same in its later events, which only repeat the labels.
 const LATER_LABELS: usize = 256;
 /// Most containers that are tracked. Each takes about 150 bytes.

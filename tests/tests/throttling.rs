@@ -93,7 +93,7 @@ async fn a_flood_is_throttled_when_another_host_has_used_half_of_the_quota() {
     for event in history(&network, &noisy) {
         let attributes = &event["attributes"];
         assert_eq!(attributes["customer"], "noisy");
-        assert!(attributes.to_string().len() < 5000, "{}", event["action"]);
+        assert!(attributes.to_string().len() < 10_000, "{}", event["action"]);
         skipped += attributes[THROTTLED]
             .as_str()
             .map_or(0, |count| count.parse().unwrap());

@@ -7,8 +7,11 @@ use crate::record::Record;
 use crate::statement::{Statement, metering_of};
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::{Index, Recording};
-use e2l_reader::{Gathered, Interval, Key, ReadLimit, Source, actor_of};
+use e2l_reader::{Container, Gathered, Interval, Key, ReadLimit, Source};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The label in which a task names the id of its service.
+const SERVICE_ID: &str = "com.docker.swarm.service.id";
 
 impl<S: Source> Biller<'_, S> {
     /// Finds the containers that a statement's lines bill as tasks of a service, and that no manager has named as its tasks.
@@ -23,19 +26,13 @@ impl<S: Source> Biller<'_, S> {
     ) -> Result<BTreeMap<String, String>, BillingError<S::Error>> {
         let versions = self.versions(record, statement.number)?;
         let scopes = scopes(&versions, statement.time().unwrap_or(Interval::new(0, 0)));
-        let mut tasks = BTreeMap::new();
-        for terms in scopes.iter().map(|scope| scope.terms) {
-            for filter in terms
-                .containers
-                .iter()
+        let selectors = scopes.iter().flat_map(|scope| &scope.terms.containers);
+        let services = BTreeSet::from_iter(
+            selectors
                 .filter(|filter| filter.key == Key::Service)
-            {
-                let service = (actor_of(&terms.tariff.recorded_by), filter.value.as_str());
-                let named = self.tasks_of(service).await.map_err(BillingError::Source)?;
-                tasks.extend(named.map(|named| (service, named)));
-            }
-        }
-        if tasks.is_empty() {
+                .map(|filter| filter.value.as_str()),
+        );
+        if services.is_empty() {
             return Ok(BTreeMap::new());
         }
         let rules = statement.rules;
@@ -44,28 +41,55 @@ impl<S: Source> Biller<'_, S> {
             .await?;
         let parts = parts(&scopes, &Book::of(&versions, &read));
         let billed = BTreeSet::from_iter(parts.iter().flatten().map(|part| &part.container));
-        let recordings = read.iter().flat_map(Gathered::recordings);
-        let unconfirmed = recordings.filter_map(|(container, watch)| {
-            let (id, service) = (&container.id, Key::Service.value(container, watch)?);
-            let named = tasks.get(&(container.recorder.actor.as_str(), service))?;
-            (billed.contains(id) && !named.contains(id)).then(|| (id.clone(), service.to_owned()))
-        });
-        Ok(unconfirmed.collect())
+        let mut claimants: BTreeMap<_, Vec<&Container>> = BTreeMap::new();
+        for (container, watch) in read.iter().flat_map(Gathered::recordings) {
+            if let Some(service) = Key::Service.value(container, watch)
+                && services.contains(service)
+                && billed.contains(&container.id)
+            {
+                claimants
+                    .entry((container.recorder.actor.as_str(), service))
+                    .or_default()
+                    .push(container);
+            }
+        }
+        let mut unconfirmed = BTreeMap::new();
+        for ((actor, service), containers) in claimants {
+            let tasks = self
+                .tasks_of((actor, service), &containers)
+                .await
+                .map_err(BillingError::Source)?;
+            let Some(tasks) = tasks else { continue };
+            let others = containers
+                .iter()
+                .filter(|container| !tasks.contains(&container.id));
+            unconfirmed.extend(others.map(|container| (container.id.clone(), service.to_owned())));
+        }
+        Ok(unconfirmed)
     }
 
-    /// The containers of all services of this name, as an actor's managers have named them. `None` if no manager has reported on such a service.
-    async fn tasks_of(&self, (actor, name): (&str, &str)) -> Result<Option<BTreeSet<String>>, S::Error> {
+    /// The containers that an actor's managers have named as tasks: of the services with this name, and of those that the `claimants` name by id.
+    /// A service that is older than its collectors is found only by id. A true task cannot forge its service's name.
+    /// Returns `None` if no manager has reported on any of these services.
+    async fn tasks_of(
+        &self,
+        (actor, name): (&str, &str),
+        claimants: &[&Container],
+    ) -> Result<Option<BTreeSet<String>>, S::Error> {
         let listed = self
             .verifier
             .log(self.events, &Index::Name(name).log(actor))
             .await?;
-        let ids = listed
+        let by_name = listed
             .entries
             .iter()
             .filter_map(|entry| std::str::from_utf8(&entry.value).ok());
+        let claimed = claimants
+            .iter()
+            .filter_map(|container| container.attribute(SERVICE_ID));
         let mut containers: Option<BTreeSet<String>> = None;
-        for id in BTreeSet::from_iter(ids) {
-            // The list also has containers of that name.
+        for id in BTreeSet::from_iter(by_name.chain(claimed)) {
+            // The list also has containers of that name, and a label can hold any text.
             let Some(service @ Subject::Service(_)) = Subject::of(id) else {
                 continue;
             };

@@ -125,8 +125,6 @@ fn a_container_is_the_task_that_its_labels_claim_if_the_manager_says_so() {
 /// Bills the service, whose name the container `forged` has in its label.
 fn a_statement_names_the_forgery(scene: &Scene, forged: &str) {
     let network = &scene.network;
-    // The service is older than the manager's collector. This event brings its name to the ledger.
-    scene.service(&["update", "--detach", "--label-add", "billed", SERVICE]);
     network.decide(&["chaincode", "propose", "billing"]);
     let file = network.root().join("tariff.toml");
     let tariff = crate::billing::TARIFF.replace("project=shop", &format!("service={SERVICE}"));
