@@ -57,16 +57,21 @@ fn a_backlog_that_is_larger_than_the_disk_drains_when_the_ledger_goes_on() {
     let Some(engine) = PrivateEngine::start("a backlog that fills the disk") else {
         return;
     };
-    let mut network = Network::start(1);
+    // Throttling keeps the agreed labels, so these fill the disk all the same.
+    let agreed = Vec::from_iter((0..30).map(|number| format!("--label=agreed{number}")));
+    let arguments = Vec::from_iter(agreed.iter().map(String::as_str));
+    let mut network = Network::laid_out(&free_addresses(), 1, &arguments);
+    network.start_peers();
     let _disk = SmallDisk::mount(&network.collector_home(1).join("spool")).unwrap();
     let _collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
     wait_for_log(&network, "submitting");
-    let id = create(&engine, &[&format!("--label=large={}", "x".repeat(100_000))]);
+    let labels = Vec::from_iter(agreed.iter().map(|label| format!("{label}={}", "x".repeat(3300))));
+    let id = create(&engine, &Vec::from_iter(labels.iter().map(String::as_str)));
     first_event(&network, &id);
     for actor in Network::actors() {
         network.stop_peer(actor);
     }
-    engine.rename_again_and_again(&id, 300);
+    engine.rename_again_and_again(&id, 500);
     wait_for_log(&network, "is full");
     network.start_peers();
     wait_for_log(&network, "has room again");
