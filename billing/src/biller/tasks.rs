@@ -68,8 +68,8 @@ impl<S: Source> Biller<'_, S> {
         Ok(unconfirmed)
     }
 
-    /// The containers that an actor's managers have named as tasks: of the services with this name, and of those that the `claimants` name by id.
-    /// A service that is older than its collectors is found only by id. A true task cannot forge its service's name.
+    /// The containers that an actor's managers have named as tasks: of the services with this name, or else of those that the `claimants` name by id.
+    /// A service that is older than its collectors is found only by id. The name of such a service is not checked (409 in THREAT_MODEL.md).
     /// Returns `None` if no manager has reported on any of these services.
     async fn tasks_of(
         &self,
@@ -84,8 +84,12 @@ impl<S: Source> Biller<'_, S> {
             .entries
             .iter()
             .filter_map(|entry| std::str::from_utf8(&entry.value).ok());
+        let is_listed = by_name
+            .clone()
+            .any(|id| matches!(Subject::of(id), Some(Subject::Service(_))));
         let claimed = claimants
             .iter()
+            .filter(|_| !is_listed)
             .filter_map(|container| container.attribute(SERVICE_ID));
         let mut containers: Option<BTreeSet<String>> = None;
         for id in BTreeSet::from_iter(by_name.chain(claimed)) {
