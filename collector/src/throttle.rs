@@ -17,13 +17,13 @@ const ESSENTIAL: [&str; 9] = [
 const OVERHEAD: u64 = 1 << 10;
 /// Bytes that a container may record at once under [`Pressure::High`].
 const BURST: u64 = 64 << 10;
-/// Bytes that it may record in each further second. That is enough for a health check every three seconds.
+/// Bytes that a container may record in each further second. That is enough for a health check every three seconds.
 const RATE: u64 = 2 << 10;
 /// A throttled container still records one event in this time. That event is a sign of life, and brings the count to the ledger.
 const SAMPLE_EVERY: Duration = Duration::from_secs(300);
-/// Bytes for other labels than the billed ones, in a throttled container's first event. Ordinary containers keep all their labels.
+/// Bytes for unbilled labels in a throttled container's first event. Ordinary containers keep all their labels.
 const FIRST_LABELS: usize = 8 << 10;
-/// The same in its later events, which only repeat the labels.
+/// Bytes for unbilled labels in each later event of a throttled container.
 const LATER_LABELS: usize = 256;
 /// Most containers that are tracked. Each takes about 150 bytes.
 const MOST_TRACKED: usize = 32_768;

@@ -13,9 +13,9 @@ use std::collections::BTreeMap;
 const TARIFF: u64 = 256 << 10;
 /// A JSON value takes about so many times the bytes of its text.
 const VALUE_FACTOR: u64 = 8;
-/// The list leaves a tariff unread if one side has said more bytes about it. That is enough for 400 ordinary statements.
+/// The list reads an agreed tariff only if each side has written at most this many bytes. That is enough for 400 ordinary statements.
 const LISTED_BYTES: u32 = 256 << 10;
-/// The same for a tariff that nobody has agreed to. Any actor can propose many of those.
+/// The list reads an unagreed tariff only if it has at most this many bytes. Any actor can propose many of those.
 const LISTED_BYTES_UNAGREED: u32 = 8 << 10;
 
 fn failed(error: BillingError<Failure>) -> Failure {

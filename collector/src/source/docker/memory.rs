@@ -101,7 +101,8 @@ pub async fn read(
     read_docker(address, engine, reach, ALL).await
 }
 
-/// Like [`read`], but Docker sends only what follows its last event from before `since_nano` (by its clock, since the Unix epoch).
+/// Like [`read`], but asks only for events from `since_nano` on (the engine's clock, since the Unix epoch).
+/// Docker searches backwards and stops at the first older event, so the answer can be incomplete.
 ///
 /// # Errors
 /// As [`read`].
