@@ -349,8 +349,32 @@ impl Network {
     /// The provider proposes with these arguments, and the others approve.
     pub fn decide(&self, arguments: &[&str]) {
         let id = self.run(ACTORS[0], arguments);
-        for actor in &ACTORS[1..] {
-            self.run(actor, &["proposal", "approve", &id]);
+        self.approve(&ACTORS[1..], &id);
+    }
+
+    /// These actors approve a proposal in turn. Then the other peers get time to execute it.
+    pub fn approve(&self, actors: &[&str], id: &str) {
+        for actor in actors {
+            assert_eq!(self.run(actor, &["proposal", "approve", id]), id);
+        }
+        self.let_peers_catch_up();
+    }
+
+    /// Waits until each peer that answers has the highest final block. A change is final before the slowest peer has compiled its contract.
+    /// This gives up after 20 s without an error, because some tests cut a peer off.
+    pub fn let_peers_catch_up(&self) {
+        let final_heights = || {
+            Vec::from_iter(
+                self.peers
+                    .keys()
+                    .filter_map(|actor| Some(self.view(actor)?.final_height)),
+            )
+        };
+        let (mut heights, began) = (final_heights(), Instant::now());
+        let highest = heights.iter().copied().max().unwrap_or(0);
+        while heights.iter().any(|height| *height < highest) && began.elapsed() < Duration::from_secs(20) {
+            std::thread::sleep(Duration::from_millis(100));
+            heights = final_heights();
         }
     }
 
@@ -373,6 +397,7 @@ impl Network {
         );
         insist(ACTORS[1], &["chaincode", "approve", &id]);
         insist(ACTORS[2], &["proposal", "approve", &id]);
+        self.let_peers_catch_up();
     }
 
     /// What an actor's own peer says; `None` if it does not answer.

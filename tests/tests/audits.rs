@@ -204,6 +204,7 @@ fn govern(network: &Network, record: &mut dyn FnMut(&str, Event)) -> u64 {
         for actor in others {
             run(actor, &["proposal", "approve", id]);
         }
+        network.let_peers_catch_up();
     };
     let [provider, developer, user] = Network::actors();
     // Another contract, of the same component: its state is its own.

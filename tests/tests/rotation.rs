@@ -33,6 +33,7 @@ fn decide(network: &Network, actor: &str, proposal: &[&str]) {
     for other in Network::actors().into_iter().filter(|other| *other != actor) {
         network.run(other, &["proposal", "approve", &id]);
     }
+    network.let_peers_catch_up();
 }
 
 fn digest_of(certificate: &Path) -> Digest {

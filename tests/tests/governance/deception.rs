@@ -241,7 +241,7 @@ async fn many_or_large_authorities_are_not_approved() {
             .der()
             .to_vec()
     };
-    let known = members.config().actor("provider").unwrap().authorities.clone();
+    let known = members.config().actor("provider").unwrap().authorities.to_vec();
     let cases = [
         (vec![authority(0), authority(0), authority(0)], false),
         (vec![authority(40)], false),

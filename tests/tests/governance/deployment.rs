@@ -1,8 +1,7 @@
 //! A contract is deployed and limits change while events flow, each by all actors, whose peers may be away meanwhile.
 
 use super::steps::{
-    EVENTS, approve, digest_of_events_contract, has_no_other_contract, is_complete, record, start_collector,
-    text,
+    EVENTS, digest_of_events_contract, has_no_other_contract, is_complete, record, start_collector, text,
 };
 use e2l_tests::{Network, PATIENCE, component, said, wait_until};
 use serde_json::Value;
@@ -177,7 +176,7 @@ fn a_peer_that_was_away_while_the_configuration_changed_catches_up() {
         "provider",
         &["chaincode", "propose", text(component()), "--name", "second"],
     );
-    approve(&network, &["developer"], &id);
+    network.approve(&["developer"], &id);
     // The user's admin signs at another actor's peer: its own is away.
     assert_eq!(network.run("user", &["proposal", "approve", &id]), id);
     record(&network, "second", "c1", "start");

@@ -1,6 +1,6 @@
 //! A network goes on with another release, at one height and under load.
 
-use super::steps::{approve, refused};
+use super::steps::refused;
 use e2l_tests::{Load, Members, Network, PATIENCE, binary, copy_dir, free_addresses, said, wait_until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -30,7 +30,7 @@ async fn another_release_takes_over_where_its_engine_comes_into_force() {
     );
     let why = refused(&network, "user", &["proposal", "approve", &id]);
     assert!(why.contains("the peer of `user` could not execute with"), "{why}");
-    approve(&network, &["developer"], &id);
+    network.approve(&["developer"], &id);
     network.stop_peer("user");
     let backup = network.root().join("backup");
     copy_dir(&network.root().join("actors/user/peer/data"), &backup);

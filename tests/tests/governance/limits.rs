@@ -1,6 +1,6 @@
 //! Limits and windows: what they do once they are in force.
 
-use super::steps::{approve, wait_until_active};
+use super::steps::wait_until_active;
 use e2l_ledger::{Block, Canonical, Envelope, Limits};
 use e2l_tests::{Load, Members, Network, PATIENCE, event, eventually, free_addresses};
 use std::collections::BTreeSet;
@@ -19,7 +19,7 @@ async fn no_block_holds_more_than_a_limit_says_from_the_height_on_at_which_it_is
     load.progress(40).await.unwrap();
     let limit = format!("block_max_transactions={BLOCK}");
     let id = network.run("user", &["proposal", "create", "limits", &limit]);
-    approve(&network, &["provider", "developer"], &id);
+    network.approve(&["provider", "developer"], &id);
     let shown = network.json("developer", &["proposal", "show", &id]);
     let from = shown["outcome"]["from_height"].as_u64().unwrap();
     load.progress(40).await.unwrap();
@@ -53,7 +53,7 @@ async fn an_event_outside_the_window_that_the_actors_set_is_late_wherever_it_is_
     let one = collector.submit(vec![old("c-before")]).await.unwrap();
     let created = ["proposal", "create", "limits", "collection_window_ms=10000"];
     let id = network.run("provider", &created);
-    approve(&network, &["developer", "user"], &id);
+    network.approve(&["developer", "user"], &id);
     wait_until_active(&network, &id);
     let two = collector.submit(vec![old("c-after")]).await.unwrap();
     assert_eq!(
@@ -110,7 +110,7 @@ async fn blocks_wait_as_long_as_block_timeout_says() {
     ];
     let created = ["proposal", "create", "limits", &limits[0], &limits[1]];
     let id = network.run("provider", &created);
-    approve(&network, &["developer", "user"], &id);
+    network.approve(&["developer", "user"], &id);
     let shown = network.json("user", &["proposal", "show", &id]);
     let from = shown["outcome"]["from_height"].as_u64().unwrap();
     members.settled(&Network::actors(), from - 1).await.unwrap();
@@ -221,7 +221,7 @@ async fn every_limit_goes_down_and_up_under_load_and_no_block_is_void_for_it() {
         }
         let created = [&["proposal", "create", "limits"][..], limits].concat();
         let id = network.run("user", &created);
-        approve(&network, &["provider", "developer"], &id);
+        network.approve(&["provider", "developer"], &id);
     }
     let mut receipts = Vec::new();
     for mut load in loads {

@@ -1,6 +1,5 @@
 //! How many must agree.
 
-use super::steps::approve;
 use e2l_tests::{Load, Members, Network, PATIENCE, said, wait_until};
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Stdio};
@@ -60,7 +59,7 @@ fn bring_back(network: &mut Network, away: &str) {
 pub fn set_finality(network: &Network, policy: &str) -> u64 {
     let created = ["proposal", "create", "policies", "--finality", policy];
     let id = network.run("provider", &created);
-    approve(network, &["developer", "user"], &id);
+    network.approve(&["developer", "user"], &id);
     let shown = network.json("user", &["proposal", "show", &id]);
     assert_eq!(shown["outcome"]["status"], "active", "{shown}");
     shown["outcome"]["from_height"].as_u64().unwrap()
@@ -245,7 +244,7 @@ fn an_actor_is_removed_while_a_shorter_request_lifetime_is_not_final() {
         "user",
         &["proposal", "create", "limits", "request_lifetime_blocks=20000"],
     );
-    approve(&network, &["provider"], &id);
+    network.approve(&["provider"], &id);
     wait_until("both know that the approval is final", PATIENCE, || {
         let heights = Heights::without("user", &network);
         let newest = heights.iter().map(|peer| peer.executed).max()?;

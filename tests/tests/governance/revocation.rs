@@ -1,6 +1,6 @@
 //! Certificates that are revoked.
 
-use super::steps::{approve, start_collector_of, text};
+use super::steps::{start_collector_of, text};
 use e2l_ledger::governance::{GOVERNANCE, function};
 use e2l_ledger::{Call, Canonical, Envelope, SignedRequest};
 use e2l_tests::{Members, Network, PATIENCE, said, wait_until};
@@ -18,7 +18,7 @@ fn a_revoked_collector_is_cut_off_and_the_other_goes_on() {
     });
     let certificate: PathBuf = network.collector_home(1).join("collector.pem");
     let id = network.run("developer", &["proposal", "create", "revoke", text(&certificate)]);
-    approve(&network, &["provider", "user"], &id);
+    network.approve(&["provider", "user"], &id);
     wait_until(
         "the peers close its connections",
         std::time::Duration::from_secs(5),
@@ -87,7 +87,7 @@ async fn a_stolen_admin_key_that_has_used_up_the_quota_is_revoked() {
         assert!(nonce < 40, "the quota does not stop the thief");
     }
     let id = network.run("developer", &["proposal", "create", "revoke", text(&certificate)]);
-    approve(&network, &["provider", "user"], &id);
+    network.approve(&["provider", "user"], &id);
     let shown = network.json("user", &["proposal", "show", &id]);
     assert!(shown["outcome"]["from_height"].is_u64(), "{shown}");
 }

@@ -35,13 +35,6 @@ pub fn has_no_other_contract(network: &Network, actor: &str) -> bool {
     listed.all(|one| one["chaincode"] == "eventdb")
 }
 
-/// Others approve what an actor has proposed.
-pub fn approve(network: &Network, others: &[&str], id: &str) {
-    for actor in others {
-        assert_eq!(network.run(actor, &["proposal", "approve", id]), id);
-    }
-}
-
 /// Records an event of a service's container with a contract, as the second collector.
 pub fn record(network: &Network, chaincode: &str, container: &str, action: &str) {
     let mut event = event(container, action);

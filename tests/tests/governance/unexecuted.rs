@@ -1,6 +1,6 @@
 //! Events that the ledger takes and does not execute: none is lost.
 
-use super::steps::{approve, start_collector_of, text, wait_until_active};
+use super::steps::{start_collector_of, text, wait_until_active};
 use e2l_tests::{Network, PATIENCE, billing_component, component, said, wait_until};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -21,7 +21,7 @@ fn events_that_no_contract_has_taken_are_there_once_there_is_one_again() {
     // The contract must be removed, because limits that keep events off the ledger do not come into force.
     let set = |proposer: &str, others: &[&str], change: &[&str]| {
         let id = network.run(proposer, change);
-        approve(&network, others, &id);
+        network.approve(others, &id);
         wait_until_active(&network, &id);
     };
     let end = ["proposal", "create", "remove-chaincode", "eventdb"];

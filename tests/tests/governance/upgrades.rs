@@ -1,8 +1,6 @@
 //! Contracts whose next versions are prepared before they come into force.
 
-use super::steps::{
-    EVENTS, approve, is_complete, record, recorded, start_collector_of, text, wait_until_active,
-};
+use super::steps::{EVENTS, is_complete, record, recorded, start_collector_of, text, wait_until_active};
 use e2l_tests::{
     Latency, Network, PATIENCE, Probe, component, endless_component, next_component, percentile, run_python,
     said, wait_until,
@@ -68,11 +66,11 @@ fn an_upgrade_under_load_is_prepared_while_events_flow_and_loses_nothing() {
     std::thread::sleep(Duration::from_secs(2));
     let (begin, proposed) = (Instant::now() - Duration::from_secs(2), Instant::now());
     let id = network.run("developer", &["chaincode", "propose", text(next_component())]);
-    approve(&network, &["provider"], &id);
+    network.approve(&["provider"], &id);
     let still = network.json("provider", &["chaincode", "list"]);
     assert_eq!(still, old, "two of three are not all");
     let approved = Instant::now();
-    approve(&network, &["user"], &id);
+    network.approve(&["user"], &id);
     let steps = wait_until_active(&network, &id);
     let active = Instant::now();
     std::thread::sleep(Duration::from_millis(1200));
@@ -125,7 +123,7 @@ fn an_idle_network_cuts_empty_blocks_for_a_preparation_and_only_then() {
     record(&network, "eventdb", "web-1", "start");
     let height = |actor: &str| network.view(actor).map(|view| view.final_height);
     let id = network.run("developer", &["chaincode", "propose", text(next_component())]);
-    approve(&network, &["provider", "user"], &id);
+    network.approve(&["provider", "user"], &id);
     let before = height("user").unwrap();
     wait_until_active(&network, &id);
     let after = height("user").unwrap();
@@ -147,7 +145,7 @@ fn an_idle_network_cuts_empty_blocks_for_a_preparation_and_only_then() {
 fn an_endless_preparation_is_rejected_and_both_auditors_follow_it() {
     let network = Network::start(2);
     let id = network.run("developer", &["chaincode", "propose", text(endless_component())]);
-    approve(&network, &["provider", "user"], &id);
+    network.approve(&["provider", "user"], &id);
     let shown = network.run("user", &["proposal", "show", &id]);
     assert!(shown.contains("to stop it    e2l proposal reject"), "{shown}");
     network.run("user", &["proposal", "reject", &id]);
@@ -156,7 +154,7 @@ fn an_endless_preparation_is_rejected_and_both_auditors_follow_it() {
     // The next preparation begins when the keys of this one are removed.
     record(&network, "eventdb", "web-1", "start");
     let next = network.run("developer", &["chaincode", "propose", text(next_component())]);
-    approve(&network, &["provider", "user"], &next);
+    network.approve(&["provider", "user"], &next);
     wait_until_active(&network, &next);
     let export = network.root().join("export");
     network.run("user", &["audit", "--of", "user", "--replay"]);
