@@ -67,7 +67,7 @@ mod tests {
         let path = directory.path().join("checkpoint.json");
         write(&path, &anchor, &proof).unwrap();
 
-        anchor.forget_proofs();
+        anchor.limit_proofs(0);
         assert_eq!(
             write(&path, &anchor, &proof).unwrap_err().exit(),
             crate::Exit::NotProven

@@ -30,7 +30,8 @@ pub fn changed(limit: ReadLimit, text: &str) -> Result<ReadLimit, String> {
     })
 }
 
-fn parse_size(text: &str) -> Result<u64, String> {
+/// Reads a size with a unit, such as `500MiB`, and returns bytes.
+pub(crate) fn parse_size(text: &str) -> Result<u64, String> {
     let text = text.trim();
     let with_unit =
         |(unit, bytes): (&str, u64)| text.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(bytes);

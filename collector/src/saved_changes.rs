@@ -6,15 +6,15 @@
 //!
 //! A second file has a recent final header, so that expired keys prove no change after a restart.
 
-use e2l_ledger::proof::{Anchor, ConfigChange};
+use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Canonical, Header};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
 /// The file's name has its version. It holds a [`checksum`], then a Borsh list of [`e2l_ledger::proof::KnownChange`].
-const FILE: &str = "configuration-2";
-/// The version before: a Borsh list of encoded [`ConfigChange`]s, to be verified in that order.
-const FORMER_FILE: &str = "configuration-1";
+const FILE: &str = "configuration-3";
+/// The version before has the same layout, but repeats all authorities in each change.
+const FORMER_FILE: &str = "configuration-2";
 /// It holds a [`checksum`], then an encoded [`Header`].
 const HEADER_FILE: &str = "final-header-1";
 /// The header is saved again when the ledger's time has advanced by this many nanoseconds.
@@ -39,7 +39,7 @@ impl SavedChanges {
         warn_if_unusable(&path, read(&path, anchor));
         let count = anchor.count();
         // Count first, so that the next update copies the changes from the former file to the new one.
-        warn_if_unusable(&former, read_former(&former, anchor));
+        warn_if_unusable(&former, read(&former, anchor));
         let header = spool.join(HEADER_FILE);
         warn_if_unusable(&header, read_header(&header, anchor));
         Self {
@@ -49,9 +49,8 @@ impl SavedChanges {
         }
     }
 
-    /// Frees the proofs in `anchor`, and saves what it has learned. After an error a later call tries again.
+    /// Saves what `anchor` has learned. After an error a later call tries again.
     pub fn update(&mut self, anchor: &Anchor) {
-        anchor.forget_proofs();
         self.update_changes(anchor);
         self.update_header(anchor);
     }
@@ -123,14 +122,6 @@ fn read_checked(path: &Path, anchor: &Anchor) -> io::Result<Vec<u8>> {
         Some((sum, content)) if *sum == checksum(anchor, content) => Ok(content.to_vec()),
         _ => Err(io::Error::other("it is damaged, or belongs to another network")),
     }
-}
-
-fn read_former(path: &Path, anchor: &Anchor) -> io::Result<()> {
-    for bytes in borsh::from_slice::<Vec<Vec<u8>>>(&std::fs::read(path)?)? {
-        let change = ConfigChange::decode(&bytes).map_err(io::Error::other)?;
-        anchor.learn(&change).map_err(io::Error::other)?;
-    }
-    Ok(())
 }
 
 /// Replaces a file, whole or not at all.

@@ -149,7 +149,7 @@ pub fn prepare_actor(directory: &Path, plan: &JoinPlan) -> Result<NewActor, Iden
         )?;
         Ok(NewActor {
             name: plan.actor.name.clone(),
-            authorities: vec![authority.certificate_der().to_vec()],
+            authorities: vec![authority.certificate_der().to_vec()].into(),
             peer: Some(PeerPlace {
                 name: PEER.to_owned(),
                 address: plan.actor.peer_address.clone(),
@@ -167,7 +167,7 @@ fn build(directory: &Path, plan: &NetworkPlan) -> Result<GenesisFile, IdentityEr
         let authority = members(directory, &plan.network, plan.now, (place, *actor))?;
         configs.push(ActorConfig {
             name: actor.name.clone(),
-            authorities: vec![authority.certificate_der().to_vec()],
+            authorities: vec![authority.certificate_der().to_vec()].into(),
             peer: Some(PeerConfig {
                 name: PEER.to_owned(),
                 raft_id,
@@ -196,7 +196,7 @@ fn build(directory: &Path, plan: &NetworkPlan) -> Result<GenesisFile, IdentityEr
             next_raft_id: actors.len() as u64 + 1,
             executables: Default::default(),
             replaced_collectors: Vec::new(),
-            labels: plan.labels.clone(),
+            labels: plan.labels.clone().into(),
         },
     };
     genesis.config.check()?;

@@ -59,7 +59,7 @@ fn every_actor_gets_an_authority_and_members_that_it_vouches_for() {
     let authorities: Vec<&[u8]> = config
         .actors
         .iter()
-        .flat_map(|actor| &actor.authorities)
+        .flat_map(|actor| actor.authorities.iter())
         .map(Vec::as_slice)
         .collect();
     assert_eq!(authorities.len(), 3, "one authority per actor");
@@ -75,7 +75,7 @@ fn every_actor_gets_an_authority_and_members_that_it_vouches_for() {
         let home = root.join("actors").join(actor);
         let authority = Authority::load(actor, &home.join("ca")).unwrap();
         assert_eq!(
-            config.actor(actor).unwrap().authorities,
+            *config.actor(actor).unwrap().authorities,
             [authority.certificate_der()]
         );
         let mut members = vec![

@@ -149,7 +149,7 @@ async fn an_introduction_trusts_nobody_and_takes_only_a_peer_of_this_network() {
 async fn a_p_256_key_signs_and_shakes_hands() {
     let mut two = Two::new();
     let authority = crate::support::Forger::with(KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap());
-    two.config.actors[0].authorities = vec![authority.der.clone()];
+    two.config.actors[0].authorities = vec![authority.der.clone()].into();
     let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap();
     let der = authority.issue(&["spiffe://testnet/provider/peer/peer"], "peer", &key);
     let certificate = Certificate::parse(&der).unwrap();

@@ -9,6 +9,7 @@ use crate::hash::{Digest, Domain};
 use crate::in_force::Revocations;
 use crate::member::{InvalidName, Member, Role, validate_name};
 use crate::policy::Policy;
+use crate::shared::Shared;
 use crate::suffrage::Suffrage;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -26,11 +27,14 @@ pub(crate) mod hex_list {
             .serialize(serializer)
     }
 
-    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Vec<u8>>, D::Error> {
+    pub fn deserialize<'de, D: Deserializer<'de>, T: From<Vec<Vec<u8>>>>(
+        deserializer: D,
+    ) -> Result<T, D::Error> {
         Vec::<String>::deserialize(deserializer)?
             .iter()
             .map(|text| hex::decode(text).map_err(serde::de::Error::custom))
-            .collect()
+            .collect::<Result<Vec<_>, _>>()
+            .map(T::from)
     }
 }
 
@@ -108,7 +112,7 @@ pub struct ActorConfig {
     pub name: String,
     /// DER bytes of its certificate authorities.
     #[serde(with = "hex_list")]
-    pub authorities: Vec<Vec<u8>>,
+    pub authorities: Shared<Vec<Vec<u8>>>,
     /// Its peer; an actor without one submits and reads through others'.
     pub peer: Option<PeerConfig>,
     /// Whether it votes.
@@ -168,7 +172,11 @@ macro_rules! limits {
         }
 
         impl Limits {
-            fn check(&self) -> Result<(), ConfigError> {
+            /// Checks all limits.
+            ///
+            /// # Errors
+            /// A limit is outside its range.
+            pub fn check(&self) -> Result<(), ConfigError> {
                 $(if !($min..=$max).contains(&self.$name) {
                     return Err(ConfigError::Limit { name: stringify!($name), value: self.$name, min: $min, max: $max });
                 })*
@@ -260,13 +268,13 @@ pub struct NetworkConfig {
     pub next_raft_id: u64,
     /// BLAKE3 of the executables that collectors may have; none: any.
     #[serde(default)]
-    pub executables: BTreeSet<Digest>,
+    pub executables: Shared<BTreeSet<Digest>>,
     /// Components of collectors that were replaced, and how long batches that name them are taken; the newest last.
     #[serde(default)]
     pub replaced_collectors: Vec<ReplacedCollector>,
     /// Keys of the labels by which containers are to be found.
     #[serde(default)]
-    pub labels: BTreeSet<String>,
+    pub labels: Shared<BTreeSet<String>>,
 }
 
 /// Most labels by which containers are to be found: each is a write of the call that brings a new container.
@@ -318,6 +326,17 @@ impl NetworkConfig {
     /// Commitment to the configuration.
     pub fn root(&self) -> Digest {
         self.digest_as(Domain::Config)
+    }
+
+    /// Frees the large parts that `other` has too, and uses its copies.
+    pub(crate) fn share_with(&mut self, other: &Self) {
+        for actor in &mut self.actors {
+            if let Some(known) = other.actor(&actor.name) {
+                actor.authorities.share_with(&known.authorities);
+            }
+        }
+        self.executables.share_with(&other.executables);
+        self.labels.share_with(&other.labels);
     }
 
     /// An actor by name.
@@ -483,7 +502,7 @@ fn check_authorities(actor: &ActorConfig) -> Result<(), ConfigError> {
             actor.authorities.len()
         )));
     }
-    for (number, der) in (1..).zip(&actor.authorities) {
+    for (number, der) in (1..).zip(actor.authorities.iter()) {
         check_authority(der).map_err(|why| ConfigError::Authority {
             actor: actor.name.clone(),
             number,

@@ -31,6 +31,7 @@ mod proposal;
 mod quorum;
 mod quota;
 mod request;
+mod shared;
 mod signature;
 mod standing;
 mod statement;
@@ -70,6 +71,7 @@ pub use proposal::{Envelope, EnvelopeSource, ProposalError, ProposalHeader, Sign
 pub use quorum::Quorum;
 pub use quota::{QuotaUse, over_quota, refused_certificate, refused_envelope};
 pub use request::{RequestHeader, SignedRequest};
+pub use shared::Shared;
 pub use signature::{Algorithm, Signature, SignatureError, Signer};
 pub use standing::{RaftStanding, SignedStanding};
 pub use statement::StatementHeader;

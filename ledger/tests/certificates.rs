@@ -97,7 +97,7 @@ impl Authority {
     fn in_force(&self) -> InForce {
         let mut in_force = Members::new().genesis.genesis.in_force();
         let user = in_force.actors.iter_mut().find(|actor| actor.name == "user");
-        user.unwrap().authorities = vec![self.der.clone()];
+        user.unwrap().authorities = vec![self.der.clone()].into();
         in_force
     }
 }

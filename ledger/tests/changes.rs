@@ -88,7 +88,7 @@ fn changes_are_restored_without_their_proofs_and_a_gap_stays_open() {
     let anchor = Anchor::new(&ledger.members.genesis).unwrap();
     anchor.learn(&change(0, 1)).unwrap();
     anchor.learn(&change(1, 3)).unwrap();
-    anchor.forget_proofs();
+    anchor.limit_proofs(0);
     assert!(anchor.epochs().iter().all(|epoch| epoch.proof.is_none()));
 
     let restored = anchor.afresh();
@@ -321,7 +321,7 @@ fn moves_do_not_slow_down_the_check_of_evidence() {
         config.actors[2].peer.as_mut().unwrap().address = format!("moved:{height}");
         anchor.know(height, config.clone());
     }
-    config.actors[2].authorities = vec![authority("new")];
+    config.actors[2].authorities = vec![authority("new")].into();
     anchor.know(MOVES + 1, config.clone());
     config.revoke(&[Digest::ZERO].into());
     anchor.know(MOVES + 2, config);
@@ -376,4 +376,56 @@ fn many_changes_that_cannot_be_skipped_are_passed_on() {
         anchor.learn(&ConfigChange::new(&known, &next, finality)).unwrap();
     }
     assert_eq!(anchor.changes_for(&[CHANGES + 1].into()).len() as u64, CHANGES);
+}
+
+/// The proofs of ten changes, as they arrive from a peer. The first change gives an actor a second authority.
+fn ten_received_changes() -> (Anchor, Vec<ConfigChange>) {
+    let mut ledger = Ledger::new();
+    let add_authority = |next: &mut InForce| next.actors[2].authorities.push(authority("new"));
+    let raise = |next: &mut InForce| next.limits.block_max_transactions += 1;
+    let mut changes: [&dyn Fn(&mut InForce); 10] = [&raise; 10];
+    changes[0] = &add_authority;
+    let known = changed(&mut ledger, &changes);
+    let peers = ["developer", "provider"].map(|actor| ledger.members.peer(actor));
+    let sender = follower(&ledger, &known, &peers.each_ref());
+    let sent = sender.learned_changes().into_iter();
+    (
+        sender.afresh(),
+        sent.map(|change| ConfigChange::decode(&change.encode()).unwrap())
+            .collect(),
+    )
+}
+
+#[test]
+fn unchanged_authorities_are_in_memory_once() {
+    let (genesis, changes) = ten_received_changes();
+    let [forwards, backwards, restored] = [(); 3].map(|()| genesis.afresh());
+    changes.iter().for_each(|change| forwards.learn(change).unwrap());
+    changes
+        .iter()
+        .rev()
+        .for_each(|change| backwards.learn(change).unwrap());
+    let saved = borsh::to_vec(&forwards.known_changes()).unwrap();
+    restored.restore(borsh::from_slice(&saved).unwrap()).unwrap();
+    for anchor in [forwards, backwards, restored] {
+        assert_eq!(*anchor.newest().config(), changes[9].config);
+        let epochs = anchor.epochs();
+        let actors = epochs.iter().flat_map(|epoch| &epoch.config.actors);
+        let copies = BTreeSet::from_iter(actors.map(|actor| actor.authorities.as_ptr()));
+        assert_eq!(copies.len(), 4, "three lists of the genesis, and the changed one");
+    }
+}
+
+#[test]
+fn only_the_newest_proofs_that_fit_the_limit_are_kept() {
+    let (anchor, changes) = ten_received_changes();
+    anchor.limit_proofs(3 * changes[9].encode().len());
+    for place in [8, 0, 1, 2, 9, 7, 3, 4, 5, 6] {
+        anchor.learn(&changes[place]).unwrap();
+        assert!(anchor.learned_changes().len() <= 3);
+    }
+    for (epoch, change) in anchor.epochs()[1..].iter().zip(&changes) {
+        assert_eq!(epoch.proof.is_some(), epoch.from > 8);
+        assert_eq!(epoch.proven_proposal, Some(change.finality.header.proposal));
+    }
 }

@@ -130,7 +130,7 @@ fn an_actor_alone_decides_about_its_own_peer_and_about_nothing_else() {
 fn authorities(config: &NetworkConfig, of: &str, from: &str) -> Change {
     Change::Authorities {
         actor: of.to_owned(),
-        authorities: config.actor(from).unwrap().authorities.clone(),
+        authorities: config.actor(from).unwrap().authorities.to_vec(),
     }
 }
 
@@ -201,7 +201,7 @@ fn nobody_takes_the_name_of_the_one_that_leaves() {
     let config = config(Policy::Majority);
     let newcomer = Change::AddActor(NewActor {
         name: "user".to_owned(),
-        authorities: config.actor("developer").unwrap().authorities.clone(),
+        authorities: config.actor("developer").unwrap().authorities.to_vec(),
         peer: None,
         votes: false,
     });
@@ -296,7 +296,7 @@ fn what_is_no_address_of_a_peer_cannot_be_agreed_on() {
     ] {
         let newcomer = NewActor {
             name: "auditor".to_owned(),
-            authorities: config.actors[0].authorities.clone(),
+            authorities: config.actors[0].authorities.to_vec(),
             peer: Some(place(address)),
             votes: false,
         };
@@ -344,7 +344,7 @@ fn a_raft_id_is_given_once() {
     remove("user").apply(&mut config).unwrap();
     let newcomer = NewActor {
         name: "auditor".to_owned(),
-        authorities: config.actors[0].authorities.clone(),
+        authorities: config.actors[0].authorities.to_vec(),
         peer: Some(PeerPlace {
             name: "peer".to_owned(),
             address: "127.0.0.1:8".to_owned(),
@@ -400,7 +400,7 @@ fn a_proposal_deploys_a_few_contracts_at_most() {
 fn an_actor_has_a_few_authorities_at_most() {
     let mut config = config(Policy::Majority);
     let authority = config.actors[0].authorities[0].clone();
-    config.actors[0].authorities = vec![authority.clone(); 8];
+    config.actors[0].authorities = vec![authority.clone(); 8].into();
     config.check().unwrap();
     config.actors[0].authorities.push(authority);
     assert!(config.check().unwrap_err().to_string().contains("at most 8"));

@@ -261,7 +261,7 @@ impl World {
                 network: NETWORK.into(),
                 actors: vec![ActorConfig {
                     name: "provider".into(),
-                    authorities: vec![self.authority.der.clone()],
+                    authorities: vec![self.authority.der.clone()].into(),
                     peer: Some(PeerConfig {
                         name: "peer-one".into(),
                         raft_id: 1,
@@ -284,12 +284,12 @@ impl World {
                     configuration: Digest([8; 32]),
                 },
                 next_raft_id: 2,
-                executables: BTreeSet::from([Digest([5; 32])]),
+                executables: BTreeSet::from([Digest([5; 32])]).into(),
                 replaced_collectors: vec![ReplacedCollector {
                     component: Some(Digest([4; 32])),
                     until_nano: START + 3_600_000_000_000,
                 }],
-                labels: BTreeSet::from(["com.example.team".to_owned()]),
+                labels: BTreeSet::from(["com.example.team".to_owned()]).into(),
             },
         }
     }

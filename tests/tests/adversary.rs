@@ -15,6 +15,7 @@ mod malicious_peer;
 mod messages;
 mod outgoing;
 mod outvoted;
+mod padded_changes;
 mod proven_change;
 mod quotas;
 mod restarts;

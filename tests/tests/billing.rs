@@ -2,6 +2,7 @@
 
 mod duplicates;
 mod foreign;
+mod forged_tasks;
 mod fractions;
 mod later_changes;
 mod missing_facts;

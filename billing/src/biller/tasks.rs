@@ -7,11 +7,9 @@ use crate::record::Record;
 use crate::statement::{Statement, metering_of};
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::{Index, Recording};
-use e2l_reader::{Container, Gathered, Interval, Key, ReadLimit, Source};
+use e2l_ledger::swarm::SERVICE_ID;
+use e2l_reader::{Container, Gathered, Interval, Key, ReadLimit, Source, SwarmLog};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The label in which a task names the id of its service.
-const SERVICE_ID: &str = "com.docker.swarm.service.id";
 
 impl<S: Source> Biller<'_, S> {
     /// Finds the containers that a statement's lines bill as tasks of a service, and that no manager has named as its tasks.
@@ -91,18 +89,25 @@ impl<S: Source> Biller<'_, S> {
             .iter()
             .filter(|_| !is_listed)
             .filter_map(|container| container.attribute(SERVICE_ID));
+        // The list also has containers of that name, and a label can hold any text.
+        let ids = BTreeSet::from_iter(by_name.chain(claimed)).into_iter();
+        let services = ids
+            .filter_map(Subject::of)
+            .filter(|subject| matches!(subject, Subject::Service(_)));
+        let logs = Vec::from_iter(services.map(|service| Recording::by(actor, "", service).log()));
+        // A made-up id must not cost a request of its own.
+        let short = self.verifier.short_logs(self.events, &logs).await?;
         let mut containers: Option<BTreeSet<String>> = None;
-        for id in BTreeSet::from_iter(by_name.chain(claimed)) {
-            // The list also has containers of that name, and a label can hold any text.
-            let Some(service @ Subject::Service(_)) = Subject::of(id) else {
-                continue;
+        for (log, short) in logs.iter().zip(short) {
+            let read = match short.and_then(SwarmLog::of) {
+                Some(read) => read,
+                None => {
+                    self.verifier
+                        .swarm_log(self.events, log, &ReadLimit::NONE, None)
+                        .await?
+                }
             };
-            let log = Recording::by(actor, "", service).log();
-            let tasks = self
-                .verifier
-                .swarm_log(self.events, &log, &ReadLimit::NONE, None)
-                .await?
-                .tasks(actor);
+            let tasks = read.tasks(actor);
             if tasks.has_statements() {
                 containers
                     .get_or_insert_default()

@@ -209,7 +209,7 @@ fn leader() -> Member {
 fn config(members: &Members, name: &str, version: String, digest: Digest) -> NetworkConfig {
     let actors = members.authorities().map(|(actor, certificate)| ActorConfig {
         name: actor.to_owned(),
-        authorities: vec![certificate.to_vec()],
+        authorities: vec![certificate.to_vec()].into(),
         peer: (actor == HOST).then(|| PeerConfig {
             name: leader().name,
             raft_id: 1,

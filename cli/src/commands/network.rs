@@ -90,7 +90,7 @@ pub struct InitArgs {
     /// No chaincode in the genesis: the actors deploy their first with `e2l chaincode propose`
     #[arg(long, conflicts_with = "chaincode")]
     pub without_chaincode: bool,
-    /// A limit that is not to have its default value; the names are those of `limits` in the genesis
+    /// Set a limit, as in actor_daily_bytes=2GiB; the names are those of `limits` in the genesis
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_setting)]
     pub limit: Vec<(String, u64)>,
     /// A label's key by which containers are to be found: tariffs can select by what is agreed on from the beginning
@@ -170,7 +170,7 @@ fn join(args: &JoinArgs) -> CliResult<()> {
     say!("\ngenesis {hash}: compare it with what the network's actors say");
     say!("Give that file to an actor of the network, who proposes it: e2l peer join {NEW_ACTOR_FILE}");
     say!("Tell every actor yourself which authority `e2l proposal show` must name:");
-    for der in &actor.authorities {
+    for der in actor.authorities.iter() {
         say!("  {}", authority_digest(der));
     }
     say!("Start the peer; it waits until it is admitted:");

@@ -115,7 +115,7 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
         PeerCommand::Join { file, life } => {
             let actor = new_actor(file)?;
             session.note(&actor.to_string());
-            for der in &actor.authorities {
+            for der in actor.authorities.iter() {
                 session.note(&format!("authority {}", authority_digest(der)));
             }
             propose(session, Change::AddActor(actor), Vec::new(), life).await

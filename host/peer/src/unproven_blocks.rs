@@ -18,7 +18,7 @@ use crate::unfinal::check_pile;
 use bytes::Bytes;
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::{Committed, OrderedAt, Participation, RaftNode};
-use e2l_ledger::{Block, Canonical, Digest, Header, PackedProposal};
+use e2l_ledger::{Block, Canonical, Digest, PackedProposal};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -129,18 +129,14 @@ impl UnprovenBlocks {
     /// The sender may have these blocks without proofs, because a liar can show a proof to this peer alone.
     async fn trace_proven_change(&mut self, node: &Node) -> Result<(), String> {
         let newest = node.newest().header.height;
-        let Some(change) = proven_change_from(node, newest + 1) else {
+        let Some((change, mut digest)) = proven_change_from(node, newest + 1) else {
             return Ok(());
         };
-        let mut digest = change.proposal;
-        for height in (newest + 1..=change.height).rev() {
+        for height in (newest + 1..=change).rev() {
             let mut blocks = self.ask(node, height, 1).await?;
             let (block, _) = self.next_block(node, &mut blocks, height).await?;
             if block.proposal.header.digest() != digest {
-                return Err(format!(
-                    "its block {height} contradicts the final block {}",
-                    change.height
-                ));
+                return Err(format!("its block {height} contradicts the final block {change}"));
             }
             self.proven.insert(height, digest);
             digest = block.proposal.header.previous;
@@ -225,9 +221,12 @@ impl UnprovenBlocks {
     }
 }
 
-/// The lowest header at or above a height that this peer knows from the proof of a change.
-fn proven_change_from(node: &Node, height: u64) -> Option<Header> {
-    let mut proofs = node.anchor.epochs().into_iter().filter_map(|epoch| epoch.proof);
-    let change = proofs.find(|change| change.finality.header.height >= height)?;
-    Some(change.finality.header.clone())
+/// The lowest block at or above a height whose change was proven to this peer. Returns its height and the digest of its proposal.
+fn proven_change_from(node: &Node, height: u64) -> Option<(u64, Digest)> {
+    let mut above = node
+        .anchor
+        .epochs()
+        .into_iter()
+        .filter(|epoch| epoch.from > height);
+    above.find_map(|epoch| Some((epoch.from - 1, epoch.proven_proposal?)))
 }

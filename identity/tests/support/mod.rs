@@ -72,7 +72,7 @@ impl Two {
         let user = Authority::create("user", valid()).unwrap();
         let actor = |authority: &Authority, name: &str, raft_id| ActorConfig {
             name: name.to_owned(),
-            authorities: vec![authority.certificate_der().to_vec()],
+            authorities: vec![authority.certificate_der().to_vec()].into(),
             peer: Some(PeerConfig {
                 name: "peer".to_owned(),
                 raft_id,

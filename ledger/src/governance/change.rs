@@ -157,7 +157,7 @@ impl Change {
             }
             Self::Revoke(keys) => in_force.revoke(keys),
             Self::Authorities { actor, authorities } => {
-                found(config, actor)?.authorities.clone_from(authorities);
+                found(config, actor)?.authorities = authorities.clone().into();
             }
             Self::AddActor(actor) => actor.admit(config)?,
             Self::RemoveActor(actor) => {
@@ -197,8 +197,8 @@ impl Change {
                 config.lifecycle = *lifecycle;
             }
             Self::Engine(engine) => config.engine = engine.clone(),
-            Self::Executables(executables) => config.executables.clone_from(executables),
-            Self::Labels(labels) => config.labels.clone_from(labels),
+            Self::Executables(executables) => config.executables = executables.clone().into(),
+            Self::Labels(labels) => config.labels = labels.clone().into(),
         }
         Ok(())
     }
@@ -236,7 +236,7 @@ impl NewActor {
             at,
             ActorConfig {
                 name: self.name.clone(),
-                authorities: self.authorities.clone(),
+                authorities: self.authorities.clone().into(),
                 peer,
                 suffrage: if self.votes {
                     Suffrage::Staging

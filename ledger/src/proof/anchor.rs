@@ -1,63 +1,11 @@
+use super::epoch::{Epoch, Epochs};
 use super::{ConfigChange, FinalHeader, FinalHeaderProof, Pin, ProofError};
 use crate::block::Header;
-use crate::config::NetworkConfig;
 use crate::genesis::{Genesis, GenesisError, GenesisFile};
-use crate::governance::authorities_digest;
-use crate::hash::{Digest, Domain};
+use crate::hash::Digest;
 use crate::in_force::InForce;
-use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
-
-/// What is in force from a height on.
-#[derive(Debug, Clone)]
-pub struct Epoch {
-    /// First height that is executed under it.
-    pub from: u64,
-    /// The configuration, and the keys that are revoked.
-    pub config: Arc<InForce>,
-    /// Commitment to the configuration.
-    pub(super) root: Digest,
-    /// Commitment to the configuration directly before it. `None` if the caller vouches that no change lies in between.
-    previous_root: Option<Digest>,
-    /// Digest of the actors' authorities and the revoked keys.
-    trust: Digest,
-    /// How many epochs the anchor knew when it learned this one.
-    arrival: usize,
-    /// Proof that it came into force. `None` for the genesis's, if this machine has executed the change itself, and after
-    /// [`Anchor::forget_proofs`].
-    pub proof: Option<Arc<ConfigChange>>,
-}
-
-impl Epoch {
-    fn new(from: u64, in_force: InForce, proof: Option<Arc<ConfigChange>>) -> Self {
-        Self {
-            from,
-            root: in_force.root(),
-            trust: trust_digest(&in_force),
-            config: Arc::new(in_force),
-            previous_root: proof.as_ref().map(|change| change.finality.header.config_root),
-            arrival: 0,
-            proof,
-        }
-    }
-
-    /// Whether both have the same authorities and revoked keys, and so trust the same certificates.
-    pub fn trusts_like(&self, other: &Self) -> bool {
-        self.trust == other.trust
-    }
-
-    /// Whether the change is proven by endorsements of a header above it.
-    fn is_proven_above(&self) -> bool {
-        let change = self.proof.as_ref();
-        change.is_some_and(|change| !change.finality.descendants.is_empty())
-    }
-
-    /// Whether no change lies between the epoch below and this one.
-    fn follows(&self, below: &Self) -> bool {
-        self.previous_root.is_none_or(|root| root == below.root)
-    }
-}
 
 /// Yields the last epoch, then halves the index until it is 0. The remaining epochs follow, oldest first.
 ///
@@ -71,27 +19,6 @@ fn by_halving(epochs: &[Epoch]) -> impl Iterator<Item = &Epoch> {
     halved.chain(others).filter_map(|place| epochs.get(place))
 }
 
-fn trust_digest(config: &NetworkConfig) -> Digest {
-    config
-        .actors
-        .iter()
-        .fold(config.revocations.digest, |digest, actor| {
-            let named =
-                Domain::ConfigPart.hash_pair(&digest, &Domain::ConfigPart.hash(actor.name.as_bytes()));
-            Domain::ConfigPart.hash_pair(&named, &authorities_digest(&actor.authorities))
-        })
-}
-
-/// A verified change without its proof. A program saves these for its own next start, and must take them from nobody else.
-#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct KnownChange {
-    from: u64,
-    previous_root: Option<Digest>,
-    config: NetworkConfig,
-    /// Keys that were revoked since the change before it in the list, in order.
-    revoked: Vec<Digest>,
-}
-
 /// What a verifier trusts: a genesis that every actor has approved, and the changes of its configuration that were
 /// proven since, each by a quorum of a configuration that was known before.
 #[derive(Debug)]
@@ -99,8 +26,7 @@ pub struct Anchor {
     network: Digest,
     created_nano: i64,
     pins: Arc<[Pin]>,
-    /// In order; the genesis's is the first.
-    epochs: RwLock<Vec<Epoch>>,
+    epochs: RwLock<Epochs>,
     /// See [`Anchor::know_final`].
     latest_final: Mutex<Option<Header>>,
     last_verified: Mutex<Option<Verified>>,
@@ -136,7 +62,7 @@ impl Anchor {
             network: genesis.digest(),
             created_nano: genesis.created_nano,
             pins: Arc::default(),
-            epochs: RwLock::new(vec![Epoch::new(0, genesis.in_force(), None)]),
+            epochs: RwLock::new(Epochs::new(Epoch::trusted(0, genesis.in_force()))),
             latest_final: Mutex::default(),
             last_verified: Mutex::default(),
         }
@@ -166,7 +92,7 @@ impl Anchor {
             network: self.network,
             created_nano: self.created_nano,
             pins: self.pins.clone(),
-            epochs: RwLock::new(vec![self.epoch_at(0)]),
+            epochs: RwLock::new(Epochs::new(self.epoch_at(0))),
             latest_final: Mutex::default(),
             last_verified: Mutex::default(),
         }
@@ -176,11 +102,7 @@ impl Anchor {
     pub fn afresh_with(&self, epochs: impl IntoIterator<Item = Epoch>) -> Self {
         let anchor = self.afresh();
         for epoch in epochs {
-            anchor.insert(Epoch {
-                previous_root: None,
-                proof: None,
-                ..epoch
-            });
+            anchor.insert(epoch.into_trusted());
         }
         anchor
     }
@@ -302,11 +224,9 @@ impl Anchor {
     /// Learns a change of the configuration. It may lie above others that are not known.
     ///
     /// # Errors
-    /// Too few of those who are known to vote have endorsed it, or it is none.
+    /// Too few known voters have endorsed its block, or the block does not make this change.
     pub fn learn(&self, change: &ConfigChange) -> Result<(), ProofError> {
-        let (header, in_force) = change.prove(self)?;
-        let proof = Some(Arc::new(change.clone()));
-        self.insert(Epoch::new(header.height.saturating_add(1), in_force, proof));
+        self.insert(Epoch::proven(change, change.prove(self)?));
         Ok(())
     }
 
@@ -323,7 +243,7 @@ impl Anchor {
     /// Learns a configuration that the caller has reason to trust: it has executed the block that brought it. Nothing
     /// happens when it is known.
     pub fn know(&self, from: u64, in_force: InForce) {
-        self.insert(Epoch::new(from, in_force, None));
+        self.insert(Epoch::trusted(from, in_force));
     }
 
     /// Notes a header that the caller knows to be final. The one with the latest time is kept.
@@ -368,53 +288,17 @@ impl Anchor {
         Ok(())
     }
 
-    /// Frees the proofs of all changes, which stay known. A liar can pad a valid proof to many megabytes, so a program that runs
-    /// for long and shows nobody a proof should call this.
-    pub fn forget_proofs(&self) {
-        let mut epochs = self.epochs.write().unwrap_or_else(PoisonError::into_inner);
-        epochs.iter_mut().for_each(|epoch| epoch.proof = None);
-    }
-
-    /// All known changes in order, without their proofs.
-    pub fn known_changes(&self) -> Vec<KnownChange> {
-        let known = |pair: &[Epoch]| KnownChange {
-            from: pair[1].from,
-            previous_root: pair[1].previous_root,
-            config: pair[1].config.config().clone(),
-            revoked: pair[1].config.revoked_since(pair[0].config.revocations.count),
-        };
-        self.read(|epochs| epochs.windows(2).map(known).collect())
-    }
-
-    /// Trusts again what [`known_changes`](Self::known_changes) has returned for the same genesis.
+    /// From now on, keeps only the proofs of the newest changes that fit into this many bytes. The other changes stay known.
     ///
-    /// # Errors
-    /// A configuration does not commit to the revoked keys. The changes before it are learned.
-    pub fn restore(&self, changes: Vec<KnownChange>) -> Result<(), ProofError> {
-        let mut below = self.config_at(0);
-        for change in changes {
-            let in_force = below.followed_by(change.config, &change.revoked);
-            let in_force = in_force.ok_or(ProofError::NotIncluded {
-                what: "list of revoked keys",
-                height: change.from.saturating_sub(1),
-            })?;
-            let epoch = Epoch {
-                previous_root: change.previous_root,
-                ..Epoch::new(change.from, in_force, None)
-            };
-            below = epoch.config.clone();
-            self.insert(epoch);
-        }
-        Ok(())
+    /// A liar can pad each valid proof to 64 MiB, so a daemon must call this before it learns a change. Copies of the anchor have no limit.
+    pub fn limit_proofs(&self, bytes: usize) {
+        let mut epochs = self.epochs.write().unwrap_or_else(PoisonError::into_inner);
+        epochs.limit_proofs(bytes);
     }
 
-    /// Nothing happens when something is known to begin there.
-    fn insert(&self, epoch: Epoch) {
+    pub(super) fn insert(&self, epoch: Epoch) {
         let mut epochs = self.epochs.write().unwrap_or_else(PoisonError::into_inner);
-        if let Err(at) = epochs.binary_search_by_key(&epoch.from, |known| known.from) {
-            let arrival = epochs.len();
-            epochs.insert(at, Epoch { arrival, ..epoch });
-        }
+        epochs.insert(epoch);
     }
 
     /// The changes that somebody who has the genesis alone must learn to judge headers of these heights, in order.
@@ -540,6 +424,11 @@ impl Anchor {
 
     fn read<T>(&self, read: impl FnOnce(&[Epoch]) -> T) -> T {
         // Nothing panics while it holds the lock for writing: an insertion leaves the list whole.
-        read(&self.epochs.read().unwrap_or_else(PoisonError::into_inner))
+        read(
+            self.epochs
+                .read()
+                .unwrap_or_else(PoisonError::into_inner)
+                .as_slice(),
+        )
     }
 }

@@ -1,4 +1,4 @@
-use super::anchor::Epoch;
+use super::epoch::Epoch;
 use super::receipt::{Receipt, VerifiedTransaction};
 use super::state_value::StateValueProof;
 use super::{Anchor, ProofError};

@@ -56,11 +56,11 @@ impl ConfigChange {
     /// # Errors
     /// The first check that fails.
     pub fn verify(&self, anchor: &Anchor) -> Result<Header, ProofError> {
-        self.prove(anchor).map(|(header, _)| header)
+        self.prove(anchor).map(|_| self.finality.header.clone())
     }
 
-    /// The same, with what is in force from the next height on.
-    pub(super) fn prove(&self, anchor: &Anchor) -> Result<(Header, InForce), ProofError> {
+    /// Checks the change, and returns the configuration that is in force from the next height on.
+    pub(super) fn prove(&self, anchor: &Anchor) -> Result<InForce, ProofError> {
         let header = &self.finality.header;
         anchor.check_network(header)?;
         anchor.check_pins(&self.finality)?;
@@ -91,7 +91,7 @@ impl ConfigChange {
             });
         }
         judged?;
-        Ok((header.clone(), next))
+        Ok(next)
     }
 
     /// Whether enough of those who are known to vote have endorsed a header: the one that makes the change, or one above.

@@ -2,7 +2,8 @@
 
 /// Labels that Swarm gives a task's container.
 const TASK: &str = "com.docker.swarm.task.id";
-const SERVICE: &str = "com.docker.swarm.service.id";
+/// The label in which a task names the id of its service.
+pub const SERVICE_ID: &str = "com.docker.swarm.service.id";
 const NODE: &str = "com.docker.swarm.node.id";
 
 /// A container's claim to be a task.
@@ -23,7 +24,7 @@ pub struct SwarmClaim {
 impl SwarmClaim {
     /// What an event of a container claims; `None` if it claims nothing of the kind.
     pub fn of<'a>(container: &str, actor: &str, attribute: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
-        let (task, service, node) = (attribute(TASK), attribute(SERVICE), attribute(NODE));
+        let (task, service, node) = (attribute(TASK), attribute(SERVICE_ID), attribute(NODE));
         (task.is_some() || service.is_some()).then(|| Self {
             container: container.to_owned(),
             actor: actor.to_owned(),

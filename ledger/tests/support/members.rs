@@ -179,7 +179,7 @@ impl Members {
             .zip(1..)
             .map(|((name, authority), raft_id)| ActorConfig {
                 name: name.clone(),
-                authorities: vec![authority.der.clone()],
+                authorities: vec![authority.der.clone()].into(),
                 peer: Some(PeerConfig {
                     name: "peer".to_owned(),
                     raft_id,

@@ -37,7 +37,7 @@ fn changes(config: &InForce) -> Vec<Change> {
         block_max_transactions: 400,
         ..config.limits.clone()
     };
-    let mut authorities = config.actors[0].authorities.clone();
+    let mut authorities = config.actors[0].authorities.to_vec();
     authorities.push(authorities[0].clone());
     vec![
         Change::Chaincode(ChaincodeDefinition {
@@ -54,7 +54,7 @@ fn changes(config: &InForce) -> Vec<Change> {
         },
         Change::AddActor(NewActor {
             name: "auditor".into(),
-            authorities: config.actors[0].authorities.clone(),
+            authorities: config.actors[0].authorities.to_vec(),
             peer: Some(place("peer", "127.0.0.1:7053")),
             votes: true,
         }),
@@ -227,7 +227,7 @@ fn refused(config: &InForce) -> Value {
                 Change::RemoveActor("user".into()),
                 Change::AddActor(NewActor {
                     name: "user".into(),
-                    authorities: config.actors[0].authorities.clone(),
+                    authorities: config.actors[0].authorities.to_vec(),
                     peer: None,
                     votes: false,
                 }),

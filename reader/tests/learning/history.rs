@@ -188,7 +188,7 @@ impl History {
             address: format!("{name}:1"),
         };
         next.actors.push(ActorConfig {
-            authorities: vec![authority(&name)],
+            authorities: vec![authority(&name)].into(),
             name,
             peer: Some(peer),
             suffrage: Suffrage::Voter,

@@ -16,7 +16,7 @@ fn takeover(stage: &Stage, key: &Identity, height: u64) -> ConfigChange {
     let mut config = stage.members.anchor().newest().config().clone();
     for actor in config.actors.iter_mut().filter(|actor| actor.name != ACTOR) {
         let authority = Authority::create(&actor.name, Validity::days(OffsetDateTime::now_utc(), 1)).unwrap();
-        actor.authorities = vec![authority.certificate_der().to_vec()];
+        actor.authorities = vec![authority.certificate_der().to_vec()].into();
     }
     let header = Header {
         height,

@@ -95,8 +95,8 @@ struct Lies {
     away: Mutex<Option<usize>>,
     /// Blocks that it shows to whoever asks for any.
     blocks: Mutex<Vec<GetBlockReply>>,
-    /// Proofs of changes, by the actor that receives them. Each is shown once.
-    changes: Mutex<BTreeMap<String, Bytes>>,
+    /// Proofs of changes, each with the actor that receives it. They are shown once, in this order.
+    changes: Mutex<Vec<(String, Bytes)>>,
     /// The proof that answers every `SenderHead` request.
     head: Mutex<Option<Bytes>>,
     /// Votes that it claims to have heard.
@@ -380,9 +380,9 @@ impl MaliciousPeer {
         *self.lies.blocks.lock().unwrap() = blocks;
     }
 
-    /// Answers an actor's next `ConfigChanges` request with this proof.
+    /// Queues this proof as the answer to one of an actor's `ConfigChanges` requests.
     pub fn show_change(&self, actor: &str, change: Bytes) {
-        self.lies.changes.lock().unwrap().insert(actor.to_owned(), change);
+        self.lies.changes.lock().unwrap().push((actor.to_owned(), change));
     }
 
     /// Answers every `SenderHead` request with this proof.

@@ -229,7 +229,7 @@ async fn a_liar_does_not_hide_evidence_behind_a_new_authority() {
         stage.members.config(),
         Authority::create(ACTOR, one_day()).unwrap(),
     );
-    let mut authorities = config.actor(ACTOR).unwrap().authorities.clone();
+    let mut authorities = config.actor(ACTOR).unwrap().authorities.to_vec();
     authorities.push(new.certificate_der().to_vec());
     let change = Change::Authorities {
         actor: ACTOR.to_owned(),

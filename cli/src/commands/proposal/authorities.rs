@@ -31,7 +31,7 @@ pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForc
     let (kept, new): (Vec<_>, Vec<_>) = authorities
         .iter()
         .partition(|der| known.is_some_and(|known| known.authorities.contains(der)));
-    let present = known.iter().flat_map(|known| &known.authorities);
+    let present = known.iter().flat_map(|known| known.authorities.iter());
     let lost = present.filter(|der| !authorities.contains(der)).collect();
     let mut lines = Vec::new();
     for (heading, group) in [

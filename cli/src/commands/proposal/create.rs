@@ -28,7 +28,7 @@ const LIFETIME: u64 = 1_000_000;
 pub enum CreateCommand {
     /// Change limits
     Limits {
-        /// The new value of a limit; the names are those of `limits` in the genesis
+        /// The new value of a limit, as in actor_daily_bytes=2GiB; the names are those of `limits` in the genesis
         #[arg(required = true, value_name = "NAME=VALUE", value_parser = parse_setting)]
         set: Vec<(String, u64)>,
         #[command(flatten)]

@@ -105,7 +105,7 @@ fn genesis(known: [(&str, &[u8]); 3], limits: Limits) -> Genesis {
         .zip(known)
         .map(|(raft_id, (name, authority))| ActorConfig {
             name: name.into(),
-            authorities: vec![authority.to_vec()],
+            authorities: vec![authority.to_vec()].into(),
             peer: Some(PeerConfig {
                 name: "peer".into(),
                 raft_id,
@@ -136,7 +136,7 @@ fn genesis(known: [(&str, &[u8]); 3], limits: Limits) -> Genesis {
         next_raft_id: 100,
         executables: Default::default(),
         replaced_collectors: Vec::new(),
-        labels: ["team".to_owned()].into(),
+        labels: std::collections::BTreeSet::from(["team".to_owned()]).into(),
     };
     config.check().unwrap();
     Genesis {

@@ -343,13 +343,18 @@ fn the_name_of_an_actor_that_was_removed_is_nobody_elses() {
         let members = Members::new(Limits::default());
         let mut stage = Stage::new(&members);
         let [developer, _] = &members.others;
-        let own = stage.peers[0].config().actor("user").unwrap().authorities.clone();
+        let own = stage.peers[0]
+            .config()
+            .actor("user")
+            .unwrap()
+            .authorities
+            .to_vec();
         let others = stage.peers[0]
             .config()
             .actor("provider")
             .unwrap()
             .authorities
-            .clone();
+            .to_vec();
         let removal = stage.proposal([Change::RemoveActor("user".to_owned())], 40);
         assert_eq!(stage.propose(&removal, Vec::new()).0, ValidationCode::Valid);
         assert_eq!(

@@ -456,13 +456,16 @@ impl Ledger for LedgerApi {
     }
 
     async fn get_state(&self, request: Request<GetStateRequest>) -> Result<Response<GetStateReply>, Status> {
-        let caller = authorize(&self.node, &request, Action::Ask)?;
+        let caller = e2l_client::caller(&request)?;
         let GetStateRequest { key, newest } = request.into_inner();
         let key = StateKey::from_bytes(key.to_vec());
         // A collector may read its own quota, and nothing else.
-        if key != StateKey::quota(caller.member()) {
-            permit(&self.node, &caller, Action::Read)?;
-        }
+        let is_own_quota = key == StateKey::quota(caller.member());
+        permit(
+            &self.node,
+            &caller,
+            if is_own_quota { Action::Ask } else { Action::Read },
+        )?;
         if newest {
             let read = self.chain.ask(move |chain| chain.value(&key)).await;
             let (at, value) = read.map_err(|error| unsound(&self.node, error.into()))?;

@@ -60,9 +60,10 @@ impl Configs {
 /// executed is checked right after, as a whole.
 pub(crate) fn know_configs(anchor: &Anchor, view: &View) -> Result<(), StoreError> {
     let revoked = revoked_keys(view)?;
-    let changes = view.scan(&StateKey::config_from(0), &StateKey::configs_end(), usize::MAX)?;
     let mut known = (*anchor.newest()).clone();
-    for (key, bytes) in changes {
+    // Read one value at a time, because all of them together can be large.
+    for key in view.keys(&StateKey::config_from(0), &StateKey::configs_end())? {
+        let bytes = view.get(&key)?.unwrap_or_default();
         let corrupt = |why: String| StoreError::corrupt_state(&key, why);
         let from = key
             .local()

@@ -21,7 +21,7 @@ impl Node {
         }
         // A proven change is final, also if this peer has not come so far. A peer that lags must not trust keys that were revoked long ago.
         let mut newest_first = self.anchor.epochs().into_iter().rev();
-        let settled = newest_first.find(|epoch| epoch.from <= next || epoch.proof.is_some())?;
+        let settled = newest_first.find(|epoch| epoch.from <= next || epoch.proven_proposal.is_some())?;
         let votes = settled.config.is_voting_peer(certificate.member());
         (votes && certificate.check(&settled.config, now_nano()).is_ok()).then_some(settled.config)
     }

@@ -42,6 +42,8 @@ use std::time::Instant;
 
 /// How many of the newest blocks are searched for stored endorsements.
 const SEARCHED: usize = 8192;
+/// Most memory for the proofs of changes that other peers have sent. A peer needs only those of the newest changes, while it catches up.
+const CHANGE_PROOF_BYTES: usize = 8 << 20;
 
 impl Node {
     /// Brings a peer's shared state up from its store.
@@ -58,6 +60,7 @@ impl Node {
         let tip = store.tip()?;
         let view = Arc::new(store.view());
         let anchor = Anchor::checked(genesis).with_pins(pins.to_vec());
+        anchor.limit_proofs(CHANGE_PROOF_BYTES);
         know_configs(&anchor, &view)?;
         let final_height = store.final_height().min(tip.height);
         let heights = Heights::load(store.clone(), tip, view, &anchor)?;

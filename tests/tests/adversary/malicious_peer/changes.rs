@@ -19,7 +19,11 @@ impl UnaryService<ConfigChangesRequest> for Changes {
 
     fn call(&mut self, request: Request<ConfigChangesRequest>) -> Self::Future {
         ready(e2l_client::caller(&request).map(|caller| {
-            let change = self.0.changes.lock().unwrap().remove(&caller.member().actor);
+            let mut queue = self.0.changes.lock().unwrap();
+            let place = queue
+                .iter()
+                .position(|(actor, _)| *actor == caller.member().actor);
+            let change = place.map(|place| queue.remove(place).1);
             Response::new(ConfigChangesReply {
                 changes: change.into_iter().collect(),
             })

@@ -1,0 +1,79 @@
+//! Verified changes of the configuration, in the form in which a program saves them for its next start.
+
+use super::{Anchor, Epoch, ProofError};
+use crate::config::NetworkConfig;
+use crate::hash::Digest;
+use crate::in_force::InForce;
+use crate::shared::Shared;
+use borsh::{BorshDeserialize, BorshSerialize};
+
+/// A verified change without its proof. A program saves these for its own next start, and must take them from nobody else.
+#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct KnownChange {
+    from: u64,
+    previous_root: Option<Digest>,
+    /// An empty list of authorities means that they have not changed. No valid configuration has such a list.
+    config: NetworkConfig,
+    /// Keys that were revoked since the change before it in the list, in order.
+    revoked: Vec<Digest>,
+}
+
+impl KnownChange {
+    fn between(below: &InForce, epoch: &Epoch) -> Self {
+        let mut config = epoch.config.config().clone();
+        for actor in &mut config.actors {
+            if below
+                .actor(&actor.name)
+                .is_some_and(|known| known.authorities == actor.authorities)
+            {
+                actor.authorities = Shared::default();
+            }
+        }
+        Self {
+            from: epoch.from,
+            previous_root: epoch.previous_root,
+            config,
+            revoked: epoch.config.revoked_since(below.revocations.count),
+        }
+    }
+
+    fn into_epoch(mut self, below: &InForce) -> Result<Epoch, ProofError> {
+        for actor in &mut self.config.actors {
+            if actor.authorities.is_empty()
+                && let Some(known) = below.actor(&actor.name)
+            {
+                actor.authorities = known.authorities.clone();
+            }
+        }
+        let in_force = below.followed_by(self.config, &self.revoked);
+        let in_force = in_force.ok_or(ProofError::NotIncluded {
+            what: "list of revoked keys",
+            height: self.from.saturating_sub(1),
+        })?;
+        let mut epoch = Epoch::trusted(self.from, in_force);
+        epoch.previous_root = self.previous_root;
+        Ok(epoch)
+    }
+}
+
+impl Anchor {
+    /// All known changes in order, without their proofs.
+    pub fn known_changes(&self) -> Vec<KnownChange> {
+        let known = |pair: &[Epoch]| KnownChange::between(&pair[0].config, &pair[1]);
+        self.epochs().windows(2).map(known).collect()
+    }
+
+    /// Trusts again what [`known_changes`](Self::known_changes) has returned for the same genesis.
+    ///
+    /// # Errors
+    /// A configuration does not commit to the revoked keys. The changes before it are learned.
+    pub fn restore(&self, changes: Vec<KnownChange>) -> Result<(), ProofError> {
+        let mut below = 0;
+        for change in changes {
+            let epoch = change.into_epoch(&self.config_at(below))?;
+            below = epoch.from;
+            self.insert(epoch);
+        }
+        Ok(())
+    }
+}
