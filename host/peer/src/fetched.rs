@@ -10,7 +10,7 @@ use crate::signer_history::check_signer_was_known;
 use crate::soundness::leader_fault;
 use e2l_client::wire::GetBlockReply;
 use e2l_ledger::proof::{FinalHeaderProof, ProofError};
-use e2l_ledger::{Block, Canonical};
+use e2l_ledger::{Block, Canonical, Digest};
 use e2l_reader::learn_changes_from;
 use std::error::Error;
 use std::sync::Arc;
@@ -51,6 +51,15 @@ async fn block_of(node: &Node, link: &Link, height: u64) -> Result<(Block, Final
         off_workers(check_signer_was_known(node, &block.proposal, &link.actor)).await?;
     }
     Ok((block, proof))
+}
+
+/// Fetches a block that the other peer need not be able to prove. `header` is the digest of its header, which the caller knows to be final.
+///
+/// # Errors
+/// The peer does not send that block.
+pub(crate) async fn fetch_known_block(link: &Link, height: u64, header: Digest) -> Result<Block, String> {
+    let reply = fetch_one(link, Fetch::UnprovenBlocks, height).await?;
+    off_workers(async { endorsed_block(&reply.block, header) }).await
 }
 
 /// A peer's verified proof that a height is final. The block is left out, because any member can make it large.
@@ -135,11 +144,11 @@ pub(crate) async fn checked_block(
     reply: &GetBlockReply,
 ) -> Result<(Block, FinalHeaderProof), String> {
     let proof = checked_proof(node, link, reply).await?;
-    let block = off_workers(async { endorsed_block(&reply.block, &proof) }).await?;
+    let block = off_workers(async { endorsed_block(&reply.block, proof.header.digest()) }).await?;
     Ok((block, proof))
 }
 
-fn endorsed_block(bytes: &[u8], proof: &FinalHeaderProof) -> Result<Block, String> {
+fn endorsed_block(bytes: &[u8], header: Digest) -> Result<Block, String> {
     let block = Block::decode(bytes).map_err(|error| error.to_string())?;
     check_certificates(block.proposal.certificates.len(), block.proposal.envelopes.len())?;
     // `is_complete` skips the calls of refused envelopes, but execution depends on them too.
@@ -148,7 +157,7 @@ fn endorsed_block(bytes: &[u8], proof: &FinalHeaderProof) -> Result<Block, Strin
             .outcomes()
             .all(|outcome| !outcome.refused || outcome.envelope.is_consistent())
     };
-    if proof.header == block.header && block.is_complete() && has_refused_calls() {
+    if block.header.digest() == header && block.is_complete() && has_refused_calls() {
         return Ok(block);
     }
     Err(format!(

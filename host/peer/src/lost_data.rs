@@ -4,6 +4,7 @@
 //! (docs/decisions/0013-rejoin.md).
 
 mod marks;
+mod proven_change;
 
 pub use marks::Marks;
 
@@ -61,6 +62,9 @@ pub async fn confirm_ledger(
         let witnesses = Witnesses::of(node, &answers);
         let height = node.newest().header.height;
         if must_wait(&witnesses, height, needed_height(node, options), &if_new) {
+            if witnesses.are_enough() {
+                proven_change::fetch_up_to_change(node, links, chain).await?;
+            }
             tokio::time::sleep(PAUSE).await;
             continue;
         }

@@ -5,7 +5,8 @@ use super::malicious_peer::{ACTOR, now_nano};
 use super::stage::{FULL_PILE, HONEST, Stage};
 use super::stuck::{both_reach, unproven};
 use super::unprovable::endorsement_of;
-use e2l_client::wire::{FetchBlocksRequest, GetBlockReply};
+use e2l_client::wire::{FetchBlocksRequest, GetBlockReply, StandingReply};
+use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{ConfigChange, FinalHeaderProof};
 use e2l_ledger::{Block, Canonical, NetworkConfig, Role, SignedVote, Signer, StateKey};
 use e2l_tests::{PATIENCE, wait_until};
@@ -53,8 +54,8 @@ async fn proof_without_blocks() -> (Stage, u64) {
     (stage, height)
 }
 
-/// Shows the leaving peer the proof of the change at this height, and ends the liar's lead.
-async fn show_proof(stage: &Stage, height: u64) {
+/// The leaving peer will learn the change at this height when it asks the liar for blocks.
+async fn offer_proof(stage: &Stage, height: u64) {
     let change = proof_of_change(stage, height).await;
     // A header with an unknown configuration makes a peer ask for changes.
     let mut bait = change.finality.clone();
@@ -65,6 +66,11 @@ async fn show_proof(stage: &Stage, height: u64) {
         finality: bait.encode().into(),
         ..GetBlockReply::default()
     }]);
+}
+
+/// Shows the leaving peer the proof of the change at this height, and ends the liar's lead.
+async fn show_proof(stage: &Stage, height: u64) {
+    offer_proof(stage, height).await;
     wait_until("it has asked", PATIENCE, || {
         stage.liar.has_shown_changes().then_some(())
     });
@@ -123,4 +129,23 @@ async fn a_peer_takes_more_than_a_full_pile_of_blocks_that_lead_to_a_proven_chan
     stage.liar.stop().await;
     stage.cut(false);
     both_reach(&stage, story.height).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_without_its_ledger_fetches_the_blocks_of_a_change_that_only_it_can_prove() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.others_vote().await;
+    stage.liar.sign_no_votes();
+    stage.liar.be_silent_to(HONEST[LEAVING]);
+    stage.network.stop_peer(HONEST[LEAVING]);
+    stage.network.set_ledger_aside(HONEST[LEAVING]);
+    let height = decide(&stage, Change::Labels(["tenant".to_owned()].into()), &HONEST)
+        .await
+        .height;
+    offer_proof(&stage, height).await;
+    stage.liar.say_standing(StandingReply::default());
+    tokio::task::block_in_place(|| stage.network.start_peer(HONEST[LEAVING]));
+    assert!(stage.liar.has_shown_changes());
+    stage.liar.stop().await;
+    both_reach(&stage, height).await;
 }
