@@ -328,17 +328,6 @@ impl NetworkConfig {
         self.digest_as(Domain::Config)
     }
 
-    /// Frees the large parts that `other` has too, and uses its copies.
-    pub(crate) fn share_with(&mut self, other: &Self) {
-        for actor in &mut self.actors {
-            if let Some(known) = other.actor(&actor.name) {
-                actor.authorities.share_with(&known.authorities);
-            }
-        }
-        self.executables.share_with(&other.executables);
-        self.labels.share_with(&other.labels);
-    }
-
     /// An actor by name.
     pub fn actor(&self, name: &str) -> Option<&ActorConfig> {
         self.actors.iter().find(|actor| actor.name == name)

@@ -94,6 +94,20 @@ impl InForce {
         same.then_some(next)
     }
 
+    /// Frees the large parts that `other` has too, and uses its copies.
+    pub(crate) fn share_with(&mut self, other: &Self) {
+        for actor in &mut self.config.actors {
+            if let Some(known) = other.actor(&actor.name) {
+                actor.authorities.share_with(&known.authorities);
+            }
+        }
+        self.executables.share_with(&other.executables);
+        self.labels.share_with(&other.labels);
+        if self.revocations == other.revocations {
+            self.revoked = other.revoked.clone();
+        }
+    }
+
     /// The configuration alone.
     pub fn config(&self) -> &NetworkConfig {
         &self.config
@@ -171,6 +185,19 @@ mod tests {
 
     fn key(number: u64) -> Digest {
         Domain::PublicKey.hash(&number.to_le_bytes())
+    }
+
+    #[test]
+    fn equal_revoked_keys_are_shared_and_others_are_not() {
+        let empty = NetworkConfig::deserialize_reader(&mut std::io::repeat(0)).unwrap();
+        let [mut one, equal, other] = [1, 1, 2].map(|number| {
+            let mut in_force = InForce::at_first(empty.clone());
+            in_force.revoke(&[key(number)].into());
+            in_force
+        });
+        one.share_with(&equal);
+        one.share_with(&other);
+        assert!(Arc::ptr_eq(&one.revoked.runs[0], &equal.revoked.runs[0]));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Fetches single blocks and proofs from other peers, and checks what they send.
 
-use crate::below_change::proof_by_change;
+use crate::below_change::{proof_by_change, proof_by_freed_change};
 use crate::first_good::first_good;
 use crate::links::{BLOCK_TIMEOUT, Fetch, Link, Links};
 use crate::lookahead::check_certificates;
@@ -120,6 +120,11 @@ pub(crate) async fn checked_proof(
         }
         if checked.is_err() && node.anchor.count() > known {
             checked = verify(node, &proof);
+        }
+        if let Err(error) = checked {
+            checked = proof_by_freed_change(&node.anchor, link, &proof)
+                .await
+                .ok_or(error);
         }
         checked.map_err(|error| error.to_string())
     })

@@ -1,39 +1,51 @@
 //! A liar pads the proofs of changes with later headers, and shows them to a peer that lags.
 
+use super::leaving::decide;
 use super::malicious_peer::now_nano;
+use super::proven_change::{proof_of_change, unproven_block};
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::GetBlockReply;
+use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{ConfigChange, FinalHeaderProof};
-use e2l_ledger::{Canonical, Endorsement, Header, NetworkConfig, Role, SignedVote, Signer, Vote};
+use e2l_ledger::{
+    Canonical, Domain, Endorsement, GenesisFile, Header, NetworkConfig, Role, SignedVote, Signer, Vote,
+};
 use e2l_tests::{PATIENCE, wait_until};
 
-const CHANGES: usize = 64;
-const BLOCKS: usize = 12_000;
+const VICTIM: &str = HONEST[1];
 
-/// The headers of a ledger whose first blocks each move the liar's peer, and the configurations after those blocks.
-fn ledger_with_moves(stage: &Stage) -> (Vec<Header>, Vec<NetworkConfig>) {
-    let genesis = std::fs::read(stage.network.root().join("genesis.json")).unwrap();
-    let genesis = serde_json::from_slice::<e2l_ledger::GenesisFile>(&genesis)
-        .unwrap()
-        .genesis;
+/// The configuration after each of so many moves of the liar's peer.
+fn moves(config: &NetworkConfig, count: usize) -> Vec<NetworkConfig> {
     let moved = |port| {
-        let mut config = genesis.config.clone();
+        let mut config = config.clone();
         config.actors[0].peer.as_mut().unwrap().address = format!("127.0.0.1:{port}");
         config
     };
-    let (configs, time_nano) = (Vec::from_iter((1..=CHANGES).map(moved)), now_nano());
-    let headers = std::iter::successors(Some(genesis.header()), |below| {
-        let change = configs.get(below.height as usize);
+    (1..=count).map(moved).collect()
+}
+
+/// A chain of `count` headers that begins with `first`. The next blocks each put one of these configurations in force.
+fn chain_from(first: Header, configs: &[NetworkConfig], count: usize) -> Vec<Header> {
+    let (mut roots, time_nano) = (configs.iter().map(NetworkConfig::root), now_nano());
+    let headers = std::iter::successors(Some(first), |below| {
         Some(Header {
             height: below.height + 1,
             previous: below.digest(),
             time_nano,
             config_root: below.next_config_root,
-            next_config_root: change.map_or(below.next_config_root, NetworkConfig::root),
+            next_config_root: roots.next().unwrap_or(below.next_config_root),
             ..below.clone()
         })
     });
-    (headers.skip(1).take(BLOCKS).collect(), configs)
+    headers.take(count).collect()
+}
+
+fn genesis_header(stage: &Stage) -> Header {
+    let file = std::fs::read(stage.network.root().join("genesis.json")).unwrap();
+    serde_json::from_slice::<GenesisFile>(&file)
+        .unwrap()
+        .genesis
+        .header()
 }
 
 /// Proves the first header by endorsements of the last one. The test signs for an honest peer, because ordering so many blocks takes minutes.
@@ -53,34 +65,78 @@ fn longest_proof(stage: &Stage, headers: &[Header]) -> FinalHeaderProof {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn padded_proofs_of_changes_do_not_stay_in_a_peers_memory() {
-    let (mut stage, victim) = (Stage::set("majority").await, HONEST[1]);
-    let (headers, configs) = ledger_with_moves(&stage);
-    let (before, mut sent) = (stage.network.peer_memory(victim), 0);
-    for (place, config) in configs.into_iter().enumerate() {
-        let change = ConfigChange {
-            config,
-            revoked: Vec::new(),
-            finality: longest_proof(&stage, &headers[place..]),
-        };
-        let bytes = change.encode();
-        sent += bytes.len() as u64;
-        stage.liar.show_change(victim, bytes.into());
+/// Makes the victim learn these changes from the liar. `newest` is a header above all of them.
+fn teach(stage: &mut Stage, changes: impl IntoIterator<Item = ConfigChange>, newest: &Header) {
+    for change in changes {
+        stage.liar.show_change(VICTIM, change.encode().into());
     }
     // A peer without a leader asks for blocks. A header with an unknown configuration then makes it ask for changes.
     stage.network.stop_peer(HONEST[0]);
-    stage.liar.be_silent_to(victim);
+    stage.liar.be_silent_to(VICTIM);
+    let bait = Header {
+        config_root: Domain::Config.hash(b"unknown"),
+        ..newest.clone()
+    };
     stage.liar.show_blocks(vec![GetBlockReply {
-        finality: longest_proof(&stage, &headers[BLOCKS - 1..]).encode().into(),
+        finality: longest_proof(stage, &[bait]).encode().into(),
         ..GetBlockReply::default()
     }]);
     wait_until("it has asked for all changes", 2 * PATIENCE, || {
         stage.liar.has_shown_changes().then_some(())
     });
-    let grown = || stage.network.peer_memory(victim).saturating_sub(before);
+    stage.liar.show_blocks(Vec::new());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn padded_proofs_of_changes_do_not_stay_in_a_peers_memory() {
+    let mut stage = Stage::set("majority").await;
+    let configs = moves(stage.members.config(), 64);
+    let headers = chain_from(genesis_header(&stage), &configs, 12_000);
+    let changes = Vec::from_iter(configs.into_iter().zip(1..).map(|(config, height)| ConfigChange {
+        config,
+        revoked: Vec::new(),
+        finality: longest_proof(&stage, &headers[height..]),
+    }));
+    let sent = (changes.len() * changes[0].encode().len()) as u64;
+    let allowed = stage.network.peer_memory(VICTIM) + sent / 2;
+    teach(&mut stage, changes, headers.last().unwrap());
     wait_until("it has freed the proofs", PATIENCE, || {
-        (grown() < sent / 2).then_some(())
+        (stage.network.peer_memory(VICTIM) < allowed).then_some(())
     });
-    println!("{sent} bytes of proofs have left {} bytes", grown());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_freed_proof_of_a_change_is_fetched_again_when_blocks_need_it() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    stage.liar.be_silent_to(VICTIM);
+    stage.cut(true);
+    let height = decide(&stage, Change::Labels(["tenant".to_owned()].into()), &HONEST)
+        .await
+        .height;
+    let change = proof_of_change(&stage, height).await;
+    let blocks = futures::future::join_all((1..=height).map(|height| unproven_block(&stage, height))).await;
+    let padding = chain_from(change.finality.header.clone(), &[], 40_000);
+    let padded = ConfigChange {
+        finality: longest_proof(&stage, &padding),
+        ..change.clone()
+    };
+    teach(&mut stage, [padded], padding.last().unwrap());
+
+    // From here on the liar acts like an honest peer whose endorsements of these blocks the victim cannot verify.
+    let headers = Vec::from_iter(blocks.iter().map(|block| block.header.clone()));
+    let replies = blocks.iter().enumerate().map(|(place, block)| {
+        let mut proof = longest_proof(&stage, &headers[place..]);
+        proof.endorsements.clear();
+        GetBlockReply {
+            block: block.encode().into(),
+            finality: proof.encode().into(),
+            ..GetBlockReply::default()
+        }
+    });
+    (0..100).for_each(|_| stage.liar.show_change(VICTIM, change.encode().into()));
+    stage.liar.show_blocks(replies.collect());
+    stage
+        .until_one(1, "it has the blocks", |status| status.applied_height == height)
+        .await;
 }

@@ -11,9 +11,8 @@ use e2l_ledger::proof::{ConfigChange, FinalHeaderProof};
 use e2l_ledger::{Block, Canonical, NetworkConfig, Role, SignedVote, Signer, StateKey};
 use e2l_tests::{PATIENCE, wait_until};
 
-/// The proof that the liar can make from the staying peer's endorsement and its own.
-async fn proof_of_change(stage: &Stage, height: u64) -> ConfigChange {
-    let endorsement = endorsement_of(stage, HONEST[STAYING], height);
+/// A block that the staying peer has executed.
+pub async fn unproven_block(stage: &Stage, height: u64) -> Block {
     let request = FetchBlocksRequest {
         from_height: height,
         limit: 1,
@@ -22,6 +21,12 @@ async fn proof_of_change(stage: &Stage, height: u64) -> ConfigChange {
     };
     let fetched = stage.liar.stub(HONEST[STAYING]).fetch_blocks(request).await;
     let reply = fetched.unwrap().into_inner().message().await.unwrap().unwrap();
+    Block::decode(&reply.block).unwrap()
+}
+
+/// The proof that the liar can make from the staying peer's endorsement and its own.
+pub async fn proof_of_change(stage: &Stage, height: u64) -> ConfigChange {
+    let endorsement = endorsement_of(stage, HONEST[STAYING], height);
     let reader = &stage.readers[STAYING];
     let (config, _) = reader.newest_state_value(&StateKey::config()).await.unwrap();
     // Signatures are deterministic, so this key gives the vote that the liar has heard.
@@ -34,7 +39,7 @@ async fn proof_of_change(stage: &Stage, height: u64) -> ConfigChange {
         config: NetworkConfig::decode(&config.unwrap()).unwrap(),
         revoked: Vec::new(),
         finality: FinalHeaderProof {
-            header: Block::decode(&reply.block).unwrap().header,
+            header: unproven_block(stage, height).await.header,
             descendants: Vec::new(),
             endorsements: signers
                 .map(|key| SignedVote::sign(endorsement.clone(), key))
