@@ -13,7 +13,7 @@ use e2l_consensus::Leadership;
 use e2l_ledger::{Certificate, Digest, Envelope, InForce, QuotaUse, StateKey, check_code, over_quota};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 /// How often the pool is searched.
@@ -23,7 +23,19 @@ const TICK: Duration = Duration::from_secs(1);
 /// Execution allows twice the quota. With only that limit, one collector could lock out its actor's other collectors for a day.
 const OVERDRAFT_DIVISOR: u64 = 96;
 
-/// Runs until the process ends. Every peer forgets callers that have gone. Followers also drop envelopes whose certificate has ended,
+/// Frees what replaced and removed peers have sent. An actor can replace its peer eight times a day.
+fn forget_former_peers(node: &Node) {
+    let deciding = node.deciding();
+    let is_former = |raft_id| {
+        deciding
+            .iter()
+            .all(|config| raft_id < config.next_raft_id && config.actor_of_raft_id(raft_id).is_none())
+    };
+    node.standing.forget_elections(is_former);
+    node.intentions.forget_old_questions(is_former, Instant::now());
+}
+
+/// Runs until the process ends. Every peer forgets callers and peers that have gone. Followers also drop envelopes whose certificate has ended,
 /// because no block tells them what the leader has dropped.
 ///
 /// A leader checks envelopes when it cuts them. It must not drop what it has proposed: the sender could then bring other batches
@@ -32,6 +44,7 @@ pub async fn drop_expired(node: Arc<Node>, leadership: watch::Receiver<Leadershi
     loop {
         tokio::time::sleep(TICK).await;
         node.waiters.forget_gone();
+        forget_former_peers(&node);
         if leadership.borrow().is_leader() {
             continue;
         }

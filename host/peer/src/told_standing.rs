@@ -119,6 +119,11 @@ impl ToldStanding {
         }
     }
 
+    /// Forgets the votes that former peers have shown. `is_former` takes a Raft id.
+    pub fn forget_elections(&self, is_former: impl Fn(u64) -> bool) {
+        self.shown.lock().retain(|raft_id, _| !is_former(*raft_id));
+    }
+
     /// What the peer of a Raft id has shown last.
     pub fn shown(&self, raft_id: u64) -> Vec<Bytes> {
         self.shown.lock().get(&raft_id).cloned().unwrap_or_default()
@@ -133,6 +138,14 @@ impl ToldStanding {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_elections_of_former_peers_are_forgotten() {
+        let standing = ToldStanding::default();
+        (1..=2).for_each(|peer| standing.show(peer, vec![Bytes::from_static(b"vote")]));
+        standing.forget_elections(|peer| peer == 1);
+        assert_eq!([1, 2].map(|peer| standing.shown(peer).len()), [0, 1]);
+    }
 
     #[test]
     fn shown_votes_keep_little_memory() {

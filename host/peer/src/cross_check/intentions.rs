@@ -140,6 +140,13 @@ impl Intentions {
         }
     }
 
+    /// Forgets the questions of former peers once they no longer count. `is_former` takes a Raft id.
+    pub fn forget_old_questions(&self, is_former: impl Fn(u64) -> bool, now: Instant) {
+        self.asked
+            .lock()
+            .retain(|peer, asked| now < asked.at + QUESTION_COUNTS || !is_former(*peer));
+    }
+
     /// Whether a peer has lately asked about other proposals than these, from `height` on. It may have executed them and crashed.
     pub(super) fn has_asked_about_rival(&self, peer: u64, height: u64, own: &[Digest]) -> bool {
         let asked = self.asked.lock();
@@ -194,5 +201,22 @@ impl Intentions {
     /// Whether a peer is asked for the first time since this process began.
     pub(super) fn is_new(&self, peer: u64) -> bool {
         !self.answers.lock().contains_key(&peer)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_old_questions_of_former_peers_are_forgotten() {
+        let (intentions, before) = (Intentions::new(0), Instant::now());
+        (1..=2).for_each(|peer| intentions.on_question(peer, [(9, Digest::ZERO)].into()));
+        let remembered_at = |now| {
+            intentions.forget_old_questions(|peer| peer == 1, now);
+            [1, 2].map(|peer| intentions.has_asked_above(peer, 8))
+        };
+        assert_eq!(remembered_at(before), [true, true]);
+        assert_eq!(remembered_at(Instant::now() + QUESTION_COUNTS), [false, true]);
     }
 }
