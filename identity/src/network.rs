@@ -149,7 +149,7 @@ pub fn prepare_actor(directory: &Path, plan: &JoinPlan) -> Result<NewActor, Iden
         )?;
         Ok(NewActor {
             name: plan.actor.name.clone(),
-            authorities: vec![authority.certificate_der().to_vec()].into(),
+            authorities: vec![authority.certificate_der().to_vec()],
             peer: Some(PeerPlace {
                 name: PEER.to_owned(),
                 address: plan.actor.peer_address.clone(),

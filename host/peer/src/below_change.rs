@@ -18,7 +18,7 @@ pub fn proof_by_change(anchor: &Anchor, proof: &FinalHeaderProof) -> Option<Fina
     ending_in(proof, &headers(proof).find_map(change_at)?.finality)
 }
 
-/// Does what [`proof_by_change`] does if this peer has freed the proof of the change. That proof is fetched again.
+/// Like [`proof_by_change`], but for a change whose proof this peer has freed. It asks `link` for that proof again.
 /// A liar can make a peer free it, by padding it or the proofs of later changes.
 pub async fn proof_by_freed_change(
     anchor: &Anchor,
