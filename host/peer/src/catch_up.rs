@@ -6,6 +6,7 @@ use crate::evidence::check_vote;
 use crate::fetched::{checked_block, fetch_block};
 use crate::links::{BLOCK_TIMEOUT, Fetch, Link, Links};
 use crate::node::Node;
+use crate::off_workers::off_workers;
 use crate::vote_copies::stored_copy_stays;
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::OrderedAt;
@@ -18,6 +19,8 @@ use tonic::Streaming;
 
 /// Blocks asked for at once.
 pub(crate) const PAGE: u32 = 256;
+/// During a long fetch, endorsements are counted after this many blocks.
+const FINALIZE_EVERY: u64 = 1024;
 
 /// Longest wait for one peer's blocks in all. Then it is the next peer's turn, so that one that sends slowly cannot hold this peer up.
 const TURN: Duration = Duration::from_secs(20);
@@ -159,6 +162,7 @@ pub(crate) async fn fetch_up_to(
                 Err(ChainError::Foreign { height, why }) => return Ok(Err(format!("block {height}: {why}"))),
                 imported => imported?,
             }
+            finalize_fetched(node, proof.header.height).await;
             if is_overtaken {
                 return Ok(Err("others send blocks sooner".to_owned()));
             }
@@ -175,6 +179,15 @@ pub(crate) async fn fetch_up_to(
         }
     }
     Ok(Ok(()))
+}
+
+/// At intervals, makes the fetched blocks final and logs the progress. Each block that is not final holds a snapshot of the store.
+async fn finalize_fetched(node: &Node, height: u64) {
+    if height.is_multiple_of(FINALIZE_EVERY) {
+        off_workers(async { node.count_stored_endorsements() }).await;
+        let final_height = node.with_finality(|finality| finality.final_height());
+        tracing::info!(height, final_height, "fetching blocks");
+    }
 }
 
 /// Stores the endorsements of a proof, so that this peer can prove the block to others. The caller has verified them.

@@ -499,3 +499,25 @@ fn a_peer_that_has_rejoined_does_not_rejoin_again_when_it_regains_its_vote() {
     change_label(&network, "project");
     assert_eq!(rejoins(&network), 1);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "orders 1,100 blocks: `make test-long` runs it"]
+async fn blocks_become_final_while_a_long_restore_goes_on() {
+    let mut network = Network::start(1);
+    let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
+    for _ in 0..1100 {
+        collector
+            .submit(vec![e2l_tests::event("web", "start")])
+            .await
+            .unwrap();
+    }
+    network.stop_peer("user");
+    network.set_ledger_aside("user");
+    network.start_peer("user");
+    let log = network.peer_log("user");
+    let progress = log
+        .lines()
+        .rev()
+        .find_map(|line| line.split_once("fetching blocks height=1024 final_height="));
+    assert!(progress.unwrap().1.parse::<u64>().unwrap() > 900, "{log}");
+}
