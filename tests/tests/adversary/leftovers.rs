@@ -36,35 +36,37 @@ fn with_large_batch(stage: &mut Stage, story: &mut Story) -> Bytes {
     stage.liar.continue_story(story, (batch, certificate))
 }
 
-/// The liar commits all proposals with one message to each peer, and goes. Returns how many became blocks.
-async fn executed_of(mut stage: Stage, proposals: Vec<Bytes>) -> u64 {
-    stage.liar.raft.shutdown().await;
-    for actor in HONEST {
-        let entries = proposals.iter().cloned().map(Some).collect();
-        stage.liar.append(actor, entries, true).await;
+/// The liar commits `count` proposals with one message to each peer, and goes. Returns how many became blocks.
+///
+/// On a busy machine the others can elect a leader before these messages arrive. No block comes of them then, so this tries up to three networks.
+async fn executed_of(count: usize, next: impl Fn(&mut Stage, &mut Story) -> Bytes) -> u64 {
+    for _ in 0..3 {
+        let mut stage = Stage::set("majority").await;
+        let mut story = stage.liar.beginning.clone();
+        let entries = Vec::from_iter((0..count).map(|_| Some(next(&mut stage, &mut story))));
+        stage.liar.raft.shutdown().await;
+        for actor in HONEST {
+            stage.liar.append(actor, entries.clone(), true).await;
+        }
+        stage.the_honest_go_on(1).await;
+        let executed = stage.status(0).await.final_height - 1;
+        if executed > 0 {
+            return executed;
+        }
     }
-    stage.the_honest_go_on(1).await;
-    stage.status(0).await.final_height - 1
+    0
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_leaves_only_a_few_blocks_with_requests_to_execute() {
-    let stage = Stage::set("majority").await;
-    let mut story = stage.liar.beginning.clone();
-    let proposals = (0..100).map(|_| with_request(&stage, &mut story)).collect();
     // The second peer may have fetched the first one's blocks when its message comes.
-    let executed = executed_of(stage, proposals).await;
+    let executed = executed_of(100, |stage, story| with_request(stage, story)).await;
     assert!((4..=8).contains(&executed), "{executed}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_leaves_only_some_megabytes_of_batches_to_execute() {
-    let mut stage = Stage::set("majority").await;
-    let mut story = stage.liar.beginning.clone();
-    let proposals = (0..60)
-        .map(|_| with_large_batch(&mut stage, &mut story))
-        .collect();
-    let executed = executed_of(stage, proposals).await;
+    let executed = executed_of(60, with_large_batch).await;
     assert!((16..=32).contains(&executed), "{executed}");
 }
 
