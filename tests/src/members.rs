@@ -8,7 +8,7 @@ use e2l_client::{ClientOptions, LedgerClient, PeerAddress, wire};
 use e2l_event::made_up_id;
 use e2l_identity::{ExpectedPeer, Identity, client_config};
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{Digest, GenesisFile, InForce, Role};
+use e2l_ledger::{Digest, GenesisFile, Header, InForce, Role};
 use e2l_reader::learn_changes;
 use futures::TryStreamExt;
 use std::future::Future;
@@ -92,6 +92,11 @@ impl Members {
     /// Hash of the genesis: what signatures name.
     pub fn digest(&self) -> Digest {
         self.genesis.genesis.digest()
+    }
+
+    /// The header of height 0.
+    pub fn genesis_header(&self) -> Header {
+        self.genesis.genesis.header()
     }
 
     /// Directory of a member.

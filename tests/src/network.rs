@@ -362,7 +362,7 @@ impl Network {
 
     /// Waits until each peer that answers has the highest final block. A change is final before the slowest peer has compiled its contract.
     /// This gives up after 20 s without an error, because some tests cut a peer off.
-    pub fn let_peers_catch_up(&self) {
+    fn let_peers_catch_up(&self) {
         let final_heights = || {
             Vec::from_iter(
                 self.peers

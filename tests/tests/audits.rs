@@ -186,12 +186,7 @@ fn an_export_is_audited_from_the_format_documents_alone() {
 
 /// What the actors have changed together, and what was refused on the way. `record` records an event with a chaincode.
 fn govern(network: &Network, record: &mut dyn FnMut(&str, Event)) -> u64 {
-    let run = |actor: &str, arguments: &[&str]| {
-        let output = network.e2l(actor, arguments);
-        let said = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr[..]].concat()).into_owned();
-        assert!(output.status.success(), "{actor}: {arguments:?}: {said}");
-        String::from_utf8(output.stdout).unwrap().trim().to_owned()
-    };
+    let run = |actor: &str, arguments: &[&str]| network.run(actor, arguments);
     let refused = |actor: &str, arguments: &[&str], code: &str| {
         let output = network.e2l(actor, arguments);
         let said = String::from_utf8_lossy(&output.stderr).into_owned();
@@ -200,12 +195,7 @@ fn govern(network: &Network, record: &mut dyn FnMut(&str, Event)) -> u64 {
             "{arguments:?}: {said}"
         );
     };
-    let decided = |id: &str, others: &[&str]| {
-        for actor in others {
-            run(actor, &["proposal", "approve", id]);
-        }
-        network.let_peers_catch_up();
-    };
+    let decided = |id: &str, others: &[&str]| network.approve(others, id);
     let [provider, developer, user] = Network::actors();
     // Another contract, of the same component: its state is its own.
     let wasm = component().to_str().unwrap();

@@ -30,10 +30,8 @@ fn text(path: &Path) -> &str {
 /// All actors approve what one of them proposes.
 fn decide(network: &Network, actor: &str, proposal: &[&str]) {
     let id = network.run(actor, proposal);
-    for other in Network::actors().into_iter().filter(|other| *other != actor) {
-        network.run(other, &["proposal", "approve", &id]);
-    }
-    network.let_peers_catch_up();
+    let others = Network::actors().into_iter().filter(|other| *other != actor);
+    network.approve(&Vec::from_iter(others), &id);
 }
 
 fn digest_of(certificate: &Path) -> Digest {

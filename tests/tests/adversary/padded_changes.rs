@@ -7,9 +7,7 @@ use super::stage::{HONEST, Stage};
 use e2l_client::wire::GetBlockReply;
 use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{ConfigChange, FinalHeaderProof};
-use e2l_ledger::{
-    Canonical, Domain, Endorsement, GenesisFile, Header, NetworkConfig, Role, SignedVote, Signer, Vote,
-};
+use e2l_ledger::{Canonical, Domain, Endorsement, Header, NetworkConfig, Role, SignedVote, Signer, Vote};
 use e2l_tests::{PATIENCE, wait_until};
 
 const VICTIM: &str = HONEST[1];
@@ -38,14 +36,6 @@ fn chain_from(first: Header, configs: &[NetworkConfig], count: usize) -> Vec<Hea
         })
     });
     headers.take(count).collect()
-}
-
-fn genesis_header(stage: &Stage) -> Header {
-    let file = std::fs::read(stage.network.root().join("genesis.json")).unwrap();
-    serde_json::from_slice::<GenesisFile>(&file)
-        .unwrap()
-        .genesis
-        .header()
 }
 
 /// Proves the first header by endorsements of the last one. The test signs for an honest peer, because ordering so many blocks takes minutes.
@@ -91,7 +81,7 @@ fn teach(stage: &mut Stage, changes: impl IntoIterator<Item = ConfigChange>, new
 async fn padded_proofs_of_changes_do_not_stay_in_a_peers_memory() {
     let mut stage = Stage::set("majority").await;
     let configs = moves(stage.members.config(), 64);
-    let headers = chain_from(genesis_header(&stage), &configs, 12_000);
+    let headers = chain_from(stage.members.genesis_header(), &configs, 12_000);
     let changes = Vec::from_iter(configs.into_iter().zip(1..).map(|(config, height)| ConfigChange {
         config,
         revoked: Vec::new(),
