@@ -181,12 +181,13 @@ pub(crate) async fn fetch_up_to(
     Ok(Ok(()))
 }
 
-/// At intervals, makes the fetched blocks final and logs the progress. Each block that is not final holds a snapshot of the store.
+/// At intervals, makes the fetched blocks final and logs the progress.
 async fn finalize_fetched(node: &Node, height: u64) {
     if height.is_multiple_of(FINALIZE_EVERY) {
+        let snapshots = node.store.memory().ok().map(|memory| memory.snapshots);
         off_workers(async { node.count_stored_endorsements() }).await;
         let final_height = node.with_finality(|finality| finality.final_height());
-        tracing::info!(height, final_height, "fetching blocks");
+        tracing::info!(height, final_height, snapshots, "fetching blocks");
     }
 }
 

@@ -433,7 +433,7 @@ impl Chain {
         Ok(())
     }
 
-    /// Executes a block that another peer sent and that this peer's own log no longer holds.
+    /// Executes a block that another peer has sent. The caller has verified that it is final.
     ///
     /// # Errors
     /// It does not follow, or execution gives another header; store and engine failures.
@@ -471,6 +471,7 @@ impl Chain {
             return Err(ChainError::Stopped);
         }
         sign_receipt(&self.node, &block.header)?;
+        self.node.heights.on_proven(height);
         self.write(execution, false)
     }
 

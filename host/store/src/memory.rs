@@ -3,7 +3,7 @@
 use crate::database::Database;
 use crate::error::StoreError;
 use crate::options::column_names;
-use rocksdb::properties::{BLOCK_CACHE_USAGE, CUR_SIZE_ALL_MEM_TABLES, LIVE_SST_FILES_SIZE};
+use rocksdb::properties::{BLOCK_CACHE_USAGE, CUR_SIZE_ALL_MEM_TABLES, LIVE_SST_FILES_SIZE, NUM_SNAPSHOTS};
 
 /// Bytes in memory and in files.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -14,6 +14,8 @@ pub struct StoreMemory {
     pub cache: u64,
     /// Table files and blob files.
     pub files: u64,
+    /// Number of open snapshots. Each keeps overwritten values in the files.
+    pub snapshots: u64,
 }
 
 impl StoreMemory {
@@ -29,7 +31,8 @@ impl StoreMemory {
             };
             found.buffers += value(CUR_SIZE_ALL_MEM_TABLES.as_str())?;
             found.files += value(LIVE_SST_FILES_SIZE.as_str())? + value("rocksdb.live-blob-file-size")?;
-            // All columns share one cache.
+            // All columns share one cache and the same snapshots.
+            found.snapshots = value(NUM_SNAPSHOTS.as_str())?;
             found.cache = value(BLOCK_CACHE_USAGE.as_str())?;
         }
         Ok(found)

@@ -519,5 +519,8 @@ async fn blocks_become_final_while_a_long_restore_goes_on() {
         .lines()
         .rev()
         .find_map(|line| line.split_once("fetching blocks height=1024 final_height="));
-    assert!(progress.unwrap().1.parse::<u64>().unwrap() > 900, "{log}");
+    let (final_height, snapshots) = progress.unwrap().1.split_once(" snapshots=").unwrap();
+    assert!(final_height.parse::<u64>().unwrap() > 900, "{log}");
+    // They are counted before the endorsements, so this bound does not depend on the source.
+    assert!(snapshots.parse::<u64>().unwrap() < 200, "{log}");
 }

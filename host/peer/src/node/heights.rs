@@ -40,7 +40,7 @@ pub struct Heights {
     store: LedgerStore,
     started_at: u64,
     newest: RwLock<Executed>,
-    /// Those that are not final, and the newest that is.
+    /// The newest final height and those above it, except those that [`Self::on_proven`] has freed.
     open: Mutex<BTreeMap<u64, Executed>>,
     finalized: watch::Sender<Option<Finalized>>,
     /// Final heights below the newest, the newest last.
@@ -98,7 +98,16 @@ impl Heights {
         self.open.lock().insert(height, executed);
     }
 
-    /// A height is final: puts those below it aside. `None` if that was known, or if it is not executed here.
+    /// Frees the snapshots that lie far below a block that is proven to be final.
+    ///
+    /// This peer counts the proof's endorsements only when it has executed the endorsed height, and a lying source chooses that height.
+    /// Each snapshot would meanwhile keep all values on disk that later blocks overwrite.
+    pub(crate) fn on_proven(&self, height: u64) {
+        let mut open = self.open.lock();
+        *open = open.split_off(&height.saturating_sub(KEPT_FINAL as u64));
+    }
+
+    /// A height is final: puts those below it aside. `None` if that was known, or if there is no snapshot of it.
     pub(super) fn close(&self, height: u64) -> Option<Executed> {
         let known = self
             .finalized
