@@ -13,11 +13,8 @@ pub enum SubmitError {
         /// Each peer and its reason.
         refusals: String,
     },
-    /// Most peers refuse, and the others are away. This ends only a collector that has no spool yet.
-    #[error(
-        "most peers refuse this collector and the others cannot be reached, {refusals}; correct the cause and start \
-         the collector again"
-    )]
+    /// Most peers refuse, and the others are away. The collector waits for them.
+    #[error("most peers refuse this collector and the others cannot be reached, {refusals}")]
     RefusedByMost {
         /// Each peer and its reason.
         refusals: String,

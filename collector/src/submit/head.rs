@@ -1,6 +1,7 @@
 //! Where the collector stands on the ledger.
 
 use super::error::SubmitError;
+use super::pause_after_refusals;
 use super::peers::is_final;
 use super::standing::{Refusal, Standings};
 use crate::accepted_loss;
@@ -32,18 +33,26 @@ pub(super) fn on_its_way_until(anchor: &Anchor) -> Instant {
     Instant::now() + agreed + ON_ITS_WAY
 }
 
-/// Where a collector stands that remembers nothing of what it has signed: what waits at the peers comes on the ledger first, if it does.
+/// The place of a collector that does not remember what it has signed. It first waits for its batches that peers still hold.
 ///
 /// # Errors
-/// As for [`newest_place`].
+/// All peers refuse this collector.
 pub async fn settled_place(
     client: &LedgerClient,
     anchor: &Arc<Anchor>,
     sender: &Member,
 ) -> Result<SenderPlace, SubmitError> {
-    let until = on_its_way_until(anchor);
+    let mut until = None;
     loop {
-        let place = newest_place(client, anchor, sender).await?;
+        let place = match newest_place(client, anchor, sender).await {
+            Err(SubmitError::RefusedByMost { refusals }) => {
+                pause_after_refusals(&refusals).await;
+                client.find_peers().await;
+                continue;
+            }
+            place => place?,
+        };
+        let until = *until.get_or_insert_with(|| on_its_way_until(anchor));
         if place.waiting.is_none() || Instant::now() >= until {
             return Ok(place);
         }

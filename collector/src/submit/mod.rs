@@ -235,8 +235,7 @@ impl Submitter {
             let SubmitError::RefusedByMost { refusals } = refused else {
                 return Err(refused);
             };
-            tracing::error!(alarm = true, %refusals, "most peers refuse this collector: waiting for the others");
-            sleep(REFUSED_PAUSE).await;
+            pause_after_refusals(&refusals).await;
             return Ok(());
         };
         tracing::error!(
@@ -550,4 +549,10 @@ async fn send(stream: &SubmitStream, batch: &Prepared, stats: &SharedStats) -> R
     let sent = tokio::time::timeout(SILENCE, stream.send_packed(batch.sequence, batch.packed.clone())).await;
     let stalled = |_| Ended::NextPeer(format!("it has taken nothing for {} s", SILENCE.as_secs()), None);
     sent.map_err(stalled)?.map_err(Submitter::failed)
+}
+
+/// Raises an alarm and pauses. A majority that refuses does not end the collector, because it can be a liar and a peer that lags.
+async fn pause_after_refusals(refusals: &str) {
+    tracing::error!(alarm = true, %refusals, "most peers refuse this collector: waiting for the others");
+    sleep(REFUSED_PAUSE).await;
 }
