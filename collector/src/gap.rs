@@ -3,9 +3,25 @@
 use e2l_ledger::event::{Event, EventError, EventKind, Observation, Subject};
 use e2l_ledger::{Member, SenderHead, ValidationCode};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// Longest piece of a foreign string in a gap, bytes.
 const MAX_TEXT: usize = 256;
+/// The reason of a gap whose events waited in memory and were all recorded.
+const NOTHING_LOST: &str = "disk was full";
+
+/// The time that a gap covers, nanoseconds since the Unix epoch. `None` for other events, and for gaps without both ends.
+pub fn time_of(event: &Event) -> Option<Range<i64>> {
+    let number = |name: &str| event.attributes.get(name)?.parse().ok();
+    (event.observation == Observation::Gap).then_some(number("from")?..number("to")?)
+}
+
+/// The time of a gap in which events of any container may be lost.
+pub fn unread_time(event: &Event) -> Option<Range<i64>> {
+    let is_of_all = matches!(Subject::of(&event.actor_id), Some(Subject::Collector { .. }));
+    let loses_events = event.attributes.get("reason")? != NOTHING_LOST;
+    time_of(event).filter(|_| is_of_all && loses_events)
+}
 
 /// The spool was lost: events between the last batch on the ledger and now may be missing.
 pub fn spool_lost(sender: &Member, head: &SenderHead, now_nano: i64) -> Event {
@@ -163,7 +179,7 @@ pub fn disk_was_full(sender: &Member, (from_nano, to_nano): (i64, i64), lost: bo
     let reason = if lost {
         "disk was full, and the collector ended"
     } else {
-        "disk was full"
+        NOTHING_LOST
     };
     let attributes = vec![
         ("reason", reason.to_owned()),

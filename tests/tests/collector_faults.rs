@@ -33,6 +33,29 @@ fn no_fault_loses_a_transition_silently() {
     println!("seed {seed}: {rounds} rounds, {kinds:?}; {summary}");
 }
 
+#[test]
+fn a_start_right_after_a_gap_hides_no_run_within_it() {
+    let Some(mut stage) = Stage::set("a_start_right_after_a_gap_hides_no_run_within_it", 1) else {
+        return;
+    };
+    let run = |stage: &mut Stage, arguments: &[&str]| {
+        stage.engine.run(arguments);
+        stage.settle_all();
+    };
+    let known = stage.one_alive();
+    run(&mut stage, &["kill", &known]);
+    stage.check("before the gap");
+    stage.kill_collector();
+    let new = stage.one_alive();
+    run(&mut stage, &["start", &known]);
+    run(&mut stage, &["kill", &known, &new]);
+    stage.engine.rename_again_and_again(&known, fault::BURST);
+    // The engine remembers these starts, so the collector reads them before its first comparison.
+    run(&mut stage, &["start", &known, &new]);
+    stage.start_collector();
+    stage.check("after the gap");
+}
+
 fn setting(name: &str, default: u64) -> u64 {
     std::env::var(name).map_or(default, |text| text.parse().expect("a number"))
 }

@@ -197,11 +197,9 @@ mod tests {
             let mut event = statement("c1", "die", [], 7);
             event.observation = observation;
             Given::Event(Sourced {
-                event,
                 print: Some([print; 16]),
                 number: 1,
-                since_nano: 7,
-                line: 0,
+                ..Sourced::once(event, 7)
             })
         };
         assert!(full.drops(&given(1, Observation::Observed)));

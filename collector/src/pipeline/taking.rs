@@ -68,6 +68,7 @@ impl Pipeline {
             print,
             number,
             since_nano,
+            ended_runs,
             ..
         } = sourced;
         // The engine repeats what it has told, not what the collector says.
@@ -87,7 +88,7 @@ impl Pipeline {
         }
         // What no engine tells is taken as it comes.
         let missed = match self.options.repeats {
-            true => reconcile::before(self.spool.recorded(), &event, now_nano()),
+            true => reconcile::before(self.spool.recorded(), &event, ended_runs, now_nano()),
             false => Vec::new(),
         };
         for missed in missed {

@@ -2,6 +2,7 @@
 
 use e2l_ledger::event::Resources;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 /// What a container does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, borsh::BorshSerialize, borsh::BorshDeserialize)]
@@ -62,6 +63,13 @@ pub struct Inspected {
     pub oom_killed: Option<bool>,
     /// What it may use; `None` where that is not told.
     pub resources: Option<Resources>,
+}
+
+impl Inspected {
+    /// The time in which all its ended runs lie, nanoseconds since the Unix epoch. It is empty if no run has ended.
+    pub fn ended_runs(&self) -> Range<i64> {
+        self.created_nano..self.finished_nano.unwrap_or(self.created_nano)
+    }
 }
 
 /// What a manager says of a service. Times are the store's, nanoseconds since the Unix epoch.

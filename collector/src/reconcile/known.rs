@@ -1,9 +1,11 @@
 //! What was recorded of each container and service: a fold over the recorded events.
 
 use super::{Inventory, Phase};
+use crate::gap;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 
 /// Most containers that are remembered, about 400 bytes each with what they may use.
 const MOST_CONTAINERS: usize = 16_384;
@@ -66,6 +68,9 @@ pub struct Container {
     /// Engine's time of its last comparison in this run of the collector; 0 for none.
     #[borsh(skip)]
     compared_nano: i64,
+    /// See [`Known::unread`].
+    #[borsh(skip)]
+    unread: Option<Range<i64>>,
     /// Number of its last event in this run's stream.
     #[borsh(skip)]
     read: u64,
@@ -119,6 +124,9 @@ pub struct Known {
     /// See [`Self::watched_nano`].
     #[borsh(skip)]
     watched_nano: Option<i64>,
+    /// [`Self::unread`] for the containers that are not known.
+    #[borsh(skip)]
+    unread: Option<Range<i64>>,
 }
 
 impl Known {
@@ -133,8 +141,32 @@ impl Known {
             EventKind::Collector => {
                 let said = event.attributes.get(WATCHED).and_then(|nano| nano.parse().ok());
                 self.watched_nano = said.or(self.watched_nano);
+                if let Some(time) = gap::unread_time(event) {
+                    self.note_unread(&time);
+                }
             }
         }
+    }
+
+    fn note_unread(&mut self, time: &Range<i64>) {
+        let widen = |unread: &mut Option<Range<i64>>, from: i64| {
+            let earlier = unread.take().unwrap_or(from..time.end);
+            *unread = Some(earlier.start.min(from)..earlier.end.max(time.end));
+        };
+        widen(&mut self.unread, time.start);
+        for container in self.containers.values_mut() {
+            widen(&mut container.unread, time.start.max(container.last_nano));
+        }
+    }
+
+    /// The time span of the collector's gaps since a container was last compared, started or ended. Nanoseconds since the Unix epoch.
+    pub fn unread(&self, id: &str) -> Option<Range<i64>> {
+        let unread = self
+            .containers
+            .get(id)
+            .map_or(&self.unread, |container| &container.unread);
+        // A restart reads old gaps from the spool again. Only heartbeats then show the comparisons after them.
+        unread.clone().filter(|time| self.watched_nano < Some(time.end))
     }
 
     /// Notes that an inventory was compared, and that all differences are recorded.
@@ -149,9 +181,11 @@ impl Known {
             let container = self.containers.get_mut(id);
             if let Some(container) = container.filter(|container| container.read <= inventory.asked_at) {
                 container.compared_nano = read_nano;
+                container.unread = None;
             }
         }
         if inventory.whole {
+            self.unread = None;
             let before = self.watched_nano.unwrap_or_default();
             let each = self.containers.values();
             let each = each.map(|container| container.compared_nano.max(container.last_nano).max(before));
@@ -439,6 +473,7 @@ impl Container {
             run: None,
             last_nano: 0,
             compared_nano: 0,
+            unread: None,
             inferred,
             read: 0,
         }
@@ -476,6 +511,9 @@ impl Container {
             "pause" => self.phase = Phase::Paused,
             "unpause" => self.phase = Phase::Runs,
             _ => {}
+        }
+        if matches!(event.action.as_str(), "start" | "die") {
+            self.unread = None;
         }
         self.last_nano = event.time_nano;
     }

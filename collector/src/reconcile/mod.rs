@@ -6,6 +6,7 @@
 //! to be recorded besides. What it says, once recorded, makes the next comparison say nothing.
 
 mod containers;
+mod hidden_runs;
 mod inventory;
 mod known;
 mod limits;
@@ -18,8 +19,9 @@ pub use inventory::{Inspected, InspectedService, Inventory, Phase, RunMark};
 pub use known::{Container, Known, Limits, WATCHED};
 pub use watched::narrow_gap;
 
-use e2l_ledger::event::{Event, Observation};
+use e2l_ledger::event::{Event, EventKind, Observation};
 use known::is_of_containerd;
+use std::ops::Range;
 
 /// When the comparison is made and what it may look back to.
 #[derive(Debug, Clone, Copy)]
@@ -77,15 +79,14 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
     plan
 }
 
-/// What is to be recorded before an event that the stream tells, at this time of the collector's clock: the start of a run whose
-/// end it is, or the removal of the container whose id it takes, if that was not told.
-pub fn before(known: &Known, event: &Event, now_nano: i64) -> Vec<Event> {
+/// What to record before an observed event: the missed start of the run that it ends, the missed removal of the container whose id it
+/// takes, or a gap for hidden runs. `ended_runs` is [`Inspected::ended_runs`]. `now_nano` is by the collector's clock.
+pub fn before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>, now_nano: i64) -> Vec<Event> {
+    if event.observation != Observation::Observed || event.kind != EventKind::Container {
+        return Vec::new();
+    }
     let id = &event.actor_id;
-    let entry = || {
-        known
-            .container(id)
-            .filter(|_| event.observation == Observation::Observed)
-    };
+    let entry = || known.container(id);
     let missed = match event.action.as_str() {
         "die" => entry().map(|entry| containers::before_death(entry, event, now_nano)),
         "create" if is_of_containerd(id) => entry()
@@ -94,6 +95,7 @@ pub fn before(known: &Known, event: &Event, now_nano: i64) -> Vec<Event> {
         _ => None,
     };
     let mut missed = missed.unwrap_or_default();
+    missed.extend(hidden_runs::gap_before(known, event, ended_runs));
     watched::narrow_gaps(known, &mut missed);
     missed
 }

@@ -213,7 +213,12 @@ fn a_container_that_has_taken_the_id_of_another_one_is_recorded_as_new() {
     // Only the removal was missed.
     let mut known = Known::default();
     recorded.iter().for_each(|event| known.note(event));
-    let missed = before(&known, &observed("create", 500, None, None), CONTEXT.now_nano);
+    let missed = before(
+        &known,
+        &observed("create", 500, None, None),
+        None,
+        CONTEXT.now_nano,
+    );
     assert_eq!(
         Vec::from_iter(missed.iter().map(|event| &event.action)),
         ["gap", "destroy"]

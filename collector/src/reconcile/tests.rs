@@ -446,7 +446,7 @@ fn an_end_that_is_told_of_a_run_whose_start_was_not_brings_that_start_and_no_sec
         (4, first_end, vec![], None),
     ] {
         let mut known = known(&model.events[..read]);
-        let missed = before(&known, died, now);
+        let missed = before(&known, died, None, now);
         assert_eq!(told(&missed), expected, "{read} read");
         let said = missed.first().and_then(|event| event.attributes.get("reason"));
         assert_eq!(said.map(String::as_str), reason);
@@ -461,7 +461,7 @@ fn an_end_that_is_told_of_a_run_whose_start_was_not_brings_that_start_and_no_sec
         }
     }
     // Of a container that the spool knows nothing of the comparison tells.
-    assert_eq!(before(&Known::default(), last_end, now), []);
+    assert_eq!(before(&Known::default(), last_end, None, now), []);
 }
 
 #[test]
@@ -521,4 +521,62 @@ fn a_container_that_is_not_listed_runs_only_if_it_came_after_the_list() {
             .len()
     });
     assert_eq!(running, [1, 0]);
+}
+
+/// Like [`life`], with a gap of the whole collector after the events that were read.
+fn life_with_gap(actions: &[&str], read: usize) -> (Known, Model) {
+    let (mut known, model) = life(actions, read);
+    known.note(&crate::gap::unproven(
+        "a/collector/c",
+        "lost",
+        (900 * SECOND, 2000 * SECOND),
+    ));
+    (known, model)
+}
+
+/// The seconds that a gap before the last event covers.
+fn hidden(known: &Known, model: &Model, is_inspected: bool) -> Option<Range<i64>> {
+    let mut last = model.events.last().unwrap().clone();
+    last.facts.take_if(|_| !is_inspected);
+    let ended_runs = is_inspected.then(|| model.state.ended_runs());
+    let time = crate::gap::time_of(before(known, &last, ended_runs, CONTEXT.now_nano).first()?)?;
+    Some(time.start / SECOND..time.end / SECOND)
+}
+
+#[test]
+fn a_start_or_end_before_the_comparison_hides_no_run_of_a_gap() {
+    let actions = ["start", "die", "start", "die", "start"];
+    for (steps, read, inspected, uninspected) in [
+        (3, 0, Some(1000..1014), 900..1021),
+        (3, 1, Some(1000..1014), 1000..1021),
+        (5, 3, Some(1014..1028), 1014..1035),
+        (4, 2, Some(1007..1021), 1007..1028),
+        // Nothing was hidden, but only inspection can show that.
+        (1, 1, None, 1000..1007),
+        (2, 2, None, 1007..1014),
+        (3, 3, None, 1014..1021),
+    ] {
+        let (known, model) = life_with_gap(&actions[..steps], read);
+        assert_eq!(hidden(&known, &model, true), inspected, "{steps}, {read}");
+        assert_eq!(
+            hidden(&known, &model, false),
+            Some(uninspected),
+            "{steps}, {read}"
+        );
+    }
+}
+
+#[test]
+fn a_gap_hides_no_run_after_the_containers_next_comparison_or_end() {
+    let (mut compared, mut model) = life_with_gap(&["start"], 2);
+    let mut ended = compared.clone();
+    compared.note_comparison(&Inventory {
+        read_nano: Some(1008 * SECOND),
+        ..model.inventory()
+    });
+    model.step("die");
+    assert_eq!(hidden(&compared, &model, false), None);
+    ended.note(model.events.last().unwrap());
+    model.step("start");
+    assert_eq!(hidden(&ended, &model, false), None);
 }

@@ -4,7 +4,8 @@
 //! shows that nothing was missed before it, so no later gap reaches back beyond the last comparison.
 
 use super::Known;
-use e2l_ledger::event::{Event, Observation};
+use crate::gap;
+use e2l_ledger::event::Event;
 
 /// Narrows the gaps of known containers. The last comparison did not cover other containers.
 pub(super) fn narrow_gaps(known: &Known, events: &mut [Event]) {
@@ -16,13 +17,9 @@ pub(super) fn narrow_gaps(known: &Known, events: &mut [Event]) {
 
 /// Moves the start of a gap up to the last comparison. Other events stay as they are.
 pub fn narrow_gap(known: &Known, event: &mut Event) {
-    if event.observation != Observation::Gap {
-        return;
-    }
-    let number = |name: &str| event.attributes.get(name)?.parse::<i64>().ok();
     // If the comparison seems to lie after the gap, the clock was set back.
-    if let (Some(from), Some(watched), Some(to)) = (number("from"), known.watched_nano(), number("to"))
-        && (from..to).contains(&watched)
+    if let (Some(time), Some(watched)) = (gap::time_of(event), known.watched_nano())
+        && time.contains(&watched)
     {
         event.attributes.insert("from".to_owned(), watched.to_string());
     }

@@ -147,11 +147,9 @@ impl Intake {
         state.number += 1;
         state.bytes += bytes;
         let sourced = Sourced {
-            event,
             print: Some(print),
             number: state.number,
-            since_nano: received_nano,
-            line: 0,
+            ..Sourced::once(event, received_nano)
         };
         // Within the lock: the order of numbers is that of the queue. Nobody takes it only when the collector stops.
         let _ = self.queue.send(Waiting {

@@ -29,6 +29,7 @@ use e2l_ledger::event::Event;
 #[cfg(doc)]
 use e2l_ledger::event::Facts;
 use futures::future::BoxFuture;
+use std::ops::Range;
 use std::path::PathBuf;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
@@ -79,6 +80,8 @@ pub struct Sourced {
     pub since_nano: i64,
     /// Line of a recording, from 1; 0 for other sources.
     pub line: u64,
+    /// When its container's ended runs were, if it was inspected for this event. Nanoseconds since the Unix epoch.
+    pub ended_runs: Option<Range<i64>>,
 }
 
 impl Sourced {
@@ -90,6 +93,7 @@ impl Sourced {
             number: 0,
             since_nano,
             line: 0,
+            ended_runs: None,
         }
     }
 }

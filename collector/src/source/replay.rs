@@ -92,11 +92,8 @@ async fn replay(
         let since_nano = event.received_nano;
         if events
             .send(Given::Event(Sourced {
-                event,
-                print: None,
-                number: 0,
-                since_nano,
                 line,
+                ..Sourced::once(event, since_nano)
             }))
             .await
             .is_err()

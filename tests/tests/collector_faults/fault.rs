@@ -9,7 +9,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 /// More than the engine remembers.
-const BURST: usize = 300;
+pub const BURST: usize = 300;
 /// More than it keeps for a reader that is slow.
 const FLOOD: usize = 2000;
 /// How long a collector is frozen at least.

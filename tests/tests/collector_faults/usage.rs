@@ -49,10 +49,6 @@ pub fn check(events: &[Event], truth: &Truth, host: Limits, round: &str) -> Know
             );
             continue;
         }
-        if true_life.first_run_is_hidden(history[0], watch.gaps()) {
-            println!("{round}: known limit: a gap and a restart hide the first run of {id}");
-            continue;
-        }
         let life = Life::of(id, history.iter().copied(), &watch);
         let measured = life.measure(period, &watch);
         let context =
@@ -141,21 +137,6 @@ fn is_of(event: &Event, id: &str) -> bool {
 }
 
 impl TrueLife {
-    /// Whether its first run lay within a gap, and the collector first heard of it by its next start. The ledger then lacks that run, and
-    /// its range does not allow for it. THREAT_MODEL.md lists this as open, under "Accuracy of bills".
-    fn first_run_is_hidden(&self, first_event: &Event, gaps: &[(Interval, String)]) -> bool {
-        let Some((ended, _)) = self.runs.first().and_then(|run| run.ended) else {
-            return false;
-        };
-        let is_later_start = first_event.action == "start"
-            && first_event.observation == Observation::Observed
-            && first_event.time_nano > ended;
-        is_later_start
-            && gaps
-                .iter()
-                .any(|(gap, _)| gap.from <= self.created.1 && ended <= gap.to)
-    }
-
     /// Whether its limits were changed within one of these times.
     fn was_updated_within(&self, gaps: &[(Interval, String)]) -> bool {
         let mut updates = self.limits.iter().skip(1).map(|(moments, _)| moments);

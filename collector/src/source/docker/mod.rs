@@ -263,5 +263,6 @@ async fn inspected((engine, unknown): &(Endpoint, Unknown), mut sourced: Sourced
         event.attributes.insert(CONFLICT.to_owned(), conflict);
     }
     event.facts = Some(facts);
+    sourced.ended_runs = Some(seen.ended_runs());
     sourced
 }
