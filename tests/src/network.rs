@@ -490,7 +490,12 @@ impl Network {
         self.run_collector(number, command, arguments)
     }
 
-    fn run_collector(&self, number: usize, mut command: Command, arguments: &[&str]) -> Child {
+    /// Starts a collector, and does not wait until it is ready.
+    pub fn starting_collector(&self, number: usize, arguments: &[&str]) -> Child {
+        self.spawn_collector(number, Command::new(binary("e2l-collector")), arguments)
+    }
+
+    fn spawn_collector(&self, number: usize, mut command: Command, arguments: &[&str]) -> Child {
         let home = self.collector_home(number);
         let log = File::options()
             .create(true)
@@ -509,6 +514,11 @@ impl Network {
             .expect("e2l-collector starts");
         // Open as long as this program runs: no collector outlives a test that fails, and one that is waited for goes on.
         std::mem::forget(child.stdin.take());
+        child
+    }
+
+    fn run_collector(&self, number: usize, command: Command, arguments: &[&str]) -> Child {
+        let mut child = self.spawn_collector(number, command, arguments);
         let mut line = String::new();
         BufReader::new(child.stdout.take().expect("piped"))
             .read_line(&mut line)

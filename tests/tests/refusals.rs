@@ -123,19 +123,51 @@ fn peers_that_refuse_together_stop_it_and_are_named() {
 /// One of the two may lie, and the other may lag.
 #[test]
 fn a_collector_that_two_peers_refuse_waits_for_the_third() {
+    waits_while_refused(&["provider", "developer"], Reason::Forbidden);
+}
+
+/// Its own clock may be slow, so that the certificate still looks valid to it.
+#[test]
+fn a_collector_whose_certificate_all_peers_refuse_waits() {
+    waits_while_refused(&Network::actors(), Reason::Unauthentic);
+}
+
+#[test]
+fn a_collector_without_a_spool_also_waits_for_the_third_peer() {
+    let mut network = Network::laid_out(&free_addresses(), 1, &[]);
+    let members = Members::of(&network).unwrap();
+    let refusing = ["provider", "developer"]
+        .map(|actor| RefusingPeer::start(&members, actor, Reason::Forbidden).unwrap());
+    network.configure_synthetic(1, 0.0, 10);
+    let mut collector = network.starting_collector(1, &["--source", "synthetic", "--exit-when-done"]);
+    wait_until("it waits", PATIENCE, || {
+        let log = network.collector_log(1);
+        assert_eq!(collector.try_wait().unwrap(), None, "{log}");
+        log.contains("waiting for the others").then_some(())
+    });
+    drop(refusing);
+    network.start_peers();
+    network.wait_for_agreement(10);
+    wait_until("it ends", PATIENCE, || collector.try_wait().unwrap());
+}
+
+fn waits_while_refused(actors: &[&str], reason: Reason) {
     let mut network = Network::start(1);
     let members = Members::of(&network).unwrap();
     assert!(run(&network, 10).success(), "{}", network.collector_log(1));
     for actor in Network::actors() {
         network.stop_peer(actor);
     }
-    let refusing = ["provider", "developer"]
-        .map(|actor| RefusingPeer::start(&members, actor, Reason::Unauthentic).unwrap());
+    let refusing = Vec::from_iter(
+        actors
+            .iter()
+            .map(|actor| RefusingPeer::start(&members, actor, reason).unwrap()),
+    );
     let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
-    wait_until("it asks both again", PATIENCE, || {
+    wait_until("it asks them again", PATIENCE, || {
         let log = network.collector_log(1);
         assert_eq!(collector.try_wait().unwrap(), None, "{log}");
-        (log.matches("UNAUTHENTIC").count() > 8).then_some(())
+        (log.matches(reason.as_str_name()).count() > 4 * actors.len()).then_some(())
     });
     drop(refusing);
     for actor in Network::actors() {

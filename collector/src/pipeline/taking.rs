@@ -100,7 +100,7 @@ impl Pipeline {
             self.take(missed);
         }
         if event.kind == EventKind::Collector && event.actor_id == self.spool.sender().to_string() {
-            reconcile::narrow_gap(self.spool.recorded(), &mut event);
+            reconcile::narrow_gap(self.spool.recorded(), &mut event, now_nano());
         }
         lack_of_memory::judge(&mut event);
         if !is_recorded(&mut self.recorder, &self.stats, &mut event) {

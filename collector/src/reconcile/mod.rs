@@ -67,7 +67,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
             }),
         });
     }
-    watched::narrow_gaps(known, &mut plan.events);
+    watched::narrow_gaps(known, &mut plan.events, context.now_nano);
     if let Some(listed) = &inventory.listed {
         let absent = known.containers().filter(|id| !listed.contains(*id));
         plan.again.extend(absent.cloned());
@@ -96,7 +96,7 @@ pub fn before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>, now_
     };
     let mut missed = missed.unwrap_or_default();
     missed.extend(hidden_runs::gap_before(known, event, ended_runs));
-    watched::narrow_gaps(known, &mut missed);
+    watched::narrow_gaps(known, &mut missed, now_nano);
     missed
 }
 

@@ -580,3 +580,21 @@ fn a_gap_hides_no_run_after_the_containers_next_comparison_or_end() {
     model.step("start");
     assert_eq!(hidden(&ended, &model, false), None);
 }
+
+#[test]
+fn a_clock_that_was_set_back_does_not_put_the_whole_past_in_doubt() {
+    let from = |known: &Known, to: i64, now: i64| {
+        let mut gap = crate::gap::unproven("a/collector/c", "lost", (100 * SECOND, to * SECOND));
+        narrow_gap(known, &mut gap, now * SECOND);
+        crate::gap::time_of(&gap).unwrap().start / SECOND
+    };
+    let (mut known, model) = life(&["start"], 2);
+    assert_eq!(from(&known, 900, 900), 300, "behind the last event");
+    known.note_comparison(&Inventory {
+        read_nano: Some(5000 * SECOND),
+        whole: true,
+        ..model.inventory()
+    });
+    assert_eq!(from(&known, 4900, 4900), 4300, "behind the last comparison");
+    assert_eq!(from(&known, 4900, 6000), 100, "it is only recorded late");
+}

@@ -13,8 +13,8 @@ pub enum SubmitError {
         /// Each peer and its reason.
         refusals: String,
     },
-    /// Most peers refuse, and the others are away. The collector waits for them.
-    #[error("most peers refuse this collector and the others cannot be reached, {refusals}")]
+    /// Most peers refuse. The collector waits for the others, or for a new certificate.
+    #[error("most peers refuse this collector, {refusals}")]
     RefusedByMost {
         /// Each peer and its reason.
         refusals: String,

@@ -36,7 +36,7 @@ pub(super) fn on_its_way_until(anchor: &Anchor) -> Instant {
 /// The place of a collector that does not remember what it has signed. It first waits for its batches that peers still hold.
 ///
 /// # Errors
-/// All peers refuse this collector.
+/// Waiting [is hopeless](Standings::is_hopeless).
 pub async fn settled_place(
     client: &LedgerClient,
     anchor: &Arc<Anchor>,
@@ -135,7 +135,7 @@ pub async fn newest_place(
             return Ok(newest(places));
         }
         let why = failures.join("; ");
-        if standings.all_refuse() {
+        if standings.is_hopeless() {
             return Err(SubmitError::Refused { refusals: why });
         }
         if standings.most_refuse().is_some() {

@@ -350,7 +350,7 @@ impl Submitter {
             .map(|(actor, refusal)| format!("{actor}: {refusal}"))
             .collect();
         let refusals = refusals.join("; ");
-        Err(if !self.peers.all_refuse() {
+        Err(if !self.peers.is_hopeless() {
             SubmitError::RefusedByMost { refusals }
         } else if conflict {
             SubmitError::Conflict { refusals }
@@ -553,6 +553,6 @@ async fn send(stream: &SubmitStream, batch: &Prepared, stats: &SharedStats) -> R
 
 /// Raises an alarm and pauses. A majority that refuses does not end the collector, because it can be a liar and a peer that lags.
 async fn pause_after_refusals(refusals: &str) {
-    tracing::error!(alarm = true, %refusals, "most peers refuse this collector: waiting for the others");
+    tracing::error!(alarm = true, %refusals, "most peers refuse this collector: waiting for the others, or for a new certificate");
     sleep(REFUSED_PAUSE).await;
 }

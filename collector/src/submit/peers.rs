@@ -161,9 +161,9 @@ impl Peers {
         self.standings.accepted();
     }
 
-    /// See [`Standings::all_refuse`].
-    pub fn all_refuse(&self) -> bool {
-        self.standings.all_refuse()
+    /// See [`Standings::is_hopeless`].
+    pub fn is_hopeless(&self) -> bool {
+        self.standings.is_hopeless()
     }
 
     /// Who refuses and why, if a majority refuses and every other peer is away.

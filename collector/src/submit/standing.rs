@@ -9,6 +9,8 @@ use std::fmt;
 pub enum Refusal {
     /// It knows another batch of this number.
     Conflict(String),
+    /// It does not accept this collector's certificate.
+    Certificate(String),
     /// Anything else.
     Other(String),
 }
@@ -21,6 +23,11 @@ impl Refusal {
                 reason: Reason::Conflict,
                 ..
             } => Self::Conflict(error.to_string()),
+            ClientError::Denied { .. }
+            | ClientError::Refused {
+                reason: Reason::Unauthentic,
+                ..
+            } => Self::Certificate(error.to_string()),
             _ => Self::Other(error.to_string()),
         }
     }
@@ -28,7 +35,7 @@ impl Refusal {
 
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Self::Conflict(why) | Self::Other(why)) = self;
+        let (Self::Conflict(why) | Self::Certificate(why) | Self::Other(why)) = self;
         f.write_str(why)
     }
 }
@@ -75,10 +82,14 @@ impl Standings {
             .for_each(|(_, standing)| *standing = Standing::Open);
     }
 
-    /// Whether every peer refuses. Only then may the collector exit, because a liar and an honest peer that lags can be a majority.
-    pub fn all_refuse(&self) -> bool {
-        let refuses = |(_, standing): &(String, Standing)| matches!(standing, Standing::Refuses(_));
-        !self.0.is_empty() && self.0.iter().all(refuses)
+    /// Whether the collector should exit. Every peer must refuse, because a liar and an honest peer that lags can be a majority.
+    /// Most must have another reason than the certificate, because the collector takes a new one without a restart.
+    pub fn is_hopeless(&self) -> bool {
+        let refusals = self.most_refuse().unwrap_or_default();
+        let lasting = refusals
+            .iter()
+            .filter(|(_, refusal)| !matches!(refusal, Refusal::Certificate(_)));
+        refusals.len() == self.0.len() && lasting.count() * 2 > self.0.len()
     }
 
     /// The refusals, if a majority refuses and every other peer is away.
@@ -129,7 +140,7 @@ mod tests {
         standings.is_away(1);
         let refusals = standings.most_refuse().unwrap();
         assert_eq!(refusals, [("provider", &no()), ("user", &no())]);
-        assert!(!standings.all_refuse());
+        assert!(!standings.is_hopeless());
     }
 
     #[test]

@@ -7,8 +7,10 @@ use e2l_ledger::NetworkConfig;
 use e2l_reader::rfc3339;
 use std::time::Instant;
 
-/// Cause of the alarm.
+/// Cause of the alarm about other peers' clocks.
 const CLOCKS_DIFFER: &str = "clocks differ";
+/// Cause of the alarm about the ledger's time.
+const LEDGER_AHEAD: &str = "ledger ahead";
 
 /// Why a block time is not accepted.
 #[derive(Debug, thiserror::Error)]
@@ -118,6 +120,21 @@ pub fn compare_clocks(node: &Node) {
         said.join(", and ")
     );
     node.alarms.tell(CLOCKS_DIFFER, alarm);
+}
+
+/// Raises or ends the alarm that the newest block is dated in the future. Quotas refill by block time, which stands still until then.
+pub fn check_ledger_time(node: &Node) {
+    let newest = node.newest().header;
+    let drift = nano_of(allowed_drift_ms(node, newest.height));
+    if newest.time_nano <= now_nano().saturating_add(drift) {
+        return node.alarms.end(LEDGER_AHEAD);
+    }
+    let alarm = format!(
+        "the ledger's time {} is ahead of this peer's clock. If this clock is right, quotas do not refill until then: see \"A clock was \
+         ahead\" in docs/operations/recovery.md",
+        rfc3339(newest.time_nano)
+    );
+    node.alarms.tell_first(LEDGER_AHEAD, alarm);
 }
 
 /// The voting actors, without this peer's own.

@@ -1,6 +1,6 @@
 //! Looks all the time how the network stands, and raises an alarm when somebody is away, clocks differ or the ledger stands still.
 
-use crate::block_time::compare_clocks;
+use crate::block_time::{check_ledger_time, compare_clocks};
 use crate::node::Node;
 use crate::outlook::named_by_others;
 use crate::reach;
@@ -25,6 +25,7 @@ pub async fn look_out(node: Arc<Node>, raft: Arc<RaftNode>) {
         node.situation.lock().see(sight(&node, &raft, now), now);
         tell(&node, &mut told, now);
         compare_clocks(&node);
+        check_ledger_time(&node);
         tokio::select! {
             () = tokio::time::sleep(LOOK) => {}
             _ = stopping.wait_for(|stopping| *stopping) => return,

@@ -117,6 +117,14 @@ async fn an_operator_accepts_the_time_of_a_block_that_only_a_fast_clock_has_allo
     let accepting = ["--accept-time", &rfc3339(ahead)];
     stage.network.try_start_peer(HONEST[1], &accepting).unwrap();
     stage.the_honest_go_on(1).await;
+    let warns = |one: &StatusReply| {
+        one.alarms
+            .iter()
+            .any(|alarm| alarm.contains("quotas do not refill"))
+    };
+    stage
+        .until("both warn", PATIENCE, |all| all.iter().all(warns))
+        .await;
     // The ledger has reached that time, so the option is not needed again.
     stage.network.stop_peer(HONEST[1]);
     stage.network.start_peer(HONEST[1]);

@@ -91,20 +91,3 @@ async fn a_stolen_admin_key_that_has_used_up_the_quota_is_revoked() {
     let shown = network.json("user", &["proposal", "show", &id]);
     assert!(shown["outcome"]["from_height"].is_u64(), "{shown}");
 }
-
-#[test]
-fn a_new_collector_ends_only_when_all_peers_refuse_it() {
-    let mut network = Network::start(1);
-    let certificate = network.collector_home(1).join("collector.pem");
-    network.decide(&["proposal", "create", "revoke", text(&certificate)]);
-    network.stop_peer("user");
-    let mut collector = start_collector_of(&network, 1);
-    let has_ended = wait_until("two peers refuse it", PATIENCE, || {
-        let has_ended = collector.try_wait().unwrap().is_some();
-        (has_ended || network.collector_log(1).contains("waiting for the others")).then_some(has_ended)
-    });
-    assert!(!has_ended, "{}", network.collector_log(1));
-    network.start_peer("user");
-    wait_until("it ends", PATIENCE, || collector.try_wait().unwrap());
-    assert!(network.collector_log(1).contains("every peer refuses"));
-}
