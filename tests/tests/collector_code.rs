@@ -121,6 +121,12 @@ fn a_batch_that_names_another_component_is_taken_for_the_grace_and_refused_after
         header.component = Some(strict);
         let batch = e2l_tests::TestCollector::encode(calls.sign(header, vec![call]));
         assert_eq!(calls.client.submit(batch).await.unwrap().codes.as_ref(), [0]);
+
+        // The ledger's time stays beyond the grace when the clocks are set back.
+        clock.set(0);
+        let mut late = members.collector(1, "provider").unwrap();
+        let refused = late.submit(vec![event("c2", "start")]).await.unwrap_err();
+        assert_other_code(&refused, &strict.to_string());
     });
 }
 

@@ -139,7 +139,9 @@ pub fn check(node: &Node, brought: &Brought, certificate: Certificate) -> Result
 
 /// What is on the ledger was judged when it came there, and is answered whatever is in force now.
 fn check_code_at_door(node: &Node, header: &BatchHeader, config: &NetworkConfig) -> Result<(), Refusal> {
-    let Err(refused) = check_code(header, config, now_nano()) else {
+    // The leader judges by the block's time, which can be ahead of the clocks.
+    let time_nano = now_nano().max(node.newest().header.time_nano);
+    let Err(refused) = check_code(header, config, time_nano) else {
         return Ok(());
     };
     match node.ledger_head(&header.sender) {
