@@ -59,8 +59,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
                 .extend(limits::changed(known, id, seen, context.now_nano));
         }
         plan.events.extend(match seen {
-            // Who was forgotten for want of room is not new.
-            Some(seen) if entry.is_none() && known.has_forgotten() && !seen.phase.is_alive() => Vec::new(),
+            Some(seen) if entry.is_none() && may_be_forgotten(known, seen) => Vec::new(),
             Some(seen) => containers::missed(entry, seen, context),
             None => entry.map_or_else(Vec::new, |entry| {
                 containers::gone(id, entry, context.now_nano, context.now_nano)
@@ -77,6 +76,15 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
             .extend(services::missed(known, inventory.asked_at, seen, context));
     }
     plan
+}
+
+/// Whether an unknown container may have been recorded in full, and then forgotten for lack of room.
+/// That cannot be if it runs, or if it has ended since the start of a gap that no comparison has covered.
+fn may_be_forgotten(known: &Known, seen: &Inspected) -> bool {
+    let ended_unread = known
+        .unread(&seen.id)
+        .is_some_and(|gap| seen.finished_nano >= Some(gap.start));
+    known.has_forgotten() && !seen.phase.is_alive() && !ended_unread
 }
 
 /// What to record before an observed event: the missed start of the run that it ends, the missed removal of the container whose id it

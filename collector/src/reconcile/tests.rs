@@ -598,3 +598,21 @@ fn a_clock_that_was_set_back_does_not_put_the_whole_past_in_doubt() {
     assert_eq!(from(&known, 4900, 4900), 4300, "behind the last comparison");
     assert_eq!(from(&known, 4900, 6000), 100, "it is only recorded late");
 }
+
+#[test]
+fn a_run_within_a_gap_is_inferred_although_containers_were_forgotten() {
+    let (mut known, model) = life_with_gap(&["start", "die"], 0);
+    let mut old = Model::created(200 * SECOND);
+    old.steps(&["start", "die"]);
+    for number in 0..16_400 {
+        known.note(&Event {
+            actor_id: format!("{number:064}"),
+            ..old.events[0].clone()
+        });
+    }
+    assert_eq!(missed_by(&known, &old), []);
+    assert_eq!(
+        told(&missed_by(&known, &model)),
+        [("create", 1000), ("start", 1007), ("die", 1014)]
+    );
+}

@@ -21,6 +21,8 @@ pub enum Part {
     Pulse,
     /// The state of all containers, to be compared with what was recorded.
     State,
+    /// The state of one container, while the others are compared.
+    Container,
     /// The facts of a container that an event is about.
     Facts,
     /// Which services there are.

@@ -2,6 +2,8 @@
 
 use e2l_tests::{CollectorProcess, Network, PATIENCE, PrivateEngine, SmallDisk, free_addresses, wait_until};
 use serde_json::Value;
+use std::io::{Read, Write};
+use std::os::unix::net::UnixStream;
 
 /// Creates a container with these options, and returns its id.
 fn create(engine: &PrivateEngine, options: &[&str]) -> String {
@@ -50,6 +52,23 @@ fn neither_labels_nor_a_padded_set_of_cpus_push_out_a_label_that_tariffs_use() {
         assert_eq!(event["attributes"]["tenant"], "shop", "{count} labels");
         assert!(event["facts"].to_string().len() < 1000);
     }
+}
+
+#[test]
+fn a_container_whose_inspection_hangs_stops_no_comparison() {
+    let Some(engine) = PrivateEngine::start("an inspection that hangs") else {
+        return;
+    };
+    let network = Network::start(1);
+    let other = engine.run(&["run", "-d", "--network=none", engine.image(), "/bin/sleep", "600"]);
+    // Docker locks a container while it sends its files, and nobody reads this copy.
+    let locked = create(&engine, &[]);
+    let mut copy = UnixStream::connect(engine.socket()).unwrap();
+    write!(copy, "GET /containers/{locked}/archive?path=/ HTTP/1.0\r\n\r\n").unwrap();
+    copy.read_exact(&mut [0]).unwrap();
+    let _collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
+    // It has started before the collector, so only a comparison finds it.
+    assert_eq!(first_event(&network, &other)["action"], "start");
 }
 
 #[test]

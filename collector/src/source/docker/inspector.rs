@@ -28,12 +28,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 /// Containers that are asked for together.
 const PART: usize = 32;
 /// Inspections at the same time.
 const INSPECTIONS: usize = 4;
+/// Longest wait for one inspection. A workload can make Docker hold its container's lock for ever.
+const INSPECTION_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a part is asked for before it waits for its turn again.
 const TRIES: u32 = 5;
 /// First and longest pause before the same container is asked for again.
@@ -76,6 +78,8 @@ struct Asking<'a> {
     begun_at: u64,
     /// Whether a part was thrown away.
     thrown: AtomicBool,
+    /// Whether an inspection has timed out.
+    hung: AtomicBool,
 }
 
 impl Inspector {
@@ -152,6 +156,9 @@ impl Inspector {
             self.ask(&asking, part, None).await?;
             self.unknown.is_known(Part::Facts);
         }
+        if !asking.hung.load(Ordering::Relaxed) {
+            self.unknown.is_known(Part::Container);
+        }
         self.ask(&asking, &[], Some(listed)).await
     }
 
@@ -177,6 +184,7 @@ impl Inspector {
             epoch,
             begun_at: self.intake.number(),
             thrown: AtomicBool::new(false),
+            hung: AtomicBool::new(false),
         }
     }
 
@@ -193,11 +201,14 @@ impl Inspector {
             return Ok(());
         };
         let mut before: Option<EngineEvent> = None;
+        let mut ids = ids.to_vec();
         for _ in 0..TRIES {
             let asked_at = self.intake.number();
             let asked_nano = now_nano().saturating_add(asking.engine.ahead.least_nano);
             let newest = self.intake.newest();
-            let containers = inspect(&self.address, ids).await?;
+            let containers = self.inspect(asking, &ids).await?;
+            // Another try must not wait for the same containers again.
+            ids = containers.iter().map(|(id, _)| id.clone()).collect();
             let services = match &listed {
                 Some(_) if asking.engine.manages => self.services().await,
                 _ => None,
@@ -257,8 +268,32 @@ impl Inspector {
         asking.thrown.store(true, Ordering::Relaxed);
         tracing::warn!(address = %self.address, "too much happens at once to compare states: trying again");
         // The receiver lives as long as this task.
-        let _ = asking.again.send(ids.to_vec());
+        let _ = asking.again.send(ids);
         Ok(())
+    }
+
+    /// Inspects containers. Those that the engine cannot describe are left out.
+    async fn inspect(
+        &self,
+        asking: &Asking<'_>,
+        ids: &[String],
+    ) -> Result<Vec<(String, Option<Inspected>)>, EngineError> {
+        let mut asked = Vec::new();
+        for id in ids {
+            asked.push(async move {
+                let answer = timeout(INSPECTION_TIMEOUT, inspect_one(self.address.clone(), id.clone())).await;
+                answer.unwrap_or_else(|_| {
+                    asking.hung.store(true, Ordering::Relaxed);
+                    let why = format!(
+                        "inspecting the container {id} hangs: stop that container, or restart the engine"
+                    );
+                    self.unknown.is_missing(Part::Container, why);
+                    Ok(None)
+                })
+            });
+        }
+        let answers: Vec<_> = stream::iter(asked).buffered(INSPECTIONS).try_collect().await?;
+        Ok(answers.into_iter().flatten().collect())
     }
 
     /// What the engine remembers. Its 256 events can have 256 MB, so the part that was checked before is left out where that is safe.
@@ -342,14 +377,6 @@ struct Listed {
 fn place_of(remembered: &[EngineEvent], newest: Fingerprint) -> Option<usize> {
     let is_newest = |event: &EngineEvent| print_of(event.clone()) == Some(newest);
     remembered.iter().rposition(is_newest)
-}
-
-/// What inspection says of each; those are left out of whom it says nothing.
-async fn inspect(engine: &Endpoint, ids: &[String]) -> Result<Vec<(String, Option<Inspected>)>, EngineError> {
-    let asked = ids.iter().cloned().map(|id| inspect_one(engine.clone(), id));
-    let asked: Vec<_> = asked.collect();
-    let answers: Vec<_> = stream::iter(asked).buffered(INSPECTIONS).try_collect().await?;
-    Ok(answers.into_iter().flatten().collect())
 }
 
 /// `None` for an answer that cannot be read: that is not to say that the container is gone.
