@@ -1,8 +1,10 @@
 //! Computes statements from verified reading.
 
 mod exchange;
-mod tasks;
+mod suspects;
 mod validity;
+
+pub use suspects::Suspicion;
 
 use crate::error::BillingError;
 use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};

@@ -28,7 +28,7 @@ mod verify;
 pub use budget::{Budget, ReadLimit, decoded_size};
 pub use gather::{
     Container, DAY, Dating, EVENTS_CONTRACT, EventRef, Filter, Gathered, Gatherer, Key, Metering, Object,
-    Objects, Question, Recorder, Running, RunningNow, compared_life, time_of,
+    Objects, Question, Recorder, Running, RunningNow, SHORT_ID, compared_life, time_of,
 };
 pub use image_name::is_image;
 pub use member_name::actor_of;

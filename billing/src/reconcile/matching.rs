@@ -4,11 +4,8 @@ use super::{BilledRow, QUARTER, grain};
 use crate::lines::RunPart;
 use crate::money::whole;
 use crate::statement::Statement;
-use e2l_reader::{DAY, Interval};
+use e2l_reader::{DAY, Interval, SHORT_ID};
 use std::collections::BTreeMap;
-
-/// Characters of a container's id that engines print.
-const SHORT_ID: usize = 12;
 
 /// For each line of a statement, and each of its runs, the rows that bill it.
 type Assigned<'a> = Vec<Vec<Vec<&'a BilledRow>>>;

@@ -13,7 +13,7 @@ use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
 /// Characters of an id that engines print.
-const SHORT_ID: usize = 12;
+pub const SHORT_ID: usize = 12;
 /// Attributes that describe something else than labels do.
 const NO_LABELS: [&str; 4] = ["name", "image", "exitCode", "execDuration"];
 

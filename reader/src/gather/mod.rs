@@ -29,7 +29,7 @@ mod told;
 mod watches;
 
 pub use compared::compared_life;
-pub use container::{Container, EventRef};
+pub use container::{Container, EventRef, SHORT_ID};
 pub use dating::Dating;
 pub use day::{DAY, time_of};
 pub use key::{Filter, Key};
