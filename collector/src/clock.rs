@@ -1,8 +1,9 @@
 //! The collector's clock, and how others differ from it.
 
+use crate::backoff::Backoff;
 use crate::statement::statement;
 use e2l_ledger::event::Event;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// Differences up to this much are not put on the ledger, nanoseconds.
 const TOLERANCE: i64 = 500_000_000;
@@ -64,6 +65,34 @@ impl Said {
     }
 }
 
+/// What was said of the peers' clock. A leader chooses that time, so the pause between two statements doubles, up to an hour.
+#[derive(Debug)]
+pub struct SaidOfPeers {
+    said: Said,
+    pauses: Backoff,
+    due: Instant,
+}
+
+impl SaidOfPeers {
+    /// Nothing was said yet.
+    pub fn new(now: Instant) -> Self {
+        Self {
+            said: Said::default(),
+            pauses: Backoff::new(Duration::from_secs(1), Duration::from_secs(3600)),
+            due: now,
+        }
+    }
+
+    /// Like [`Said::is_news`], but false during a pause.
+    pub fn is_news(&mut self, ahead: Ahead, now: Instant) -> bool {
+        let is_news = now >= self.due && self.said.is_news(ahead);
+        if is_news {
+            self.due = now + self.pauses.fail();
+        }
+        is_news
+    }
+}
+
 /// Watches the collector's own clock for steps.
 #[derive(Debug, Clone, Copy)]
 pub struct Watch {
@@ -115,10 +144,23 @@ pub fn stepped(collector: &str, (by_nano, from_nano): (i64, i64), now_nano: i64)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Duration;
 
     const HOUR: i64 = 3_600_000_000_000;
     const MILLI: i64 = 1_000_000;
+
+    #[test]
+    fn a_block_time_that_stands_still_for_a_day_causes_few_statements() {
+        let start = Instant::now();
+        let mut said = SaidOfPeers::new(start);
+        let news = (1..86_400_u32).filter(|second| {
+            let own = i64::from(*second) * 1000 * MILLI;
+            said.is_news(
+                Ahead::shown_between(0, own, own),
+                start + Duration::from_secs(u64::from(*second)),
+            )
+        });
+        assert!((24..40).contains(&news.count()));
+    }
 
     #[test]
     fn a_difference_is_said_once_and_again_when_it_has_changed() {

@@ -1,7 +1,7 @@
 //! What the collector says itself: clocks, heartbeats, inventories.
 
 use super::Pipeline;
-use crate::clock::{self, Ahead, Said, Watch, now_nano};
+use crate::clock::{self, Ahead, Said, SaidOfPeers, Watch, now_nano};
 use crate::reconcile::{Inventory, WATCHED};
 use e2l_ledger::event::Event;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use std::time::Duration;
 pub struct Clocks {
     own: Watch,
     pub(super) engine: Said,
-    peers: Said,
+    peers: SaidOfPeers,
 }
 
 impl Default for Clocks {
@@ -19,7 +19,7 @@ impl Default for Clocks {
         Self {
             own: Watch::new(now_nano(), std::time::Instant::now()),
             engine: Said::default(),
-            peers: Said::default(),
+            peers: SaidOfPeers::new(std::time::Instant::now()),
         }
     }
 }
@@ -28,7 +28,7 @@ impl Pipeline {
     pub(super) fn peers_ahead(&mut self, ahead: Ahead) {
         let milliseconds = ahead.middle_nano() / 1_000_000;
         self.stats.change(|stats| stats.peers_ahead_ms = milliseconds);
-        if self.can_say() && self.clocks.peers.is_news(ahead) {
+        if self.can_say() && self.clocks.peers.is_news(ahead, std::time::Instant::now()) {
             self.say_clock_differs("peers", ahead);
         }
     }

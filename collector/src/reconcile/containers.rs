@@ -41,7 +41,10 @@ pub fn before_death(entry: &Container, died: &Event, now_nano: i64) -> Vec<Event
     }
     let (reason, since) = match (entry.phase.is_alive(), entry.started) {
         (true, Some(moment)) => (Some("the end of a run was not read"), moment.nano),
-        (_, Some(_)) => (Some("runs between were not read"), entry.last_nano),
+        (_, Some(_)) => (
+            Some("runs between were not read"),
+            entry.finished.map_or(entry.last_nano, |moment| moment.nano),
+        ),
         (_, None) => (None, started),
     };
     let gap = reason.map(|reason| gap::unproven(&died.actor_id, reason, (since, started)));
@@ -136,7 +139,11 @@ impl Missed<'_> {
             (true, _, _) => self.gap("the end of a run was not read", since, started),
             // One that has ended again may have been started any number of times.
             (false, true, Some(_)) | (false, false, _) => {
-                self.gap("runs between were not read", entry.last_nano, started);
+                // Its last event may already belong to the new run.
+                let stopped = entry
+                    .finished
+                    .map_or(self.seen.created_nano, |moment| moment.nano);
+                self.gap("runs between were not read", stopped, started);
             }
             (false, true, None) => {}
         }

@@ -616,3 +616,14 @@ fn a_run_within_a_gap_is_inferred_although_containers_were_forgotten() {
         [("create", 1000), ("start", 1007), ("die", 1014)]
     );
 }
+
+#[test]
+fn an_event_of_the_new_run_does_not_empty_the_gap_before_that_run() {
+    let (mut known, mut model) = life(&["start", "die", "start", "die", "start"], 3);
+    model.log("exec_die", None);
+    known.note(model.events.last().unwrap());
+    let gap = crate::gap::time_of(&missed_by(&known, &model)[0]);
+    assert_eq!(gap, Some(1014 * SECOND..1035 * SECOND));
+    model.step("die");
+    assert_eq!(hidden(&known, &model, true), Some(1014..1035));
+}
