@@ -8,6 +8,8 @@ use e2l_ledger::event::{Event, Facts};
 
 /// Docker gives this exit code to a container that it finds dead when it starts. The end then has the time of that start.
 const FOUND_DEAD: i64 = 255;
+/// The reason of a gap in which a container may have had further runs.
+pub(super) const RUNS_NOT_READ: &str = "runs between were not read";
 
 /// What is to be recorded so that the record says what inspection says. `entry` is `None` for a container of which
 /// nothing was recorded.
@@ -42,7 +44,7 @@ pub fn before_death(entry: &Container, died: &Event, now_nano: i64) -> Vec<Event
     let (reason, since) = match (entry.phase.is_alive(), entry.started) {
         (true, Some(moment)) => (Some("the end of a run was not read"), moment.nano),
         (_, Some(_)) => (
-            Some("runs between were not read"),
+            Some(RUNS_NOT_READ),
             entry.finished.map_or(entry.last_nano, |moment| moment.nano),
         ),
         (_, None) => (None, started),
@@ -129,7 +131,7 @@ impl Missed<'_> {
         let ended = self.seen.finished_nano.filter(|nano| !recorded(nano));
         match (entry.phase.is_alive(), self.seen.phase.is_alive(), ended) {
             (true, true, Some(finished)) => {
-                self.gap("runs between were not read", since, started);
+                self.gap(RUNS_NOT_READ, since, started);
                 let facts = Facts {
                     finished_nano: Some(finished),
                     ..self.image_only()
@@ -143,7 +145,7 @@ impl Missed<'_> {
                 let stopped = entry
                     .finished
                     .map_or(self.seen.created_nano, |moment| moment.nano);
-                self.gap("runs between were not read", stopped, started);
+                self.gap(RUNS_NOT_READ, stopped, started);
             }
             (false, true, None) => {}
         }

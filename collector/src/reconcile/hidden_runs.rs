@@ -4,6 +4,7 @@
 //! finds nothing missing. So the collector records a gap for that container before the event.
 
 use super::Known;
+use super::containers::RUNS_NOT_READ;
 use super::known::RUN;
 use crate::gap;
 use e2l_ledger::event::Event;
@@ -30,5 +31,5 @@ pub fn gap_before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>) 
         .end
         .min(possible.end)
         .min(started.unwrap_or(event.time_nano));
-    (from < to).then(|| gap::unproven(id, "runs between were not read", (from, to)))
+    (from < to).then(|| gap::unproven(id, RUNS_NOT_READ, (from, to)))
 }
