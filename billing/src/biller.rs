@@ -1,10 +1,8 @@
 //! Computes statements from verified reading.
 
 mod exchange;
-mod suspects;
+mod tasks;
 mod validity;
-
-pub use suspects::Suspicion;
 
 use crate::error::BillingError;
 use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};
@@ -191,15 +189,11 @@ impl<'a, S: Source> Biller<'a, S> {
         let versions = self.versions(record, statement.number)?;
         let time = statement.time().unwrap_or(Interval::new(0, 0));
         let scopes = scopes(&versions, time);
+        let metering = metering_of(statement.rules);
         let read = self
-            .read(
-                &versions,
-                statement.height,
-                statement.rules,
-                metering_of(statement.rules),
-            )
+            .read(&versions, statement.height, statement.rules, metering)
             .await?;
-        Ok(parts(&scopes, &Book::of(&versions, &read)))
+        Ok(parts(&scopes, &Book::of(&versions, &read, metering)))
     }
 
     /// Finds the statements that later ones correct. It computes those of [`Record::worth_computing`] that have more lines than their tariff.
@@ -327,15 +321,16 @@ impl<'a, S: Source> Biller<'a, S> {
         let read = self
             .read(&versions, billed.height, billed.rules, billed.metering)
             .await?;
-        let book = Book::of(&versions, &read);
+        let book = Book::of(&versions, &read, billed.metering);
         let sums = lines(&scopes, &book);
         let corrections = match record.before(number) {
             Some(before) => {
                 // Corrections start from what was billed, so they include what a change of the rules has changed.
+                let metering = metering_of(before.rules);
                 let then = self
-                    .read(&versions, before.height, billed.rules, metering_of(before.rules))
+                    .read(&versions, before.height, billed.rules, metering)
                     .await?;
-                self.corrections(record, number, (&Book::of(&versions, &then), &book))?
+                self.corrections(record, number, (&Book::of(&versions, &then, metering), &book))?
             }
             None => Vec::new(),
         };

@@ -7,7 +7,8 @@ use crate::statement::Line;
 use crate::terms::{Priced, Terms};
 use billing_terms::{Bills, Rounding};
 use e2l_reader::{
-    Container, EventRef, Filter, Gathered, Interval, Life, Recorder, Run, Watch, compared_life, rfc3339,
+    Container, EventRef, Filter, Gathered, Interval, Key, Life, Metering, Recorder, Run, SHORT_ID, Watch,
+    compared_life, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,18 +71,26 @@ fn events_of<'a>(run: &Run, runs: &[Run], within: impl Fn(Interval) -> &'a [Even
 type Recordings<'a> = BTreeMap<&'a Recorder, (&'a Container, &'a Watch)>;
 
 /// The customer's containers, for each `recorded_by` of the tariff's versions.
-pub struct Book<'a>(BTreeMap<&'a str, Vec<Ran<'a>>>);
+pub struct Book<'a> {
+    ran: BTreeMap<&'a str, Vec<Ran<'a>>>,
+    /// The ids that an engine has drawn at random, each after its recording actor. Empty without [`Metering::prefers_ids`].
+    ids: BTreeSet<(&'a str, &'a str)>,
+}
 
 impl<'a> Book<'a> {
     /// From all that was read. A container that several collectors have recorded is there once.
-    pub fn of(versions: &'a [Terms], read: &'a [Gathered]) -> Self {
+    pub fn of(versions: &'a [Terms], read: &'a [Gathered], metering: Metering) -> Self {
         let mut all: BTreeMap<_, Recordings<'_>> = BTreeMap::new();
+        let mut ids = BTreeSet::new();
         for (container, watch) in read.iter().flat_map(Gathered::recordings) {
             // Ids of containerd are names. Another host, or a later container, may have the same one.
             let holder = container
                 .id
                 .contains('/')
                 .then(|| (container.recorder.name.as_str(), container.begun()));
+            if metering.prefers_ids && holder.is_none() {
+                ids.insert((container.recorder.actor.as_str(), container.id.as_str()));
+            }
             let recordings = all.entry((container.id.as_str(), holder)).or_default();
             recordings
                 .entry(&container.recorder)
@@ -100,7 +109,7 @@ impl<'a> Book<'a> {
                 each.collect()
             });
         }
-        Self(books)
+        Self { ran: books, ids }
     }
 
     /// A measure of the work that [`amounts`] takes for a scope. One step skips a container that ran at another time.
@@ -124,14 +133,28 @@ impl<'a> Book<'a> {
     }
 
     fn recorded_for(&self, scope: Scope<'_>) -> &[Ran<'a>] {
-        let ran = self.0.get(scope.terms.tariff.recorded_by.as_str());
+        let ran = self.ran.get(scope.terms.tariff.recorded_by.as_str());
         ran.map_or(&[][..], Vec::as_slice)
+    }
+
+    /// Whether a selector is the id of another container. Anybody can give a container such a name.
+    fn is_id_of_another(&self, filter: &Filter, container: &Container) -> bool {
+        let (actor, value) = (container.recorder.actor.as_str(), filter.value.as_str());
+        if filter.key != Key::Container || value.len() < SHORT_ID {
+            return false;
+        }
+        let ids = self.ids.range((actor, value)..);
+        let mut meant = ids.take_while(|(by, id)| *by == actor && id.starts_with(value));
+        let is_meant = container.id.starts_with(value) && !container.id.contains('/');
+        !is_meant && meant.next().is_some()
     }
 
     /// Those that a line of a version is about, and that ran within a time or shortly before.
     fn selected<'b>(&'b self, scope: Scope<'b>, priced: &'b Priced) -> impl Iterator<Item = &'b Ran<'a>> {
         self.recorded_for(scope).iter().filter(move |ran| {
-            let holds = |filter: &Filter| filter.holds(ran.container, ran.watch);
+            let holds = |filter: &Filter| {
+                filter.holds(ran.container, ran.watch) && !self.is_id_of_another(filter, ran.container)
+            };
             ran.is_near(scope, priced)
                 && scope.terms.containers.iter().any(holds)
                 && priced.of.as_ref().is_none_or(holds)

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// Version of the rules by which statements are computed. Raise it when the same ledger would give another statement, also another word in it.
 /// What older rules have computed, a release must still compute, or name the one that can.
-pub const RULES: u32 = 6;
+pub const RULES: u32 = 7;
 /// The first rules. They give the same amounts as the second, but read all routine events and do not say which events were left out.
 pub const FIRST_RULES: u32 = 1;
 
@@ -22,6 +22,9 @@ pub(crate) fn metering_of(rules: u32) -> Metering {
         splits_reused_ids: rules >= 4,
         doubts_missing_facts: rules >= 5,
         ignores_duplicates: rules >= 6,
+        caps_limits: rules >= 7,
+        corrects_fast_clocks: rules >= 7,
+        prefers_ids: rules >= 7,
     }
 }
 

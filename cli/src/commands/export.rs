@@ -414,6 +414,8 @@ impl Export<'_> {
             splits_reused_ids: Metering::CURRENT.splits_reused_ids,
             doubts_missing_facts: Metering::CURRENT.doubts_missing_facts,
             ignores_duplicates: Metering::CURRENT.ignores_duplicates,
+            caps_limits: Metering::CURRENT.caps_limits,
+            corrects_fast_clocks: Metering::CURRENT.corrects_fast_clocks,
             configuration_from: 0,
         })
     }

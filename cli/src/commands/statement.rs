@@ -6,7 +6,7 @@ mod list;
 mod reconcile;
 mod show;
 mod state;
-mod suspects;
+mod tasks;
 
 pub use file::verify_file;
 pub use reconcile::{
@@ -28,7 +28,7 @@ use list::list;
 use state::{answered_lines, check_earlier, computed, is_as_issued, state, state_of};
 use std::path::PathBuf;
 use std::str::FromStr;
-use suspects::{not_accepted, warn_of_suspects};
+use tasks::{not_accepted, warn_of_unconfirmed};
 
 /// What to do with statements.
 #[derive(Debug, Clone, clap::Subcommand)]
@@ -52,7 +52,7 @@ pub enum StatementCommand {
     Accept {
         /// The statement, as ISSUER/TARIFF/NUMBER
         statement: StatementName,
-        /// Accept it even if it bills containers that are listed as NOT CONFIRMED
+        /// Accept it even if it bills containers that no Swarm manager confirms as tasks
         #[arg(long)]
         allow_unconfirmed: bool,
     },
@@ -200,7 +200,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
                     ..
                 }
             );
-            if !is_allowed && warn_of_suspects(session, &computed.0, &computed.1).await? {
+            if !is_allowed && warn_of_unconfirmed(session, &computed.0, &computed.1).await? {
                 return Err(not_accepted());
             }
             said = Some(amounts(&computed.1));
@@ -293,7 +293,7 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
     let state = state(&record, name.number);
     write(session, &statement, &verifier, (args.out.as_ref(), &state))?;
     show::statement(session, &statement, Some(&record))?;
-    warn_of_suspects(session, &record, &statement).await?;
+    warn_of_unconfirmed(session, &record, &statement).await?;
     if let Some(later) = corrected(session, &biller, &record).await?.by.get(&name.number) {
         session.note(&format!("{name} is corrected by statement {later}"));
     }

@@ -173,6 +173,7 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
             "rows_proven": manifest.proofs, "chaincode": manifest.chaincode, "days": manifest.days(),
             "recorded_by": manifest.recorded_by, "without": manifest.without, "merges_reused_ids": manifest.merges_reused_ids(),
             "assumes_missing_facts": manifest.assumes_missing_facts(), "counts_duplicates": manifest.counts_duplicates(),
+            "counts_limits_above_host": manifest.counts_limits_above_host(), "trusts_fast_clocks": manifest.trusts_fast_clocks(),
         });
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
@@ -210,6 +211,14 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
         (
             manifest.counts_duplicates(),
             "events that were recorded twice count twice",
+        ),
+        (
+            manifest.counts_limits_above_host(),
+            "limits above the host's size count in full",
+        ),
+        (
+            manifest.trusts_fast_clocks(),
+            "a fast clock can put later pauses in doubt",
         ),
     ];
     for (_, rule) in older_rules.iter().filter(|(applies, _)| *applies) {

@@ -209,6 +209,9 @@ impl Container {
         if !metering.doubts_missing_facts {
             self.told.assume_missing_facts();
         }
+        if !metering.caps_limits {
+            self.told.allow_limits_above_host();
+        }
     }
 
     /// Its life, without a copy of the events: afterwards nothing is left of them.

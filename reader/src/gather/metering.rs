@@ -14,6 +14,12 @@ pub struct Metering {
     pub doubts_missing_facts: bool,
     /// Whether an event that was recorded twice counts once.
     pub ignores_duplicates: bool,
+    /// Whether a limit above the host's size counts as that size.
+    pub caps_limits: bool,
+    /// Whether a collector's gaps and its first report are moved back if its clock was ahead.
+    pub corrects_fast_clocks: bool,
+    /// Whether a tariff's selector that is a container's id leaves out containers with that name. Only bills use this rule.
+    pub prefers_ids: bool,
 }
 
 impl Metering {
@@ -23,5 +29,8 @@ impl Metering {
         splits_reused_ids: true,
         doubts_missing_facts: true,
         ignores_duplicates: true,
+        caps_limits: true,
+        corrects_fast_clocks: true,
+        prefers_ids: true,
     };
 }

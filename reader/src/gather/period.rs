@@ -14,7 +14,7 @@ use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Part of the names on the shelf. Raise it when what is kept has another form, or when the same events come to something else.
-const VERSION: u32 = 9;
+const VERSION: u32 = 10;
 /// Days that are read at the same time: while one is computed, a peer prepares others.
 pub(super) const DAYS_AT_ONCE: usize = 3;
 

@@ -100,12 +100,15 @@ impl<S: Source> Gatherer<'_, S> {
             let place = (entry.provenance.height, entry.provenance.index);
             // Above `height` it is not known which containers were recorded again.
             let counts_losses = self.metering.doubts_missing_facts && entry.provenance.height <= height;
-            if !(counts_losses && watch.note_loss(&event, place)) {
+            if !(counts_losses && watch.note_loss(&event, place, block_time_nano)) {
                 watch.note_in_block(&event, block_time_nano, |id| ids.contains(id));
             }
             self.budget.charge(&recorder.actor, watch.size() - before)
         };
         self.sparse_history(&recorder.own_log(), needed, note).await?;
+        if self.metering.corrects_fast_clocks {
+            watch.correct_fast_clock();
+        }
         Ok((watch, missed))
     }
 

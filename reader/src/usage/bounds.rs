@@ -32,9 +32,13 @@ impl Bound {
         }
     }
 
-    /// The limit times nanoseconds, within a time on the clock of `host`.
-    pub fn sum(self, host: &Steps, time: &std::ops::Range<u64>) -> Range {
-        let fixed = |limit: u64| times(limit, time.end - time.start);
+    /// The limit times nanoseconds, within a time on the clock of `host`. With `is_capped`, no limit counts for more than the host has.
+    pub fn sum(self, host: &Steps, time: &std::ops::Range<u64>, is_capped: bool) -> Range {
+        let fixed = |limit: u64| match is_capped {
+            // A size of 0 is unknown, and caps nothing.
+            true => host.capped_sum(time, limit) + u128::from(limit) * host.time_at_zero(time),
+            false => times(limit, time.end - time.start),
+        };
         let (least, most) = match self.own {
             None => (host.sum(time), host.sum(time)),
             Some((lowest, highest)) if self.may_be_unlimited => {

@@ -121,6 +121,8 @@ pub struct Life {
     pub resources: Vec<Held>,
     /// See [`Metering::doubts_missing_facts`](crate::Metering::doubts_missing_facts).
     pub doubts_missing_facts: bool,
+    /// See [`Metering::caps_limits`](crate::Metering::caps_limits).
+    pub caps_limits: bool,
     /// When it is not known what it might use, or when that was changed.
     pub unknown_limits: Vec<Unknown>,
     /// What other collectors say that it might use, where that differs.

@@ -110,6 +110,8 @@ pub struct LifeEvents {
     found_running: Vec<i64>,
     /// Whether the rules from before `Metering::doubts_missing_facts` apply.
     assumes_missing_facts: bool,
+    /// Whether the rules from before `Metering::caps_limits` apply.
+    allows_limits_above_host: bool,
 }
 
 impl LifeEvents {
@@ -176,6 +178,11 @@ impl LifeEvents {
         self.assumes_missing_facts = true;
         self.lost_end = None;
         self.found_running.clear();
+    }
+
+    /// Switches to the rules from before `Metering::caps_limits`.
+    pub(crate) fn allow_limits_above_host(&mut self) {
+        self.allows_limits_above_host = true;
     }
 
     fn note_gap(&mut self, event: &Event) {
@@ -378,6 +385,7 @@ impl LifeEvents {
         self.alive.sort_unstable();
         let mut life = Life {
             is_removed: self.removed.is_some(),
+            caps_limits: !self.allows_limits_above_host,
             ..Life::default()
         };
         let mut after = i64::MIN;

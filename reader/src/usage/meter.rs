@@ -15,6 +15,7 @@ use super::watch::{Index, Watch};
 #[derive(Debug)]
 pub struct Meter<'a> {
     index: &'a Index,
+    caps_limits: bool,
     /// Ascending. The first stage begins at the earliest moment.
     stages: Vec<Stage>,
 }
@@ -64,7 +65,11 @@ impl<'a> Meter<'a> {
         cuts.sort_unstable();
         cuts.dedup();
         let stages = Vec::with_capacity(cuts.len());
-        let mut meter = Self { index, stages };
+        let mut meter = Self {
+            index,
+            caps_limits: life.caps_limits,
+            stages,
+        };
         for (since, bounds) in cuts.iter().copied().zip(life.bounds_at(&cuts)) {
             let pauses = match (contains(&unknown, since), contains(&around, since)) {
                 (true, _) => Pauses::Unknown,
@@ -97,7 +102,7 @@ impl<'a> Meter<'a> {
         let Some(stage) = self.stages.get(next.saturating_sub(1)) else {
             return Reading::default();
         };
-        let all = used(
+        let all = self.used(
             stage.bounds,
             &self.index.always,
             elapsed(stage.since)..elapsed(moment),
@@ -106,7 +111,7 @@ impl<'a> Meter<'a> {
             Pauses::Known => Used::default(),
             Pauses::KnownOutsideGaps => {
                 let [from, to] = [stage.since, moment].map(|at| self.index.gaps.length_before(at));
-                used(stage.bounds, &self.index.in_gaps, from..to)
+                self.used(stage.bounds, &self.index.in_gaps, from..to)
             }
             Pauses::Unknown => all,
         };
@@ -115,26 +120,26 @@ impl<'a> Meter<'a> {
             doubtful: stage.before.doubtful + doubtful,
         }
     }
+
+    /// What a time on the clock of `host` comes to.
+    fn used(&self, bounds: Bounds, host: &Capacity, time: std::ops::Range<u64>) -> Used {
+        let length = u128::from(time.end - time.start);
+        let unlimited = |bound: Bound| if bound.may_be_unlimited { length } else { 0 };
+        Used {
+            run: Range {
+                least: length,
+                most: length,
+            },
+            cpu: bounds.cpu.sum(&host.cpu, &time, self.caps_limits),
+            memory: bounds.memory.sum(&host.memory, &time, self.caps_limits),
+            without_cpu_limit: unlimited(bounds.cpu),
+            without_memory_limit: unlimited(bounds.memory),
+        }
+    }
 }
 
 /// Whether a moment is in one of the times, which ascend and do not overlap.
 fn contains(times: &[Interval], moment: i64) -> bool {
     let next = times.get(times.partition_point(|time| time.to <= moment));
     next.is_some_and(|time| time.contains(moment))
-}
-
-/// What a time on the clock of `host` comes to.
-fn used(bounds: Bounds, host: &Capacity, time: std::ops::Range<u64>) -> Used {
-    let length = u128::from(time.end - time.start);
-    let unlimited = |bound: Bound| if bound.may_be_unlimited { length } else { 0 };
-    Used {
-        run: Range {
-            least: length,
-            most: length,
-        },
-        cpu: bounds.cpu.sum(&host.cpu, &time),
-        memory: bounds.memory.sum(&host.memory, &time),
-        without_cpu_limit: unlimited(bounds.cpu),
-        without_memory_limit: unlimited(bounds.memory),
-    }
 }

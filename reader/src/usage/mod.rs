@@ -4,6 +4,7 @@ mod blocks;
 mod bounds;
 mod capacity;
 mod compare;
+mod fast_clock;
 mod gaps;
 mod interval;
 mod life;

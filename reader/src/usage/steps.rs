@@ -80,6 +80,11 @@ impl Steps {
         until(time.end) - until(time.start)
     }
 
+    /// Nanoseconds of `time` in which the amount is 0.
+    pub fn time_at_zero(&self, time: &Range<u64>) -> u128 {
+        u128::from(time.end - time.start) - self.capped_sum(time, 1)
+    }
+
     fn step_at(&self, moment: u64) -> (usize, Step) {
         let next = self.steps.partition_point(|step| step.since <= moment);
         let place = next.saturating_sub(1);

@@ -1,6 +1,7 @@
 //! What a collector says of itself: until when it watched, what ran then, and when it may have missed something.
 
 use super::capacity::{Capacity, elapsed};
+use super::fast_clock::{FastClock, Report};
 use super::gaps::{Gaps, NAMED_REASONS};
 use super::interval::{Interval, held_at};
 use super::life::Why;
@@ -51,6 +52,7 @@ pub struct Watch {
     gaps: Vec<(Interval, String)>,
     /// In the order of the ledger.
     losses: Vec<Loss>,
+    fast_clock: FastClock,
     /// The collector, as its last gap names it.
     id: String,
     /// What the engine ran on from a moment on. The second part of the key keeps the order of the ledger within one moment.
@@ -111,10 +113,15 @@ impl Watch {
             let reason = attribute("reason").unwrap_or_default();
             let bounds = number(attribute("from")).zip(number(attribute("to")));
             if let Some((from, to)) = bounds.filter(|_| reason != NOTHING_LOST) {
-                self.note_gap(event, Interval::new(from, to), reason);
+                self.note_gap(event, Interval::new(from, to), reason, block_time_nano);
             }
             return;
         }
+        self.fast_clock.note(
+            event,
+            self.first.is_none().then_some(Report::First),
+            block_time_nano,
+        );
         self.first.get_or_insert(event.time_nano);
         self.last = self.last.max(Some(event.time_nano.min(block_time_nano)));
         self.size += 32 * u64::from(self.days.insert(Day::of(event.time_nano)));
@@ -158,7 +165,9 @@ impl Watch {
         }
     }
 
-    fn note_gap(&mut self, event: &Event, time: Interval, reason: &str) {
+    fn note_gap(&mut self, event: &Event, time: Interval, reason: &str, block_time_nano: i64) {
+        self.fast_clock
+            .note(event, Some(Report::Gap(self.gaps.len())), block_time_nano);
         let reason = shortened(reason).into_owned();
         // The index has each gap again.
         self.size += 2 * (ENTRY + reason.len() as u64);
@@ -168,14 +177,29 @@ impl Watch {
     }
 
     /// Adds the next event if it reports the loss of the collector's spool, and says whether it does.
-    pub(crate) fn note_loss(&mut self, event: &Event, place: LedgerPlace) -> bool {
+    pub(crate) fn note_loss(&mut self, event: &Event, place: LedgerPlace, block_time_nano: i64) -> bool {
         let Some(loss) = Loss::of(event, place, self.last) else {
             return false;
         };
-        self.note_gap(event, loss.time, loss.reason);
+        self.note_gap(event, loss.time, loss.reason, block_time_nano);
         self.size += size_of::<Loss>() as u64;
         self.losses.push(loss);
         true
+    }
+
+    /// Moves the first report and the ends of gaps back, where the collector's clock was ahead. Call it after the last event.
+    pub(crate) fn correct_fast_clock(&mut self) {
+        self.index.take();
+        for (report, latest) in std::mem::take(&mut self.fast_clock).corrections() {
+            match report {
+                Report::First => self.first = self.first.min(Some(latest)),
+                Report::Gap(at) => {
+                    if let Some((time, _)) = self.gaps.get_mut(at) {
+                        *time = Interval::new(time.from, time.to.min(latest));
+                    }
+                }
+            }
+        }
     }
 
     /// The first loss of its spool that was recorded after an event.

@@ -22,7 +22,8 @@ pub const MANIFEST: &str = "manifest.json";
 /// Version 2 added `proofs`, version 3 `recorded_by`, version 4 `without`, and version 5 each file's `next_hour`.
 /// Version 6 stores the changes of the configuration once, and adds each file's `configuration_from`.
 /// Version 7 adds each file's `splits_reused_ids`, version 8 its `doubts_missing_facts`, and version 9 its `ignores_duplicates`.
-const VERSION: u32 = 9;
+/// Version 10 adds `caps_limits` and `corrects_fast_clocks`.
+const VERSION: u32 = 10;
 
 /// The one word that tells a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,6 +102,12 @@ pub struct DayFile {
     /// See [`Metering::ignores_duplicates`].
     #[serde(default)]
     pub ignores_duplicates: bool,
+    /// See [`Metering::caps_limits`].
+    #[serde(default)]
+    pub caps_limits: bool,
+    /// See [`Metering::corrects_fast_clocks`].
+    #[serde(default)]
+    pub corrects_fast_clocks: bool,
     /// First height of the newest configuration that was known when the day's proofs were fetched.
     #[serde(default)]
     pub configuration_from: u64,
@@ -113,6 +120,8 @@ impl DayFile {
             splits_reused_ids: self.splits_reused_ids,
             doubts_missing_facts: self.doubts_missing_facts,
             ignores_duplicates: self.ignores_duplicates,
+            caps_limits: self.caps_limits,
+            corrects_fast_clocks: self.corrects_fast_clocks,
             ..Metering::CURRENT
         }
     }
@@ -186,6 +195,16 @@ impl Manifest {
     /// Whether some rows count an event twice that was recorded twice. The exporter can choose that too.
     pub fn counts_duplicates(&self) -> bool {
         self.lacks_rule(|file| file.ignores_duplicates)
+    }
+
+    /// Whether some rows count limits above the host's size in full. The exporter can choose that too.
+    pub fn counts_limits_above_host(&self) -> bool {
+        self.lacks_rule(|file| file.caps_limits)
+    }
+
+    /// Whether some rows keep gaps that end in the future. The exporter can choose that too.
+    pub fn trusts_fast_clocks(&self) -> bool {
+        self.lacks_rule(|file| file.corrects_fast_clocks)
     }
 
     /// Whether some file was computed without a metering rule. Rows of events depend on no such rule.

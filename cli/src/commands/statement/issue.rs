@@ -2,7 +2,7 @@
 
 use super::file::write_file;
 use super::state::{is_as_issued, state};
-use super::suspects::warn_of_suspects;
+use super::tasks::warn_of_unconfirmed;
 use super::{StatementName, show};
 use crate::commands::billing::{Wanted, caller, only, say};
 use crate::commands::events::moment;
@@ -152,7 +152,7 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) 
             (args.out.as_ref(), "draft, not issued"),
         )?;
         show::statement(session, &statement, None)?;
-        warn_of_suspects(session, &record, &statement).await.map(drop)
+        warn_of_unconfirmed(session, &record, &statement).await.map(drop)
     }
 }
 

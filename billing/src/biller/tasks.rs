@@ -1,4 +1,4 @@
-//! Finds billed containers that may belong to somebody else. Tariffs select by labels and names, which any container can set.
+//! Compares billed containers with the tasks that Swarm managers have recorded. Tariffs select a service by a label, which any container can set.
 
 use super::Biller;
 use crate::error::BillingError;
@@ -8,53 +8,42 @@ use crate::statement::{Statement, metering_of};
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::{Index, Recording};
 use e2l_ledger::swarm::SERVICE_ID;
-use e2l_reader::{
-    Container, Filter, Gathered, Interval, Key, ReadLimit, SHORT_ID, Share, Source, SwarmLog, Watch,
-};
+use e2l_reader::{Container, Gathered, Interval, Key, ReadLimit, Source, SwarmLog};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Why a billed container is suspect.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Suspicion {
-    /// No Swarm manager has named it as a task of this service.
-    NoTaskOf(String),
-    /// The tariff selects an id, and this container only has that id as its name.
-    NamedLikeId,
-    /// Its limits exceed the CPUs or the memory of its host, so its amount needs no real usage.
-    LargerThanHost,
-}
-
 impl<S: Source> Biller<'_, S> {
-    /// The suspect containers of a statement's lines, by id. A service's tasks are checked only if a manager's collector has reported on it.
+    /// Finds the containers that a statement's lines bill as tasks of a service, and that no manager has named as its tasks.
+    /// Returns their ids, each with the service's name. A service is checked only if a manager's collector has reported on it.
     ///
     /// # Errors
     /// As for [`record`](Self::record).
-    pub async fn suspects(
+    pub async fn unconfirmed_tasks(
         &self,
         record: &Record,
         statement: &Statement,
-    ) -> Result<BTreeMap<String, Suspicion>, BillingError<S::Error>> {
+    ) -> Result<BTreeMap<String, String>, BillingError<S::Error>> {
         let versions = self.versions(record, statement.number)?;
         let scopes = scopes(&versions, statement.time().unwrap_or(Interval::new(0, 0)));
-        let selectors = Vec::from_iter(scopes.iter().flat_map(|scope| &scope.terms.containers));
-        let rules = statement.rules;
+        let selectors = scopes.iter().flat_map(|scope| &scope.terms.containers);
+        let services = BTreeSet::from_iter(
+            selectors
+                .filter(|filter| filter.key == Key::Service)
+                .map(|filter| filter.value.as_str()),
+        );
+        if services.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let metering = metering_of(statement.rules);
         let read = self
-            .read(&versions, statement.height, rules, metering_of(rules))
+            .read(&versions, statement.height, statement.rules, metering)
             .await?;
-        let parts = parts(&scopes, &Book::of(&versions, &read));
+        let parts = parts(&scopes, &Book::of(&versions, &read, metering));
         let billed = BTreeSet::from_iter(parts.iter().flatten().map(|part| &part.container));
         let mut claimants: BTreeMap<_, Vec<&Container>> = BTreeMap::new();
-        let mut suspects = BTreeMap::new();
-        let recordings = read.iter().flat_map(Gathered::recordings);
-        for (container, watch) in recordings.filter(|(container, _)| billed.contains(&container.id)) {
-            if selectors.iter().any(|filter| is_named_like_id(container, filter)) {
-                suspects.insert(container.id.clone(), Suspicion::NamedLikeId);
-            } else if is_larger_than_host(container, watch) {
-                suspects.insert(container.id.clone(), Suspicion::LargerThanHost);
-            } else if let Some(service) = Key::Service.value(container, watch)
-                && selectors
-                    .iter()
-                    .any(|filter| filter.key == Key::Service && filter.value == service)
+        for (container, watch) in read.iter().flat_map(Gathered::recordings) {
+            if let Some(service) = Key::Service.value(container, watch)
+                && services.contains(service)
+                && billed.contains(&container.id)
             {
                 claimants
                     .entry((container.recorder.actor.as_str(), service))
@@ -62,6 +51,7 @@ impl<S: Source> Biller<'_, S> {
                     .push(container);
             }
         }
+        let mut unconfirmed = BTreeMap::new();
         for ((actor, service), containers) in claimants {
             let tasks = self
                 .tasks_of((actor, service), &containers)
@@ -71,11 +61,9 @@ impl<S: Source> Biller<'_, S> {
             let others = containers
                 .iter()
                 .filter(|container| !tasks.contains(&container.id));
-            suspects.extend(
-                others.map(|container| (container.id.clone(), Suspicion::NoTaskOf(service.to_owned()))),
-            );
+            unconfirmed.extend(others.map(|container| (container.id.clone(), service.to_owned())));
         }
-        Ok(suspects)
+        Ok(unconfirmed)
     }
 
     /// The containers that an actor's managers have named as tasks: of the services with this name, or else of those that the `claimants` name by id.
@@ -128,19 +116,4 @@ impl<S: Source> Biller<'_, S> {
         }
         Ok(containers)
     }
-}
-
-fn is_named_like_id(container: &Container, Filter { key, value }: &Filter) -> bool {
-    let is_id = value.len() >= SHORT_ID && value.bytes().all(|byte| byte.is_ascii_hexdigit());
-    // An id of containerd starts with its namespace.
-    *key == Key::Container && is_id && container.is_called(value) && !container.id.contains(value)
-}
-
-fn is_larger_than_host(container: &Container, watch: &Watch) -> bool {
-    // 0 means that the host's size is unknown.
-    let exceeds = |limit: u64, size: u64| size > 0 && limit > size;
-    container.life(watch).resources.iter().any(|(since, limits)| {
-        let host = Share::of(None, watch.host_at(*since));
-        limits.is_some_and(|own| exceeds(own.nano_cpus, host.nano_cpus) || exceeds(own.memory, host.memory))
-    })
 }

@@ -1,0 +1,55 @@
+//! A container tries to get onto another customer's bill, or to inflate it.
+
+use super::old_rules::issue_unchecked;
+use super::{Office, PROJECT, TARIFF};
+use crate::usage::Scene;
+use e2l_event::{Resources, made_up_id};
+
+/// Expects that a statement of the rules 6 is refused, with its total and that of the current rules.
+fn has_totals(office: &Office, old: &str, current: &str) {
+    issue_unchecked(office, 1, 6, office.height());
+    let why = format!("{old} EUR instead of {current} EUR");
+    office.is_refused("user", &["statement", "accept", "provider/shop/1"], &why);
+}
+
+#[test]
+fn no_container_is_billed_for_more_than_its_host_has() {
+    let scene = Scene::set();
+    let mut events = scene.life("huge", 400, 100, &[PROJECT]);
+    events[1].facts.as_mut().unwrap().resources = Some(Resources {
+        cpu_quota: Some(10 * 100_000),
+        memory: Some(10_000_000_000),
+        ..Resources::default()
+    });
+    // For 100 s each, the host is smaller, larger and of unknown size.
+    events.extend([
+        scene.word("engine", 500, &[("cpus", "2"), ("memory", "3000000000")]),
+        scene.word("engine", 300, &[("cpus", "64"), ("memory", "64000000000")]),
+        scene.word("engine", 200, &[]),
+    ]);
+    let office = Office::set(&[events], scene);
+    let tariff = TARIFF
+        .replace("\"second\"", "\"cpu-second\"")
+        .replace("\"start\"", "\"gb-second\"");
+    office.agree_on(&tariff.replace("0.105", "1"));
+    has_totals(&office, "3030.00", "2322.00");
+}
+
+#[test]
+fn a_selected_id_bills_no_container_of_that_name() {
+    let scene = Scene::set();
+    let (full, short, name) = (made_up_id("one"), &made_up_id("two")[..12], "202701020000");
+    let lives = [
+        scene.life("one", 3600, 3500, &[]),
+        // It has never run.
+        scene.life("two", 3600, 3500, &[])[..1].to_vec(),
+        scene.life("like-one", 3000, 2000, &[("name", &full)]),
+        scene.life("like-two", 3000, 1000, &[("name", short)]),
+        // This name only looks like an id.
+        scene.life("honest", 3600, 3400, &[("name", name)]),
+    ];
+    let office = Office::set(&lives, scene);
+    let selectors = [&full, short, name].map(|value| format!("container={value}"));
+    office.agree_on(&TARIFF.replace("project=shop", &selectors.join("\", \"")));
+    has_totals(&office, "33.42", "3.21");
+}
