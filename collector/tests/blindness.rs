@@ -5,6 +5,7 @@ use crate::support::fake_engine::FakeEngine;
 use e2l_collector::SharedStats;
 use e2l_collector::source::{DockerSource, EngineOptions, Given, Resume, Source, SourceSpec};
 use e2l_ledger::event::Event;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -155,4 +156,23 @@ async fn comparisons_do_not_read_old_events_again() {
     // After a step of the clock, only a whole reading shows that nothing was missed.
     engine.emit([now - 1000].into_iter());
     timeout(PATIENCE, replays(201)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn thousands_of_padded_containers_stop_no_comparison() {
+    let engine = FakeEngine::start(0);
+    // Events keep a label of this name, however long they are.
+    let labels = format!(r#""name":"{}","#, "x".repeat(1000)).repeat(32);
+    let container =
+        |id| format!(r#"{{"Names":["/}}"],"Labels":{{{labels}"Id":"false"}},"Id":"{id}","Size":1}}"#);
+    let ids = BTreeSet::from_iter((0..2200).map(|number| format!("c{number}")));
+    engine.list(&Vec::from_iter(ids.iter().map(container)));
+    let (_stats, mut events) = read(&engine);
+    loop {
+        if let Given::Inventory(asked) = timeout(PATIENCE, events.recv()).await.unwrap().unwrap()
+            && let Some(listed) = asked.inventory.listed
+        {
+            return assert_eq!(listed, ids);
+        }
+    }
 }

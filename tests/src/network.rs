@@ -438,15 +438,28 @@ impl Network {
 
     /// Waits until every running peer has this many transactions, all final, and the same state.
     pub fn wait_for_agreement(&self, transactions: u64) -> PeerView {
-        wait_until("the peers agree", Duration::from_secs(60), || {
-            let views: Option<Vec<PeerView>> = self.peers.keys().map(|actor| self.view(actor)).collect();
-            let views = views?;
-            let first = views.first()?.clone();
-            let same = |view: &PeerView| {
-                view.state_root == first.state_root && view.final_height == first.final_height
-            };
-            (first.transactions == transactions && views.iter().all(same)).then_some(first)
-        })
+        let mut shown = None;
+        wait_until(
+            &format!("the peers agree on {transactions} transactions"),
+            Duration::from_secs(60),
+            || {
+                let views: Option<Vec<PeerView>> = self.peers.keys().map(|actor| self.view(actor)).collect();
+                let views = views?;
+                // Only a test that fails shows its output.
+                let counts = Vec::from_iter(views.iter().map(|view| (view.final_height, view.transactions)));
+                if shown.as_ref() != Some(&counts) {
+                    println!(
+                        "final height and transactions of each peer: {:?}",
+                        shown.insert(counts)
+                    );
+                }
+                let first = views.first()?.clone();
+                let same = |view: &PeerView| {
+                    view.state_root == first.state_root && view.final_height == first.final_height
+                };
+                (first.transactions == transactions && views.iter().all(same)).then_some(first)
+            },
+        )
     }
 
     /// Every event as an actor's peer has it, oldest first.

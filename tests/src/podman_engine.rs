@@ -6,7 +6,10 @@ use crate::docker_cli::DockerCli;
 use crate::image::image_archive;
 use crate::network::wait_until;
 use crate::test_engine::{ContainerState, TestEngine};
+use std::io::{Read, Write};
+use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// Name of its image.
 const IMAGE: &str = "e2l-podman:1";
@@ -44,6 +47,27 @@ impl PodmanEngine {
             .cli()
             .run(&["import", archive.to_str().expect("a path"), IMAGE]);
         Some(engine)
+    }
+
+    /// Starts a workload whose restart hangs, and waits until Podman no longer tells its version.
+    pub fn start_hanging_workload(&self) {
+        let workload = "busybox mkfifo /etc/group /etc/passwd; sleep 2";
+        self.cli().run(&[
+            "run",
+            "-d",
+            "--network=none",
+            "--restart=always",
+            IMAGE,
+            "/bin/sh",
+            "-c",
+            workload,
+        ]);
+        wait_until("Podman hangs", PATIENCE, || {
+            let mut stream = UnixStream::connect(&self.socket).ok()?;
+            stream.set_read_timeout(Some(Duration::from_secs(10))).ok()?;
+            stream.write_all(b"GET /version HTTP/1.0\r\n\r\n").ok()?;
+            stream.read_exact(&mut [0]).err()
+        });
     }
 
     fn cli(&self) -> DockerCli<'_> {

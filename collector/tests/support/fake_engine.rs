@@ -28,6 +28,8 @@ struct Log {
     followed: AtomicUsize,
     /// How many remembered events each answer had.
     replayed: Mutex<Vec<usize>>,
+    /// The answer to `/containers/json`.
+    containers: Mutex<String>,
     ahead_nano: i64,
 }
 
@@ -53,6 +55,7 @@ impl FakeEngine {
             refused: Mutex::new(None),
             followed: AtomicUsize::new(0),
             replayed: Mutex::default(),
+            containers: Mutex::new("[]".to_owned()),
             ahead_nano,
         });
         let serving = Arc::clone(&log);
@@ -97,6 +100,11 @@ impl FakeEngine {
     pub fn emit_line(&self, line: String) {
         self.log.lines.lock().push(line);
         self.log.more.notify_all();
+    }
+
+    /// Lists these containers, each a JSON object.
+    pub fn list(&self, containers: &[String]) {
+        *self.log.containers.lock() = format!("[{}]", containers.join(","));
     }
 
     /// Answers nothing from now on, or again.
@@ -170,7 +178,7 @@ fn serve(log: &Log, stream: &UnixStream) -> std::io::Result<()> {
             let time = now.format(&Rfc3339).unwrap();
             answer(stream, "200 OK", &format!(r#"{{"SystemTime":"{time}"}}"#))
         }
-        _ if path.contains("/containers/json") => answer(stream, "200 OK", "[]"),
+        _ if path.contains("/containers/json") => answer(stream, "200 OK", &log.containers.lock()),
         _ => answer(stream, "404 Not Found", r#"{"message":"no such container"}"#),
     }
 }

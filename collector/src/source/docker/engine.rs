@@ -4,6 +4,7 @@ use super::super::identity::{EngineHost, EngineIdentity};
 use super::dialect::Dialect;
 use super::endpoint::Endpoint;
 use super::fault::{EngineError, Fault};
+use super::raw;
 use crate::clock::{Ahead, now_nano};
 use bollard::models::{SystemInfo, SystemVersion};
 use time::OffsetDateTime;
@@ -65,6 +66,21 @@ impl Engine {
         let before = now_nano();
         let info = info(endpoint).await?;
         Ok(Self::from_answers(version, &info, before, now_nano()))
+    }
+
+    /// A Podman on this host, with an unknown version and size. `None` if the engine is another one, or does not answer a ping.
+    ///
+    /// Podman locks every container to describe itself, and a workload can make it hold such a lock for ever. Its events can still be read.
+    pub async fn local_podman(endpoint: &Endpoint) -> Option<Self> {
+        // The clock of another host is not known.
+        if !endpoint.is_local() {
+            return None;
+        }
+        let ping = raw::within(raw::get(endpoint, "/_ping")).await.ok()?;
+        ping.headers().contains_key("Libpod-API-Version").then(|| Self {
+            dialect: Dialect::Podman,
+            ..Self::from_answers(SystemVersion::default(), &SystemInfo::default(), 0, 0)
+        })
     }
 
     fn from_answers(version: SystemVersion, info: &SystemInfo, before_nano: i64, after_nano: i64) -> Self {

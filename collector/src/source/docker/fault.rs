@@ -119,7 +119,12 @@ impl EngineError {
 
     /// Whether it will be the same in a moment: the collector is not allowed to ask this, or the engine hangs.
     pub fn is_lasting(&self) -> bool {
-        self.is_refusal() || matches!(self.fault, Fault::Silent(_))
+        self.is_refusal() || self.is_timeout()
+    }
+
+    /// Whether the engine has not answered in time.
+    pub fn is_timeout(&self) -> bool {
+        matches!(self.fault, Fault::Silent(_))
     }
 
     /// Whether there is an answer that makes no sense.

@@ -16,6 +16,7 @@ use super::fault::{EngineError, Fault};
 use super::history::History;
 use super::memory::{self, REMEMBERED, print_of};
 use super::raw;
+use super::trimmed::Trimmed;
 use crate::backoff::Backoff;
 use crate::clock::now_nano;
 use crate::recent::Fingerprint;
@@ -364,7 +365,8 @@ impl Inspector {
 
 /// Ids of all containers.
 async fn listed(engine: &Endpoint) -> Result<BTreeSet<String>, EngineError> {
-    let all: Vec<Listed> = raw::json(engine, "/containers/json?all=true").await?;
+    let all: Vec<Listed> =
+        raw::trimmed_json(engine, "/containers/json?all=true", Trimmed::only_ids()).await?;
     Ok(all.into_iter().map(|one| one.id).collect())
 }
 

@@ -27,13 +27,24 @@ const MAX_MESSAGE: usize = 4096;
 /// # Errors
 /// It does not, refuses, or answers with something else.
 pub async fn json<T: DeserializeOwned>(endpoint: &Endpoint, path: &str) -> Result<T, EngineError> {
-    let text = text(endpoint, path).await.map_err(|fault| fault.of(path))?;
+    trimmed_json(endpoint, path, Trimmed::default()).await
+}
+
+/// Like [`json`], but `kept` chooses what is kept of the answer.
+///
+/// # Errors
+/// As for [`json`].
+pub async fn trimmed_json<T: DeserializeOwned>(
+    endpoint: &Endpoint,
+    path: &str,
+    kept: Trimmed,
+) -> Result<T, EngineError> {
+    let text = text(endpoint, path, kept).await.map_err(|fault| fault.of(path))?;
     serde_json::from_slice(&text).map_err(|error| Fault::from(error).of(path))
 }
 
-async fn text(endpoint: &Endpoint, path: &str) -> Result<BytesMut, Fault> {
+async fn text(endpoint: &Endpoint, path: &str, mut text: Trimmed) -> Result<BytesMut, Fault> {
     let mut body = within(open(endpoint, path)).await?;
-    let mut text = Trimmed::default();
     while let Some(data) = within(next(&mut body)).await? {
         text.push(&data);
         if text.len() > MAX_ANSWER {
@@ -48,6 +59,14 @@ async fn text(endpoint: &Endpoint, path: &str) -> Result<BytesMut, Fault> {
 /// # Errors
 /// It is not there, or refuses.
 pub async fn open(endpoint: &Endpoint, path: &str) -> Result<Incoming, Fault> {
+    get(endpoint, path).await.map(Response::into_body)
+}
+
+/// Like [`open`], with the answer's headers.
+///
+/// # Errors
+/// As for [`open`].
+pub async fn get(endpoint: &Endpoint, path: &str) -> Result<Response<Incoming>, Fault> {
     let (stream, host) = endpoint.connect().await?;
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     // It ends with the answer's body, which says itself if it is cut short.
@@ -56,7 +75,7 @@ pub async fn open(endpoint: &Endpoint, path: &str) -> Result<Incoming, Fault> {
     let request = request.body(Empty::<Bytes>::new()).map_err(io::Error::other)?;
     let answer = sender.send_request(request).await?;
     match answer.status() {
-        StatusCode::OK => Ok(answer.into_body()),
+        StatusCode::OK => Ok(answer),
         _ => Err(refusal(answer).await),
     }
 }

@@ -119,7 +119,10 @@ impl Reader {
 
     /// One subscription. Asks for everything that the engine still has; repeats are known by their content.
     async fn subscribe(&mut self, pauses: &mut Backoff) -> Result<Ended, EngineError> {
-        let engine = self.greet().await?;
+        let engine = match self.greet().await {
+            Err(error) if error.is_timeout() => Engine::local_podman(&self.address).await.ok_or(error)?,
+            greeted => greeted?,
+        };
         // Of an earlier subscription: what it missed is read now.
         let _ = self.skips.notified().now_or_never();
         let reach = self.history.reach_of_absence(&self.intake, &engine);

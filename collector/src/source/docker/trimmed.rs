@@ -31,6 +31,18 @@ pub struct Trimmed {
 }
 
 impl Trimmed {
+    /// For a list of objects. Only the member `Id` of each is kept.
+    pub fn only_ids() -> Self {
+        let trimmer = Trimmer {
+            keeps_only_ids: true,
+            ..Trimmer::default()
+        };
+        Self {
+            trimmer: Some(trimmer),
+            ..Self::default()
+        }
+    }
+
     /// More of it.
     pub fn push(&mut self, bytes: &[u8]) {
         if let Some(trimmer) = &mut self.trimmer {
@@ -72,6 +84,8 @@ enum Place {
 /// Reads JSON byte by byte, and writes what is kept of it.
 #[derive(Debug, Default)]
 struct Trimmer {
+    /// See [`Trimmed::only_ids`].
+    keeps_only_ids: bool,
     place: Place,
     /// Objects and lists that are open.
     depth: usize,
@@ -105,7 +119,7 @@ struct Trimmer {
 impl Trimmer {
     /// The depth at which members are left out.
     fn deep(&self) -> usize {
-        DEEP - usize::from(self.is_outer_list)
+        DEEP - usize::from(self.is_outer_list || self.keeps_only_ids)
     }
 
     fn push(&mut self, bytes: &[u8], kept: &mut BytesMut) {
@@ -118,7 +132,7 @@ impl Trimmer {
     }
 
     fn outside(&mut self, byte: u8, kept: &mut BytesMut) {
-        let is_full = kept.len() > KEPT;
+        let is_full = self.keeps_only_ids || kept.len() > KEPT;
         if self.asks {
             return self.ask(byte, kept);
         }
@@ -191,7 +205,11 @@ impl Trimmer {
     /// Behind the name of a member.
     fn decide(&mut self, name: &[u8], kept: &mut BytesMut) {
         self.asks = false;
-        if std::str::from_utf8(name).is_ok_and(|name| is_kept_first(name) || OF_SWARM.contains(&name)) {
+        let is_needed = |name| match self.keeps_only_ids {
+            true => name == "Id",
+            false => is_kept_first(name) || OF_SWARM.contains(&name),
+        };
+        if std::str::from_utf8(name).is_ok_and(is_needed) {
             let comma: &[u8] = if self.is_empty { b"" } else { b"," };
             kept.extend_from_slice(&[comma, b"\"", name, b"\""].concat());
             self.is_empty = false;
