@@ -223,6 +223,8 @@ impl Collector {
         let result = self.collect(stop).await;
         if let Some(writer) = writer {
             writer.abort();
+            // A write that has begun goes on, and must not replace the last one.
+            let _ = writer.await;
         }
         if let Some(path) = file {
             stats
