@@ -160,3 +160,19 @@ fn a_lost_credit_is_named_and_a_gap_hides_no_doubled_row() {
         [What::Doubled, What::Missing]
     );
 }
+
+/// Comparing each row with each run takes many minutes.
+#[test]
+fn a_container_in_a_crash_loop() {
+    let (statement, mut parts) = issued();
+    let restarted = |minute: i64| {
+        let mut part = parts[0][0].clone();
+        let time = Interval::new(minute * 60_000_000_000, minute * 60_000_000_000 + 1);
+        (part.time, part.run.as_mut().unwrap().time) = (Some(time), time);
+        part
+    };
+    parts[0] = (0..100_000).map(restarted).collect();
+    let mut bill = honest(&statement, &parts);
+    bill[50_000..].iter_mut().for_each(|row| row.time = None);
+    assert_eq!(reconcile(&statement, &parts, &bill), []);
+}
