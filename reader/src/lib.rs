@@ -41,8 +41,8 @@ pub use rows::{
 pub use shortened::brief_gap;
 pub use swarm::{Histories, SwarmCheck, SwarmLog};
 pub use usage::{
-    End, Host, Interval, Life, LifeEvents, Line, Measured, Meter, OtherLimits, Range, Reading, Run, Share,
-    Unknown, Usage, Used, Watch, Why, inventory, merged,
+    End, Host, HostCap, Interval, Life, LifeEvents, Line, Measured, Meter, OtherLimits, Range, Reading, Run,
+    Share, Unknown, Usage, Used, Watch, Why, inventory, merged,
 };
 pub use verify::{
     Answers, Chained, Checkpoint, Heights, Keeping, LogPages, LogRead, Page, SenderPlace, SentBlock,

@@ -81,7 +81,7 @@ fn many_containers_that_may_have_had_a_limit_or_the_changing_host() {
         let mut life = Life::of(ID, &[start()], &watch);
         life.compare(&watch, &other, &watch, "m/other");
         let cpu = life.measure(ALWAYS, &watch).cpu;
-        assert_eq!(cpu_seconds(cpu), (3 * COUNT / 2, 5 * COUNT / 2));
+        assert_eq!(cpu_seconds(cpu), (3 * COUNT / 2, 2 * COUNT));
     }
 }
 

@@ -367,3 +367,21 @@ fn what_makes_no_sense_gets_a_clear_sentence() {
         assert!(text.contains(words), "{arguments:?}: {text}");
     }
 }
+
+#[test]
+fn another_actors_recording_lifts_the_hosts_cap_only_from_the_highest() {
+    let mut scene = Scene::set();
+    let mut life = scene.life("huge", 200, 100, &[]);
+    life[1].facts.as_mut().unwrap().resources = Some(Resources {
+        nano_cpus: Some(50 * SECOND),
+        ..Resources::default()
+    });
+    scene.record(&[&[scene.word("engine", 300, &[("cpus", "2")])], &life[..]].concat());
+    let done = scene.runtime.block_on(scene.user.submit(life)).unwrap();
+    scene.network.wait_until_final(done.height);
+    let usage = scene.network.json("developer", &["usage", "--since", "3h"]);
+    assert_eq!(
+        [&usage[0]["cpu_seconds"], &usage[0]["cpu_seconds_most"]],
+        ["200", "5000"]
+    );
+}

@@ -2,7 +2,7 @@
 
 use super::container::Container;
 use super::key::Key;
-use crate::usage::{Life, Usage, Watch};
+use crate::usage::{HostCap, Life, Usage, Watch};
 use std::collections::BTreeMap;
 
 /// How many recordings of each actor are compared with the first recording of a container. A comparison costs as much as the whole life,
@@ -70,19 +70,16 @@ fn compare(
         life.go_on(watch, others_life);
     }
     // A small host must not shrink what another actor has recorded, or what a successor has recorded on a larger host.
-    life.caps_limits &= is_same_actor && !ends_on_larger_host(others_life, others_watch, watch);
+    if let Some(run) = others_life.runs.last() {
+        let (own, others) = (watch.host_at(run.time.to), others_watch.host_at(run.time.to));
+        if !is_same_actor || others.cpus > own.cpus || others.memory > own.memory {
+            life.cap = life.cap.min(HostCap::Lowest);
+        }
+    }
     life.compare(watch, others_life, others_watch, &recorder);
     if !is_same_actor {
         life.may_have_run(others_life, &recorder);
     }
-}
-
-/// Whether the host in `watch` is larger than the one in `than`, at the end of the life's last run.
-fn ends_on_larger_host(life: &Life, watch: &Watch, than: &Watch) -> bool {
-    life.runs.last().is_some_and(|run| {
-        let (host, other) = (watch.host_at(run.time.to), than.host_at(run.time.to));
-        host.cpus > other.cpus || host.memory > other.memory
-    })
 }
 
 /// Takes a recording that is not compared. Its collector may have taken the first one's place, so later runs must not get lost.

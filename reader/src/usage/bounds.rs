@@ -1,7 +1,7 @@
 //! The lowest and the highest limits that a container may have had, over time.
 
 use super::interval::{Interval, held_at};
-use super::life::Life;
+use super::life::{HostCap, Life};
 use super::measure::{Range, Share};
 use super::steps::{Steps, times};
 use std::collections::BTreeSet;
@@ -32,9 +32,9 @@ impl Bound {
         }
     }
 
-    /// The limit times nanoseconds, within a time on the clock of `host`. With `is_capped`, no limit counts for more than the host has.
-    pub fn sum(self, host: &Steps, time: &std::ops::Range<u64>, is_capped: bool) -> Range {
-        let fixed = |limit: u64| match is_capped {
+    /// The limit times nanoseconds, within a time on the clock of `host`.
+    pub fn sum(self, host: &Steps, time: &std::ops::Range<u64>, cap: HostCap) -> Range {
+        let fixed = |limit: u64, is_capped: bool| match is_capped {
             // A size of 0 is unknown, and caps nothing.
             true => host.capped_sum(time, limit) + u128::from(limit) * host.time_at_zero(time),
             false => times(limit, time.end - time.start),
@@ -43,9 +43,15 @@ impl Bound {
             None => (host.sum(time), host.sum(time)),
             Some((lowest, highest)) if self.may_be_unlimited => {
                 let above = host.sum(time) - host.capped_sum(time, highest);
-                (host.capped_sum(time, lowest), fixed(highest) + above)
+                (
+                    host.capped_sum(time, lowest),
+                    fixed(highest, cap == HostCap::Both) + above,
+                )
             }
-            Some((lowest, highest)) => (fixed(lowest), fixed(highest)),
+            Some((lowest, highest)) => (
+                fixed(lowest, cap >= HostCap::Lowest),
+                fixed(highest, cap == HostCap::Both),
+            ),
         };
         Range { least, most }
     }

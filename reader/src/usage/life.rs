@@ -105,6 +105,18 @@ pub struct Unknown {
     pub why: Why,
 }
 
+/// In which quantities a limit counts for no more than the host has.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum HostCap {
+    /// In none: the rules lack [`Metering::caps_limits`](crate::Metering::caps_limits).
+    Neither,
+    /// Only in the lowest, because the host may be larger than its collector says.
+    Lowest,
+    /// In the lowest and the highest.
+    #[default]
+    Both,
+}
+
 /// What one collector has recorded of a container's life.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Life {
@@ -121,8 +133,8 @@ pub struct Life {
     pub resources: Vec<Held>,
     /// See [`Metering::doubts_missing_facts`](crate::Metering::doubts_missing_facts).
     pub doubts_missing_facts: bool,
-    /// See [`Metering::caps_limits`](crate::Metering::caps_limits).
-    pub caps_limits: bool,
+    /// Which quantities its host's size limits.
+    pub cap: HostCap,
     /// When it is not known what it might use, or when that was changed.
     pub unknown_limits: Vec<Unknown>,
     /// What other collectors say that it might use, where that differs.

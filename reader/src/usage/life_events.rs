@@ -2,7 +2,7 @@
 
 use super::blocks::{Blocks, Place};
 use super::interval::{Interval, merged};
-use super::life::{End, Life, Run, Unknown, Why};
+use super::life::{End, HostCap, Life, Run, Unknown, Why};
 use super::limits::LimitsTold;
 use super::losses::LedgerPlace;
 use super::watch::Watch;
@@ -110,8 +110,7 @@ pub struct LifeEvents {
     found_running: Vec<i64>,
     /// Whether the rules from before `Metering::doubts_missing_facts` apply.
     assumes_missing_facts: bool,
-    /// Whether the rules from before `Metering::caps_limits` apply.
-    allows_limits_above_host: bool,
+    cap: HostCap,
 }
 
 impl LifeEvents {
@@ -182,7 +181,7 @@ impl LifeEvents {
 
     /// Switches to the rules from before `Metering::caps_limits`.
     pub(crate) fn allow_limits_above_host(&mut self) {
-        self.allows_limits_above_host = true;
+        self.cap = HostCap::Neither;
     }
 
     fn note_gap(&mut self, event: &Event) {
@@ -385,7 +384,7 @@ impl LifeEvents {
         self.alive.sort_unstable();
         let mut life = Life {
             is_removed: self.removed.is_some(),
-            caps_limits: !self.allows_limits_above_host,
+            cap: self.cap,
             ..Life::default()
         };
         let mut after = i64::MIN;

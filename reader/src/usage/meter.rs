@@ -6,7 +6,7 @@
 use super::bounds::{Bound, Bounds};
 use super::capacity::{Capacity, elapsed};
 use super::interval::{Interval, merged};
-use super::life::Life;
+use super::life::{HostCap, Life};
 use super::measure::Range;
 use super::used::Used;
 use super::watch::{Index, Watch};
@@ -15,7 +15,7 @@ use super::watch::{Index, Watch};
 #[derive(Debug)]
 pub struct Meter<'a> {
     index: &'a Index,
-    caps_limits: bool,
+    cap: HostCap,
     /// Ascending. The first stage begins at the earliest moment.
     stages: Vec<Stage>,
 }
@@ -67,7 +67,7 @@ impl<'a> Meter<'a> {
         let stages = Vec::with_capacity(cuts.len());
         let mut meter = Self {
             index,
-            caps_limits: life.caps_limits,
+            cap: life.cap,
             stages,
         };
         for (since, bounds) in cuts.iter().copied().zip(life.bounds_at(&cuts)) {
@@ -130,8 +130,8 @@ impl<'a> Meter<'a> {
                 least: length,
                 most: length,
             },
-            cpu: bounds.cpu.sum(&host.cpu, &time, self.caps_limits),
-            memory: bounds.memory.sum(&host.memory, &time, self.caps_limits),
+            cpu: bounds.cpu.sum(&host.cpu, &time, self.cap),
+            memory: bounds.memory.sum(&host.memory, &time, self.cap),
             without_cpu_limit: unlimited(bounds.cpu),
             without_memory_limit: unlimited(bounds.memory),
         }

@@ -20,7 +20,7 @@ mod watch;
 
 pub use compare::OtherLimits;
 pub use interval::{Interval, merged};
-pub use life::{End, Life, Run, Unknown, Why};
+pub use life::{End, HostCap, Life, Run, Unknown, Why};
 pub use life_events::LifeEvents;
 pub(crate) use life_events::TOLD_WITHIN;
 pub(crate) use life_events::is_sign_of_life;
