@@ -62,6 +62,21 @@ impl ContainerdEngine {
         );
     }
 
+    /// Creates a container that is too large for containerd to send.
+    pub fn create_oversized(&self) {
+        self.own(&["container", "create", IMAGE, "0", "/bin/sh"]);
+        for round in 0..13 {
+            let labels =
+                Vec::from_iter((0..350).map(|label| format!("{round}-{label}={}", "x".repeat(4000))));
+            let arguments = ["container", "label", "0"]
+                .into_iter()
+                .chain(labels.iter().map(String::as_str));
+            // The last answers are too large already.
+            self.try_ctr(NAMESPACE, &Vec::from_iter(arguments));
+        }
+        assert!(!self.try_ctr(NAMESPACE, &["container", "ls"]).status.success());
+    }
+
     fn import(&self, namespace: &str) {
         let image = self.daemon.path().join("image/docker.tar");
         self.ctr(namespace, &["images", "import", image.to_str().expect("a path")]);

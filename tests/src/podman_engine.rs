@@ -70,6 +70,13 @@ impl PodmanEngine {
         });
     }
 
+    /// Appends half a line to its log of events, as a full disk does. Podman reads nothing behind such a line.
+    pub fn tear_log(&self) {
+        let path = self.daemon.path().join("tmp/events/events.log");
+        let mut log = std::fs::File::options().append(true).open(path).expect("a log");
+        log.write_all(b"{\"ID\":\"").expect("it can be written");
+    }
+
     fn cli(&self) -> DockerCli<'_> {
         DockerCli {
             socket: &self.socket,

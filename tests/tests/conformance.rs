@@ -7,6 +7,7 @@
 
 mod expected;
 mod ledger;
+mod neighbours;
 mod scene;
 
 use e2l_tests::{ContainerdEngine, PATIENCE, PodmanEngine, PrivateEngine, TestEngine, wait_until};
@@ -35,31 +36,6 @@ fn podman_conforms() {
     if let Some(engine) = PodmanEngine::start("podman_conforms") {
         conforms(&engine);
     }
-}
-
-#[test]
-#[ignore = "a minute of timeouts: `make test-long` runs it"]
-fn a_hanging_workload_hides_no_events_of_podman() {
-    let Some(engine) = PodmanEngine::start("a_hanging_workload_hides_no_events_of_podman") else {
-        return;
-    };
-    let mut scene = Scene::set(&engine);
-    scene.kill_collector();
-    engine.start_hanging_workload();
-    let id = scene.create_and_start();
-    let wait_for = |scene: &Scene<'_>, action: &str| {
-        scene.wait_for(action, |ledger| {
-            ledger
-                .core(&id)
-                .find(|event| event.action == action)?
-                .facts
-                .clone()
-        })
-    };
-    scene.start_collector();
-    wait_for(&scene, "start");
-    scene.end(&id);
-    wait_for(&scene, "die");
 }
 
 #[test]

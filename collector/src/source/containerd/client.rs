@@ -50,6 +50,11 @@ pub enum ContainerdError {
 }
 
 impl ContainerdError {
+    /// Whether an answer was too large to be sent. containerd stores containers that it cannot send.
+    pub fn is_too_large(&self) -> bool {
+        matches!(self, Self::Refused { status, .. } if matches!(status.code(), Code::ResourceExhausted | Code::OutOfRange))
+    }
+
     /// Of a stream that breaks off.
     pub fn interrupted(status: Status) -> Self {
         refused("events")(status)

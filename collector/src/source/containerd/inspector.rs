@@ -6,7 +6,7 @@
 use super::client::{Client, ContainerdError};
 use super::roster::Roster;
 use super::selection::ContainerdOptions;
-use super::state;
+use super::state::{self, State};
 use crate::backoff::Backoff;
 use crate::clock::{Ahead, now_nano};
 use crate::reconcile::{Inspected, Inventory};
@@ -120,14 +120,21 @@ impl Inspector {
         let epoch = *self.epoch.borrow();
         let (asked_at, asked_nano) = (self.intake.number(), now_nano());
         let client = Client::connect(&self.socket).await?;
-        let seen = state::all(&client, &self.selection).await?;
+        let State { seen, unlisted } = state::all(&client, &self.selection, names).await?;
+        match &unlisted {
+            Some(namespace) => self.unknown.is_missing(
+                Part::Container,
+                format!("a container in the namespace {namespace} is too large to be listed: delete it"),
+            ),
+            None => self.unknown.is_known(Part::Container),
+        }
         sleep(TOLD_LATER).await;
         if *self.epoch.borrow() != epoch {
             // Another subscription, or none: its beginning asks again.
             return Ok(());
         }
         let listed: Names = seen.iter().map(|seen| seen.name.clone()).collect();
-        let whole = seen.iter().all(|seen| seen.there.is_some());
+        let whole = unlisted.is_none() && seen.iter().all(|seen| seen.there.is_some());
         // A container that is no longer selected counts as gone too. Otherwise it would be billed for ever.
         let gone = names.iter().filter(|name| !listed.contains(*name));
         let mut containers: Vec<_> = gone.map(|name| (name.clone(), None)).collect();

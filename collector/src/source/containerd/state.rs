@@ -8,7 +8,7 @@ use super::describer::attributes;
 use super::selection::{ContainerdOptions, name};
 use crate::reconcile::{Inspected, Phase, RunMark};
 use e2l_ledger::event::Resources;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 /// What is said of a container.
 #[derive(Debug)]
@@ -21,23 +21,64 @@ pub struct Seen {
     pub pid: Option<u32>,
 }
 
-/// All selected containers.
+/// The selected containers.
+#[derive(Debug, Default)]
+pub struct State {
+    /// Those that were found.
+    pub seen: Vec<Seen>,
+    /// A namespace that could not be listed. Of such a namespace, only wanted containers and those with a task are found.
+    pub unlisted: Option<String>,
+}
+
+/// Asks for all selected containers. Each one in `wanted` is found if it exists.
 ///
 /// # Errors
-/// It does not answer.
-pub async fn all(client: &Client, selection: &ContainerdOptions) -> Result<Vec<Seen>, ContainerdError> {
-    let mut seen = Vec::new();
+/// containerd does not answer.
+pub async fn all(
+    client: &Client,
+    selection: &ContainerdOptions,
+    wanted: &BTreeSet<String>,
+) -> Result<State, ContainerdError> {
+    let mut state = State::default();
     for namespace in client.namespaces().await? {
         if !selection.selects(&namespace) {
             continue;
         }
-        let containers = client.containers(&namespace).await?;
+        let containers = match client.containers(&namespace).await {
+            Err(error) if error.is_too_large() => {
+                state.seen.extend(one_by_one(client, &namespace, wanted).await?);
+                state.unlisted = Some(namespace);
+                continue;
+            }
+            containers => containers?,
+        };
         let tasks = client.tasks(&namespace).await?;
         let mut tasks: HashMap<String, Process> =
             tasks.into_iter().map(|task| (task.id.clone(), task)).collect();
         for container in &containers {
             let listed = tasks.remove(&container.0.id);
-            seen.push(one(client, &namespace, container, listed).await);
+            state.seen.push(one(client, &namespace, container, listed).await);
+        }
+    }
+    Ok(state)
+}
+
+/// The containers of a namespace that are wanted or have a task.
+async fn one_by_one(
+    client: &Client,
+    namespace: &str,
+    wanted: &BTreeSet<String>,
+) -> Result<Vec<Seen>, ContainerdError> {
+    let (tasks, prefix) = (client.tasks(namespace).await?, name(namespace, ""));
+    let wanted = wanted.iter().filter_map(|name| name.strip_prefix(&prefix));
+    let ids = BTreeSet::from_iter(wanted.chain(tasks.iter().map(|task| task.id.as_str())));
+    let mut seen = Vec::new();
+    for id in ids {
+        match client.container(namespace, id).await {
+            Ok(Some(container)) => seen.push(one(client, namespace, &container, None).await),
+            Ok(None) => {}
+            Err(error) if error.is_too_large() => seen.push(untold(name(namespace, id), &error)),
+            Err(error) => return Err(error),
         }
     }
     Ok(seen)
@@ -64,14 +105,17 @@ async fn one(
             pid: task.map(|task| task.pid),
             name,
         },
-        Err(error) => {
-            tracing::warn!(container = %name, %error, "containerd does not tell a container's state");
-            Seen {
-                there: None,
-                pid: None,
-                name,
-            }
-        }
+        Err(error) => untold(name, &error),
+    }
+}
+
+/// A container that exists, and whose state could not be read.
+fn untold(name: String, error: &ContainerdError) -> Seen {
+    tracing::warn!(container = %name, %error, "containerd does not tell a container's state");
+    Seen {
+        there: None,
+        pid: None,
+        name,
     }
 }
 

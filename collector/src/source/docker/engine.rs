@@ -68,19 +68,29 @@ impl Engine {
         Ok(Self::from_answers(version, &info, before, now_nano()))
     }
 
-    /// A Podman on this host, with an unknown version and size. `None` if the engine is another one, or does not answer a ping.
+    /// Returns `answer`, unless that is a timeout of a Podman on this host. Then it returns a Podman of unknown version and size.
     ///
     /// Podman locks every container to describe itself, and a workload can make it hold such a lock for ever. Its events can still be read.
-    pub async fn local_podman(endpoint: &Endpoint) -> Option<Self> {
+    ///
+    /// # Errors
+    /// That of `answer`.
+    pub async fn or_local_podman(
+        answer: Result<Self, EngineError>,
+        endpoint: &Endpoint,
+    ) -> Result<Self, EngineError> {
         // The clock of another host is not known.
-        if !endpoint.is_local() {
-            return None;
+        if answer.as_ref().is_err_and(EngineError::is_timeout)
+            && endpoint.is_local()
+            && let Ok(ping) = raw::within(raw::get(endpoint, "/_ping")).await
+            && ping.headers().contains_key("Libpod-API-Version")
+        {
+            let unknown = Self::from_answers(SystemVersion::default(), &SystemInfo::default(), 0, 0);
+            return Ok(Self {
+                dialect: Dialect::Podman,
+                ..unknown
+            });
         }
-        let ping = raw::within(raw::get(endpoint, "/_ping")).await.ok()?;
-        ping.headers().contains_key("Libpod-API-Version").then(|| Self {
-            dialect: Dialect::Podman,
-            ..Self::from_answers(SystemVersion::default(), &SystemInfo::default(), 0, 0)
-        })
+        answer
     }
 
     fn from_answers(version: SystemVersion, info: &SystemInfo, before_nano: i64, after_nano: i64) -> Self {

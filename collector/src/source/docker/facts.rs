@@ -4,9 +4,9 @@ use super::super::engine_event::of_labels;
 use super::endpoint::Endpoint;
 use super::engine::nano;
 use super::fault::{EngineError, Fault};
-use super::raw;
 #[cfg(doc)]
 use super::trimmed::LEFT_OUT;
+use super::{list, raw};
 use crate::reconcile::{Inspected, InspectedService, Phase, RunMark};
 use e2l_ledger::event::{Event, EventKind, Facts, Resources};
 use serde::Deserialize;
@@ -72,6 +72,10 @@ async fn inspect_until_settled(engine: &Endpoint, id: &str) -> Result<Inspected,
 pub async fn inspect(engine: &Endpoint, id: &str) -> Result<Inspected, EngineError> {
     let path = path_of(id);
     let answer: Inspection = raw::json(engine, &path).await?;
+    if answer.id != id {
+        let is_listed = list::contains(engine, id).await?;
+        return Err(Fault::Namesake { is_listed }.of(&path));
+    }
     answer.into_seen(id).ok_or_else(|| Fault::Incomplete.of(&path))
 }
 
@@ -120,6 +124,7 @@ pub fn of(event: &Event, seen: &Inspected) -> Facts {
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
 struct Inspection {
+    id: String,
     created: Option<String>,
     image: Option<String>,
     name: String,

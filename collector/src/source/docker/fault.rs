@@ -34,6 +34,15 @@ pub enum Fault {
     /// It lacks the state of a container, or has one that is not known, or no time of its creation.
     #[error("the answer has no state of a container that is known")]
     Incomplete,
+    /// The answer is too long, even after it was trimmed.
+    #[error("the answer is too long")]
+    TooLong,
+    /// Engines look an id up as a name too.
+    #[error("the answer is about another container, which has this id as its name")]
+    Namesake {
+        /// Whether the container with this id still exists.
+        is_listed: bool,
+    },
     /// One of the events makes no sense.
     #[error("an event cannot be read: {0}")]
     Event(#[from] LineError),
@@ -132,15 +141,16 @@ impl EngineError {
         matches!(self.fault, Fault::Unreadable(_) | Fault::Incomplete)
     }
 
-    /// Whether the engine, or a proxy before it, answered with an error.
-    pub fn is_status(&self) -> bool {
-        matches!(self.fault, Fault::Status { .. })
+    /// Whether one container can cause this error. Requests about other containers may then still succeed.
+    pub fn may_be_of_one_container(&self) -> bool {
+        !self.is_refusal() && !matches!(self.fault, Fault::Connection(_) | Fault::Http(_))
     }
 
     /// Whether the engine says that there is no such container. A proxy that hides something says "not found", too, and must
     /// not make a container disappear.
     pub fn is_no_such_container(&self) -> bool {
-        matches!(&self.fault, Fault::Status { status: StatusCode::NOT_FOUND, message }
+        matches!(self.fault, Fault::Namesake { is_listed: false })
+            || matches!(&self.fault, Fault::Status { status: StatusCode::NOT_FOUND, message }
             if message.to_ascii_lowercase().contains("no such container"))
     }
 }

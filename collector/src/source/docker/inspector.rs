@@ -15,15 +15,13 @@ use super::facts;
 use super::fault::{EngineError, Fault};
 use super::history::History;
 use super::memory::{self, REMEMBERED, print_of};
-use super::raw;
-use super::trimmed::Trimmed;
+use super::{list, raw};
 use crate::backoff::Backoff;
 use crate::clock::now_nano;
 use crate::recent::Fingerprint;
 use crate::reconcile::{Inspected, InspectedService, Inventory};
 use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
-use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -89,7 +87,7 @@ impl Inspector {
         let (again, mut wanted) = mpsc::unbounded_channel();
         let mut failures = Failures::default();
         while self.connected().await.is_some() {
-            let done = self.round(&again).await;
+            let done = self.round(&again, &mut wanted).await;
             let is_certain = done.as_ref().is_err_and(EngineError::is_lasting);
             failures.note(&self.unknown, &done, is_certain);
             let pause = match &done {
@@ -136,23 +134,38 @@ impl Inspector {
                 continue;
             }
             tokio::select! {
-                changed = self.epoch.changed() => return changed.ok(),
+                changed = self.epoch.changed() => {
+                    // The next round takes them. The receiver lives as long as this task.
+                    let _ = again.send(Vec::from_iter(ids));
+                    return changed.ok();
+                }
                 () = sleep(pauses.fail()) => {}
             }
-            while let Ok(more) = wanted.try_recv() {
-                ids.extend(more);
-            }
+            ids.extend(waiting(wanted));
             if let Err(error) = self.some(&ids, again).await {
                 tracing::debug!(address = %self.address, %error, "the engine does not tell the state of some containers");
             }
         }
     }
 
-    async fn round(&self, again: &mpsc::UnboundedSender<Vec<String>>) -> Result<(), EngineError> {
-        let engine = Engine::ask(&self.address).await?;
+    async fn round(
+        &self,
+        again: &mpsc::UnboundedSender<Vec<String>>,
+        wanted: &mut mpsc::UnboundedReceiver<Vec<String>>,
+    ) -> Result<(), EngineError> {
+        let engine = self.engine().await?;
         let asking = self.asking(&engine, again);
-        let listed = listed(&self.address).await?;
-        let ids: Vec<String> = listed.iter().cloned().collect();
+        let listed = match list::all(&self.address).await {
+            Err(error) if error.may_be_of_one_container() => {
+                // Known containers that are not listed get inspected one by one. Otherwise an ended one would be billed on.
+                asking.thrown.store(true, Ordering::Relaxed);
+                self.ask(&asking, &[], Some(BTreeSet::new())).await?;
+                return Err(error);
+            }
+            listed => listed?,
+        };
+        // If each subscription ends at once, there is no time between rounds for removed containers.
+        let ids = Vec::from_iter(&listed | &waiting(wanted));
         for part in ids.chunks(PART) {
             self.ask(&asking, part, None).await?;
             self.unknown.is_known(Part::Facts);
@@ -168,13 +181,17 @@ impl Inspector {
         ids: &BTreeSet<String>,
         again: &mpsc::UnboundedSender<Vec<String>>,
     ) -> Result<(), EngineError> {
-        let engine = Engine::ask(&self.address).await?;
+        let engine = self.engine().await?;
         let asking = self.asking(&engine, again);
         let ids: Vec<String> = ids.iter().cloned().collect();
         for part in ids.chunks(PART) {
             self.ask(&asking, part, None).await?;
         }
         Ok(())
+    }
+
+    async fn engine(&self) -> Result<Engine, EngineError> {
+        Engine::or_local_podman(Engine::ask(&self.address).await, &self.address).await
     }
 
     fn asking<'a>(&self, engine: &'a Engine, again: &'a mpsc::UnboundedSender<Vec<String>>) -> Asking<'a> {
@@ -283,6 +300,13 @@ impl Inspector {
         for id in ids {
             asked.push(async move {
                 let answer = timeout(INSPECTION_TIMEOUT, inspect_one(self.address.clone(), id.clone())).await;
+                // The container that hangs may only have this id as its name. Podman's list would hang too.
+                if answer.is_err()
+                    && asking.engine.dialect == Dialect::Docker
+                    && matches!(list::contains(&self.address, id).await, Ok(false))
+                {
+                    return Ok(Some((id.clone(), None)));
+                }
                 answer.unwrap_or_else(|_| {
                     asking.hung.store(true, Ordering::Relaxed);
                     let why = format!(
@@ -363,17 +387,9 @@ impl Inspector {
     }
 }
 
-/// Ids of all containers.
-async fn listed(engine: &Endpoint) -> Result<BTreeSet<String>, EngineError> {
-    let all: Vec<Listed> =
-        raw::trimmed_json(engine, "/containers/json?all=true", Trimmed::only_ids()).await?;
-    Ok(all.into_iter().map(|one| one.id).collect())
-}
-
-#[derive(Deserialize)]
-struct Listed {
-    #[serde(rename = "Id")]
-    id: String,
+/// Takes the ids of all containers that wait for another inspection.
+fn waiting(wanted: &mut mpsc::UnboundedReceiver<Vec<String>>) -> BTreeSet<String> {
+    std::iter::from_fn(|| wanted.try_recv().ok()).flatten().collect()
 }
 
 fn place_of(remembered: &[EngineEvent], newest: Fingerprint) -> Option<usize> {
@@ -390,7 +406,7 @@ async fn inspect_one(
         Ok(seen) => Ok(Some((id, Some(seen)))),
         Err(error) if error.is_no_such_container() => Ok(Some((id, None))),
         // One that cannot be inspected keeps nobody else from being compared. Who is refused one is refused all.
-        Err(error) if !error.is_refusal() && (error.is_status() || error.is_unreadable()) => {
+        Err(error) if error.may_be_of_one_container() => {
             tracing::warn!(container = %id, %error, "the engine does not tell a container's state");
             Ok(None)
         }

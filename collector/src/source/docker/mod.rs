@@ -18,6 +18,7 @@ mod gathered;
 mod history;
 mod inspector;
 mod lines;
+mod list;
 mod log;
 mod memory;
 mod overlap;

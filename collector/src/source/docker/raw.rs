@@ -48,7 +48,7 @@ async fn text(endpoint: &Endpoint, path: &str, mut text: Trimmed) -> Result<Byte
     while let Some(data) = within(next(&mut body)).await? {
         text.push(&data);
         if text.len() > MAX_ANSWER {
-            return Err(io::Error::other("the answer is too long").into());
+            return Err(Fault::TooLong);
         }
     }
     Ok(text.take())

@@ -119,10 +119,7 @@ impl Reader {
 
     /// One subscription. Asks for everything that the engine still has; repeats are known by their content.
     async fn subscribe(&mut self, pauses: &mut Backoff) -> Result<Ended, EngineError> {
-        let engine = match self.greet().await {
-            Err(error) if error.is_timeout() => Engine::local_podman(&self.address).await.ok_or(error)?,
-            greeted => greeted?,
-        };
+        let engine = Engine::or_local_podman(self.greet().await, &self.address).await?;
         // Of an earlier subscription: what it missed is read now.
         let _ = self.skips.notified().now_or_never();
         let reach = self.history.reach_of_absence(&self.intake, &engine);
@@ -164,7 +161,8 @@ impl Reader {
     ) -> Result<Ended, EngineError> {
         let closer = following.tail.closer().map_err(of_events)?;
         let engine = following.engine.clone();
-        let (mut quiet_since, mut looked) = (Instant::now(), false);
+        let begun = Instant::now();
+        let (mut quiet_since, mut looked) = (begun, false);
         loop {
             let (first, later) = match engine.dialect {
                 Dialect::Docker => (self.quiet, self.quiet),
@@ -191,7 +189,10 @@ impl Reader {
             let (back, stopped) = read.map_err(io::Error::other).map_err(of_events)?;
             following = back;
             if std::mem::take(&mut following.heard) {
-                pauses.reset();
+                // A stream that ends at once may do so each time. Comparisons then need the pauses between subscriptions.
+                if begun.elapsed() >= LOOK {
+                    pauses.reset();
+                }
                 (quiet_since, looked) = (Instant::now() - later, false);
             }
             if stopped.map_err(of_events)? == Stopped::Ended {

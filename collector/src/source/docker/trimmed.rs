@@ -114,6 +114,10 @@ struct Trimmer {
     /// A list within a member that is always kept, such as a task's generic resources: its depth, and where its elements begin in the kept text.
     /// It is emptied when it ends.
     inner_list: Option<(usize, usize)>,
+    /// Where the current object or list begins in the kept text that lies one level deeper than labels.
+    nested_begins: usize,
+    /// The depth of a deeper object or list whose remainder is left out.
+    cut_depth: Option<usize>,
 }
 
 impl Trimmer {
@@ -141,6 +145,10 @@ impl Trimmer {
         }
         match byte {
             b',' if self.depth == self.deep() && is_full => return self.leave_out(),
+            b',' if self.depth > self.deep() && kept.len() > self.nested_begins + KEPT => {
+                (self.skips, self.cut_depth) = (true, Some(self.depth));
+                return;
+            }
             b'[' if self.depth >= self.deep() && is_full => {
                 self.inner_list.get_or_insert((self.depth + 1, kept.len() + 1));
             }
@@ -167,6 +175,9 @@ impl Trimmer {
                 self.depth += 1;
                 if self.depth == DEEP - 1 {
                     self.is_outer_list = byte == b'[';
+                }
+                if self.depth == self.deep() + 1 {
+                    self.nested_begins = kept.len();
                 }
                 if self.depth == self.deep() {
                     (self.is_list, self.is_empty) = (byte == b'[', true);
@@ -222,6 +233,10 @@ impl Trimmer {
     /// Outside of strings, among members that are left out.
     fn skip(&mut self, byte: u8, kept: &mut BytesMut) {
         let ends = matches!(byte, b'}' | b']');
+        if ends && self.cut_depth == Some(self.depth) {
+            (self.skips, self.cut_depth) = (false, None);
+            return self.outside(byte, kept);
+        }
         if ends && self.depth == self.deep() {
             self.skips = false;
             self.depth -= 1;
@@ -407,6 +422,19 @@ mod tests {
             kept(&json!(vec![entry; 8]).to_string(), 4096)[7]["Status"],
             status
         );
+    }
+
+    #[test]
+    fn deep_lists_and_objects_are_cut() {
+        let long = "]".repeat(1000);
+        let object = Value::Object((0..4000).map(|key| (key.to_string(), json!([long]))).collect());
+        for deep in [json!(vec![&long; 4000]), object] {
+            let config = json!({ "Healthcheck": { "Test": deep, "Z": deep }, "Image": "busybox" });
+            let text = json!({ "Config": config, "HostConfig": { "Memory": 5 } });
+            let found = kept(&text.to_string(), 4096);
+            assert_eq!(found["Config"]["Image"], "busybox");
+            assert_eq!(found["HostConfig"], text["HostConfig"]);
+        }
     }
 
     #[test]

@@ -1,0 +1,89 @@
+//! One container, or one fault of the engine, must not keep other containers on a bill.
+
+use super::scene::Scene;
+use e2l_event::Event;
+use e2l_tests::{ContainerdEngine, PodmanEngine, PrivateEngine};
+
+fn recorded(scene: &Scene<'_>, id: &str, action: &str) -> Event {
+    scene.wait_for(action, |ledger| {
+        ledger.of(id).find(|event| event.action == action).cloned()
+    })
+}
+
+/// Starts a container, and stops the collector once that is recorded.
+fn running_unwatched(scene: &mut Scene<'_>) -> String {
+    let id = scene.create_and_start();
+    recorded(scene, &id, "start");
+    scene.kill_collector();
+    id
+}
+
+#[test]
+fn a_namesake_does_not_answer_for_a_removed_container() {
+    let Some(engine) = PrivateEngine::start("a_namesake_does_not_answer_for_a_removed_container") else {
+        return;
+    };
+    let mut scene = Scene::set(&engine);
+    let id = running_unwatched(&mut scene);
+    engine.run(&["rm", "--force", &id]);
+    let namesake = scene.create_and_start();
+    // Docker forgets the removal.
+    engine.rename_again_and_again(&namesake, 260);
+    engine.run(&["rename", &namesake, &id]);
+    scene.start_collector();
+    recorded(&scene, &id, "destroy");
+    assert_eq!(
+        scene
+            .ledger()
+            .of(&id)
+            .filter(|event| event.action == "start")
+            .count(),
+        1
+    );
+}
+
+#[test]
+fn an_oversized_container_of_containerd_hides_no_other() {
+    let Some(engine) = ContainerdEngine::start("an_oversized_container_of_containerd_hides_no_other") else {
+        return;
+    };
+    let mut scene = Scene::set(&engine);
+    let id = running_unwatched(&mut scene);
+    scene.end(&id);
+    scene.remove(&id);
+    let new = scene.create_and_start();
+    engine.create_oversized();
+    scene.start_collector();
+    recorded(&scene, &id, "destroy");
+    recorded(&scene, &new, "start");
+}
+
+#[test]
+fn a_torn_log_of_podman_hides_no_removal() {
+    let Some(engine) = PodmanEngine::start("a_torn_log_of_podman_hides_no_removal") else {
+        return;
+    };
+    let mut scene = Scene::set(&engine);
+    let id = running_unwatched(&mut scene);
+    engine.tear_log();
+    scene.end(&id);
+    scene.remove(&id);
+    scene.start_collector();
+    recorded(&scene, &id, "destroy");
+}
+
+#[test]
+#[ignore = "a minute of timeouts: `make test-long` runs it"]
+fn a_hanging_workload_hides_no_events_of_podman() {
+    let Some(engine) = PodmanEngine::start("a_hanging_workload_hides_no_events_of_podman") else {
+        return;
+    };
+    let mut scene = Scene::set(&engine);
+    scene.kill_collector();
+    engine.start_hanging_workload();
+    let id = scene.create_and_start();
+    scene.start_collector();
+    assert!(recorded(&scene, &id, "start").facts.is_some());
+    scene.end(&id);
+    assert!(recorded(&scene, &id, "die").facts.is_some());
+}
