@@ -68,6 +68,8 @@ pub mod strict_json;
 pub mod engine_event;
 #[path = "../../collector/src/spool/frame.rs"]
 pub mod frame;
+#[path = "../../collector/src/gap.rs"]
+pub mod gap;
 #[path = "../../collector/src/recent.rs"]
 pub mod recent;
 #[path = "../../collector/src/spool/record.rs"]

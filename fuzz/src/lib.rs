@@ -12,7 +12,7 @@ mod truth;
 
 // Where the borrowed modules look for each other.
 use borrowed::{
-    built, entry_value, error, output, recent, replace_file, shortening, source_tree, strict_json, tar,
+    built, entry_value, error, gap, output, recent, replace_file, shortening, source_tree, strict_json, tar,
     toolchain,
 };
 #[cfg(test)]
