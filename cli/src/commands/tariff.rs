@@ -9,7 +9,7 @@ use crate::session::Session;
 use e2l_billing::contract::{Bills, Deed, Tariff};
 use e2l_billing::{Record, TariffName, Terms, unit_name};
 use e2l_ledger::Role;
-use e2l_reader::{Filter, Key, actor_of};
+use e2l_reader::{Filter, Key, SHORT_ID, actor_of};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
@@ -94,6 +94,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
     biller(session)?.of(&name).can_bill(&terms)?;
     warn_of_overlap(session, &name, &terms).await?;
     warn_of_unprotected_labels(session, &terms.tariff);
+    warn_of_short_ids(session, &terms);
     let (version, customer) = (terms.tariff.version, terms.tariff.customer.clone());
     say(session, &name, Deed::Propose(Box::new(terms.tariff))).await?;
     let which = if version > 1 {
@@ -119,6 +120,20 @@ fn warn_of_unprotected_labels(session: &Session, tariff: &Tariff) {
             && !genesis.labels.contains(label)
         {
             session.note(&format!("the label `{}` is not in the genesis: its line can miss containers whose labels were shortened", sanitise(label)));
+        }
+    }
+}
+
+/// Other commands take any start of an id, but a tariff takes a short one as a name.
+fn warn_of_short_ids(session: &Session, terms: &Terms) {
+    for Filter { key, value } in &terms.containers {
+        if *key == Key::Container
+            && (4..SHORT_ID).contains(&value.len())
+            && value.bytes().all(|byte| byte.is_ascii_hexdigit())
+        {
+            session.note(&format!(
+                "`{value}` selects only a name: an id needs {SHORT_ID} characters or more"
+            ));
         }
     }
 }

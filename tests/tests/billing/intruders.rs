@@ -52,4 +52,11 @@ fn a_selected_id_bills_no_container_of_that_name() {
     let selectors = [&full, short, name].map(|value| format!("container={value}"));
     office.agree_on(&TARIFF.replace("project=shop", &selectors.join("\", \"")));
     has_totals(&office, "33.42", "3.21");
+
+    let too_short = TARIFF
+        .replace("project=shop", "container=74776f00")
+        .replace("shop", "other");
+    let file = office.file("other.toml", &too_short);
+    let said = office.does("provider", &["tariff", "propose", file.to_str().unwrap()]);
+    assert!(said.contains("selects only a name"), "{said}");
 }

@@ -244,6 +244,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
     session.note(
         "`e2l tariff show` says what paused time and short runs count; `e2l history ID` shows the events of a container",
     );
+    session.note("limits of CPUs and memory count at most as the host's size (since rules 7)");
     Ok(())
 }
 
