@@ -77,6 +77,29 @@ impl PodmanEngine {
         log.write_all(b"{\"ID\":\"").expect("it can be written");
     }
 
+    /// Creates a container with this name, whose inspection fails with an internal error.
+    pub fn create_uninspectable(&self, name: &str) {
+        let url = format!("--url=unix://{}", self.socket.display());
+        let shares = format!("--cpu-shares={}", 1_u64 << 63);
+        let arguments = [
+            &url,
+            "create",
+            "--network=none",
+            "--name",
+            name,
+            &shares,
+            IMAGE,
+            "/bin/sh",
+        ];
+        let output = self
+            .daemon
+            .inside("podman")
+            .args(arguments)
+            .output()
+            .expect("podman runs");
+        assert!(output.status.success(), "{output:?}");
+    }
+
     fn cli(&self) -> DockerCli<'_> {
         DockerCli {
             socket: &self.socket,

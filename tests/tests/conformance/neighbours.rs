@@ -59,8 +59,8 @@ fn an_oversized_container_of_containerd_hides_no_other() {
 }
 
 #[test]
-fn a_torn_log_of_podman_hides_no_removal() {
-    let Some(engine) = PodmanEngine::start("a_torn_log_of_podman_hides_no_removal") else {
+fn a_torn_log_and_a_broken_namesake_hide_no_removal() {
+    let Some(engine) = PodmanEngine::start("a_torn_log_and_a_broken_namesake_hide_no_removal") else {
         return;
     };
     let mut scene = Scene::set(&engine);
@@ -68,8 +68,15 @@ fn a_torn_log_of_podman_hides_no_removal() {
     engine.tear_log();
     scene.end(&id);
     scene.remove(&id);
+    engine.create_uninspectable(&id);
     scene.start_collector();
     recorded(&scene, &id, "destroy");
+    scene.wait_for("a gap names the log", |ledger| {
+        ledger
+            .gaps()
+            .find(|gap| gap.attributes["reason"].contains("cannot be read to its end"))
+            .cloned()
+    });
 }
 
 #[test]

@@ -71,7 +71,13 @@ async fn inspect_until_settled(engine: &Endpoint, id: &str) -> Result<Inspected,
 /// The engine does not answer, or refuses; there is no such container; or the answer lacks what every container has.
 pub async fn inspect(engine: &Endpoint, id: &str) -> Result<Inspected, EngineError> {
     let path = path_of(id);
-    let answer: Inspection = raw::json(engine, &path).await?;
+    let answer: Inspection = match raw::json(engine, &path).await {
+        // The container that fails may only have this id as its name.
+        Err(error) if error.is_internal() && matches!(list::contains(engine, id).await, Ok(false)) => {
+            return Err(Fault::Namesake { is_listed: false }.of(&path));
+        }
+        answer => answer?,
+    };
     if answer.id != id {
         let is_listed = list::contains(engine, id).await?;
         return Err(Fault::Namesake { is_listed }.of(&path));

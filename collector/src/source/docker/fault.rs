@@ -141,6 +141,19 @@ impl EngineError {
         matches!(self.fault, Fault::Unreadable(_) | Fault::Incomplete)
     }
 
+    /// Whether the engine has failed to give a usable answer: an internal error, or JSON that cannot be read.
+    pub fn is_internal(&self) -> bool {
+        matches!(
+            self.fault,
+            Fault::Unreadable(_)
+                | Fault::TooLong
+                | Fault::Status {
+                    status: StatusCode::INTERNAL_SERVER_ERROR,
+                    ..
+                }
+        )
+    }
+
     /// Whether one container can cause this error. Requests about other containers may then still succeed.
     pub fn may_be_of_one_container(&self) -> bool {
         !self.is_refusal() && !matches!(self.fault, Fault::Connection(_) | Fault::Http(_))

@@ -179,6 +179,7 @@ impl Source for DockerSource {
                 history,
                 resumed: resume.resumed,
                 quiet_nano: None,
+                short_streams: 0,
                 identity: None,
                 epoch: Arc::new(epoch),
                 skips,

@@ -39,6 +39,9 @@ const CLOCK: Duration = Duration::from_secs(15);
 /// How much older that is than now, when it begins, nanoseconds.
 const OVERLAP: i64 = 60_000_000_000;
 
+/// After so many short streams in a row, Podman's log counts as damaged. A restart of its service causes one at most.
+const SHORT_STREAMS: u64 = 4;
+
 /// Why a subscription ended.
 enum Ended {
     /// It brought nothing for so long that the engine may be gone.
@@ -61,6 +64,8 @@ pub struct Reader {
     pub resumed: bool,
     /// Up to when the last subscription had brought everything, if it was given up only for being quiet. Nanoseconds since the Unix epoch.
     pub quiet_nano: Option<i64>,
+    /// How many streams in a row Podman has ended at once.
+    pub short_streams: u64,
     /// What the engine was when it was last recorded.
     pub identity: Option<EngineIdentity>,
     /// Counts the subscriptions, and what makes the engine's state worth a comparison; even: there is none.
@@ -140,7 +145,7 @@ impl Reader {
             overlap,
             gathered: Gathered::within(engine.dialect, self.gather),
             behind: Behind::since(self.history.read_nano(&self.intake, &engine)),
-            engine,
+            engine: engine.clone(),
             address: self.address.clone(),
             intake: Arc::clone(&self.intake),
             history: self.history,
@@ -149,7 +154,32 @@ impl Reader {
         };
         self.epoch.send_modify(|epoch| *epoch += 1);
         self.stats.trouble(NOT_READ, false);
-        self.follow(following, since_nano, pauses).await
+        let begun = Instant::now();
+        let ended = self.follow(following, since_nano, pauses).await;
+        match (&ended, engine.dialect) {
+            (Ok(Ended::ByEngine), Dialect::Podman) if begun.elapsed() < LOOK => {
+                self.note_short_stream(&engine)
+            }
+            _ => self.short_streams = 0,
+        }
+        ended
+    }
+
+    /// Podman ends each stream at a torn line of its log, without an error. This records gaps for that, at intervals that double.
+    fn note_short_stream(&mut self, engine: &Engine) {
+        self.short_streams += 1;
+        if self.short_streams >= SHORT_STREAMS && self.short_streams.is_power_of_two() {
+            let bounds = (
+                self.history.read_nano(&self.intake, engine),
+                engine.nano(now_nano()),
+            );
+            doubt(
+                &self.intake,
+                &self.address,
+                "the engine's log cannot be read to its end",
+                bounds,
+            );
+        }
     }
 
     /// Has it read until it ends.
