@@ -73,7 +73,7 @@ type Recordings<'a> = BTreeMap<&'a Recorder, (&'a Container, &'a Watch)>;
 /// The customer's containers, for each `recorded_by` of the tariff's versions.
 pub struct Book<'a> {
     ran: BTreeMap<&'a str, Vec<Ran<'a>>>,
-    /// The ids that an engine has drawn at random, each after its recording actor. Empty without [`Metering::prefers_ids`].
+    /// Pairs of recording actor and id, for Docker and Podman containers. Empty without [`Metering::prefers_ids`].
     ids: BTreeSet<(&'a str, &'a str)>,
 }
 

@@ -70,9 +70,9 @@ impl<'a> LineIndex<'a> {
 /// The runs of one container or name, as indexes into their line. A container in a crash loop has 43,000 runs a month.
 #[derive(Default)]
 struct Runs {
-    /// Each after its start. Runs that a gap may hide have none.
+    /// Pairs of start and run. A run that a gap may hide has no start.
     by_start: BTreeSet<(Option<i64>, usize)>,
-    /// Each after its number of rows. That number is only updated when the run comes first.
+    /// Pairs of row count and run. A count may be too low: `with_fewest_rows` updates it.
     by_rows: BTreeSet<(usize, usize)>,
 }
 
@@ -84,7 +84,7 @@ impl Runs {
         self.by_rows.insert((0, run));
     }
 
-    /// The run that fits a row best, after its rank. Of two that fit equally well, it is the one with fewer rows so far.
+    /// Returns the rank and index of the run that fits a row best. In a tie, the run with fewer rows wins.
     fn best(
         &mut self,
         row: &BilledRow,

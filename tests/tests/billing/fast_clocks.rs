@@ -22,6 +22,7 @@ fn pauses_are_in_doubt_only_until_the_clock_is_put_right() {
     gap.observation = Observation::Gap;
     let boot = [scene.word("engine", -86_400, &[]), gap].map(received).to_vec();
     let mut office = Office::set(&[boot, scene.life("in-gap", 900, 700, &[PROJECT])], scene);
+    // The next run lasts a second. It must begin after the gap's block, and end in the past.
     std::thread::sleep(Duration::from_secs(1));
     office.0.now = now_nano();
     office.record(office.0.life("after", 1, 0, &[PROJECT]));

@@ -164,7 +164,7 @@ impl Inspector {
             }
             listed => listed?,
         };
-        // If each subscription ends at once, there is no time between rounds for removed containers.
+        // Removed containers are usually inspected between rounds. A stream that keeps ending leaves no time for that.
         let ids = Vec::from_iter(&listed | &waiting(wanted));
         for part in ids.chunks(PART) {
             self.ask(&asking, part, None).await?;

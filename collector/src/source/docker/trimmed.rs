@@ -114,7 +114,7 @@ struct Trimmer {
     /// A list within a member that is always kept, such as a task's generic resources: its depth, and where its elements begin in the kept text.
     /// It is emptied when it ends.
     inner_list: Option<(usize, usize)>,
-    /// Where the current object or list begins in the kept text that lies one level deeper than labels.
+    /// An offset in the kept text: the start of the last object or list one level below the labels.
     nested_begins: usize,
     /// The depth of a deeper object or list whose remainder is left out.
     cut_depth: Option<usize>,
