@@ -9,7 +9,7 @@ use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};
 use crate::money::{self, Exact, fixed, parse, round};
 use crate::record::{Record, TariffName};
 use crate::reporting::Words;
-use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement, metering_of};
+use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement};
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued};
 use e2l_reader::{
@@ -133,7 +133,7 @@ impl<'a, S: Source> Biller<'a, S> {
             time: Interval::new(since, until),
             height,
             rules,
-            metering: metering_of(rules),
+            metering: Metering::of(rules),
         };
         let statement = self
             .checked_statement(record, number, billed, &draft.extras)
@@ -189,7 +189,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let versions = self.versions(record, statement.number)?;
         let time = statement.time().unwrap_or(Interval::new(0, 0));
         let scopes = scopes(&versions, time);
-        let metering = metering_of(statement.rules);
+        let metering = Metering::of(statement.rules);
         let read = self
             .read(&versions, statement.height, statement.rules, metering)
             .await?;
@@ -326,7 +326,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let corrections = match record.before(number) {
             Some(before) => {
                 // Corrections start from what was billed, so they include what a change of the rules has changed.
-                let metering = metering_of(before.rules);
+                let metering = Metering::of(before.rules);
                 let then = self
                     .read(&versions, before.height, billed.rules, metering)
                     .await?;
@@ -430,7 +430,7 @@ impl<'a, S: Source> Biller<'a, S> {
 
     /// Up to when all collectors have reported that matter.
     async fn reported(&self, versions: &[Terms], height: u64) -> Result<i64, BillingError<S::Error>> {
-        let read = self.read(versions, height, RULES, metering_of(RULES)).await?;
+        let read = self.read(versions, height, RULES, Metering::CURRENT).await?;
         let reported = Words::of(&read, versions).all();
         reported.ok_or_else(|| {
             BillingError::Question(format!(
@@ -492,7 +492,7 @@ fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<Billed
         time: Interval::new(since, issued.until_nano),
         height: issued.height,
         rules: issued.rules,
-        metering: metering_of(issued.rules),
+        metering: Metering::of(issued.rules),
     })
 }
 

@@ -7,8 +7,8 @@ use crate::statement::Line;
 use crate::terms::{Priced, Terms};
 use billing_terms::{Bills, Rounding};
 use e2l_reader::{
-    Container, EventRef, Filter, Gathered, Interval, Key, Life, Metering, Recorder, Run, SHORT_ID, Watch,
-    compared_life, rfc3339,
+    Container, EventRef, Filter, Gathered, HostCap, Interval, Key, Life, Metering, Recorder, Run, SHORT_ID,
+    Watch, compared_life, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -202,6 +202,8 @@ pub struct RunPart {
     pub paused: u64,
     /// What it adds to the line's quantity.
     pub exact: Exact,
+    /// Whether the quantity is lower because the container's limit exceeds its host's size.
+    pub is_capped: bool,
     /// Price of one unit.
     pub price: Exact,
     /// How the line's amount is rounded.
@@ -289,13 +291,16 @@ pub fn parts(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Vec<RunPart>> {
 fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPart> {
     let mut parts = Vec::new();
     for ran in book.selected(scope, priced) {
-        for (run, quantity) in priced
-            .measure
-            .of_runs(&ran.life, ran.watch, (scope.since, scope.time))
-        {
+        let uncapped = Life {
+            cap: HostCap::Neither,
+            ..ran.life.clone()
+        };
+        let runs = |life| priced.measure.of_runs(life, ran.watch, (scope.since, scope.time));
+        for ((run, quantity), (_, uncapped)) in runs(&ran.life).zip(runs(&uncapped)) {
             if quantity.is_nothing() {
                 continue;
             }
+            let exact = billed(quantity, scope.terms, priced);
             let time = run.and_then(|run| run.time.common(scope.time));
             let time = time.filter(|_| !priced.measure.counts_runs());
             let pauses = run.into_iter().flat_map(|run| &run.pauses);
@@ -308,7 +313,8 @@ fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPart> 
                 run: run.cloned(),
                 events: run.map(|run| ran.events_of(run)).unwrap_or_default(),
                 time,
-                exact: billed(quantity, scope.terms, priced),
+                is_capped: uncapped != quantity && billed(uncapped, scope.terms, priced) > exact,
+                exact,
                 price: priced.price.clone(),
                 rounding: scope.terms.tariff.rounding,
             });

@@ -3,30 +3,14 @@
 use crate::money::{fixed, parse, round, whole};
 use billing_terms::{Extra, Issued, Rounding, Unit};
 use e2l_ledger::{Digest, Domain};
-use e2l_reader::{DAY, Dating, Interval, Metering, nano_of};
+use e2l_reader::{DAY, Interval, Metering, nano_of};
 use serde::{Deserialize, Serialize};
 
 /// Version of the rules by which statements are computed. Raise it when the same ledger would give another statement, also another word in it.
 /// What older rules have computed, a release must still compute, or name the one that can.
-pub const RULES: u32 = 7;
+pub const RULES: u32 = Metering::RULES;
 /// The first rules. They give the same amounts as the second, but read all routine events and do not say which events were left out.
 pub const FIRST_RULES: u32 = 1;
-
-/// The parts of a version of the rules that change amounts.
-pub(crate) fn metering_of(rules: u32) -> Metering {
-    Metering {
-        dating: match rules {
-            ..=2 => Dating::ByBlock,
-            _ => Dating::ByCollector,
-        },
-        splits_reused_ids: rules >= 4,
-        doubts_missing_facts: rules >= 5,
-        ignores_duplicates: rules >= 6,
-        caps_limits: rules >= 7,
-        corrects_fast_clocks: rules >= 7,
-        prefers_ids: rules >= 7,
-    }
-}
 
 /// What a customer is to pay for a time. Numbers are text and exact. The same ledger gives the same bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

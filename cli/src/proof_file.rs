@@ -226,8 +226,12 @@ impl ProofFile {
     pub fn write(&self, path: &Path) -> CliResult<()> {
         let text = self.text()?;
         let file = std::fs::File::options().write(true).create_new(true).open(path);
-        file.and_then(|mut file| std::io::Write::write_all(&mut file, text.as_bytes()))
-            .map_err(|error| CliError::file("write", path, &error))
+        let mut file = file.map_err(|error| CliError::file("write", path, &error))?;
+        std::io::Write::write_all(&mut file, text.as_bytes()).map_err(|error| {
+            // A partial file would be in the way of the next try.
+            let _ = std::fs::remove_file(path);
+            CliError::file("write", path, &error)
+        })
     }
 
     /// Writes the file in the place of an older one: there is always a whole one.

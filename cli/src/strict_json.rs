@@ -11,9 +11,27 @@ use std::fmt;
 /// # Errors
 /// It is no JSON, has another form, or can be read in two ways.
 pub fn read<T: DeserializeOwned + Serialize>(text: &str) -> Result<T, Error> {
-    let read: T = serde_json::from_str(text)?;
-    let Plain(given) = serde_json::from_str(text)?;
-    match misfit(&given, &serde_json::to_value(&read)?) {
+    same_form(serde_json::from_str(text)?, &parse(text)?)
+}
+
+/// Reads any JSON text.
+///
+/// # Errors
+/// It is not JSON, or an object has a name twice.
+pub fn parse(text: &str) -> Result<Value, Error> {
+    serde_json::from_str(text).map(|Plain(given)| given)
+}
+
+/// Like [`read`], for the result of [`parse`].
+///
+/// # Errors
+/// It has another form.
+pub fn convert<T: DeserializeOwned + Serialize>(given: &Value) -> Result<T, Error> {
+    same_form(T::deserialize(given)?, given)
+}
+
+fn same_form<T: Serialize>(read: T, given: &Value) -> Result<T, Error> {
+    match misfit(given, &serde_json::to_value(&read)?) {
         None => Ok(read),
         Some(place) => Err(Error::custom(format!("${place}"))),
     }

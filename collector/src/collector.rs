@@ -321,6 +321,7 @@ impl Collector {
             cut: Vec::new(),
             clocks: Clocks::default(),
             unsettled: 0,
+            reported_unconfirmed: 0,
             recorder: self.recorder,
             new_code,
             code: self.code,

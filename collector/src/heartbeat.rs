@@ -49,6 +49,11 @@ impl Heartbeat {
         Some(next?.saturating_duration_since(now))
     }
 
+    /// Makes the next heartbeat due now.
+    pub fn make_due(&mut self, now: Instant) {
+        self.next = Some(now);
+    }
+
     /// The one that is due. None is made up for those that a busy or sleeping host has missed.
     pub fn beat(&mut self, collector: &str, stats: &Stats, (now, now_nano): (Instant, i64)) -> Event {
         let is_regular = self.next.is_some_and(|next| next <= now);

@@ -16,6 +16,8 @@ pub struct Inventories {
     own: Option<Duration>,
     agreed: Duration,
     last: Option<Instant>,
+    /// Whether the last one was the first since the collector started.
+    is_first: bool,
 }
 
 impl Inventories {
@@ -26,6 +28,7 @@ impl Inventories {
             own,
             agreed: Duration::MAX,
             last: None,
+            is_first: true,
         }
     }
 
@@ -36,7 +39,7 @@ impl Inventories {
             .last
             .is_none_or(|last| now.saturating_duration_since(last) >= self.every());
         if due {
-            self.last = Some(now);
+            self.is_first = self.last.replace(now).is_none();
         }
         due
     }
@@ -58,7 +61,9 @@ impl Inventories {
             Some(started) => format!("{id}@{}", started.nano),
             None => (*id).clone(),
         };
-        // One that names nothing says that nothing ran.
+        // Readers cannot skip an inventory with `paused`. Each pause has its own event, so only the first inventory needs to repeat it.
+        let paused_name = if self.is_first { "paused" } else { "still_paused" };
+        // An empty inventory says that nothing ran.
         let parts = alive.len().div_ceil(PART).max(1);
         let part = |number: usize| {
             let from = (number * PART).min(alive.len());
@@ -74,7 +79,7 @@ impl Inventories {
                 ("every_s", self.every().as_secs().to_string()),
                 ("part", (number + 1).to_string()),
                 ("parts", parts.to_string()),
-                ("paused", paused.join(" ")),
+                (paused_name, paused.join(" ")),
                 ("unsettled", unsettled.to_string()),
             ];
             statement(collector, ACTION, attributes, now_nano)

@@ -36,6 +36,7 @@ mod statement;
 mod stats;
 pub mod submit;
 mod throttle;
+mod unconfirmed;
 
 pub use collector::Collector;
 pub use daemon::collect;

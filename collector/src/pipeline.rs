@@ -110,6 +110,8 @@ pub struct Pipeline {
     pub(crate) clocks: Clocks,
     /// Containers of this round that changed while they were compared.
     pub(crate) unsettled: usize,
+    /// How many runs were unconfirmed at the last heartbeat or inventory.
+    pub(crate) reported_unconfirmed: usize,
     /// What the actors have agreed on.
     pub(crate) anchor: Arc<Anchor>,
     /// `None` where the source is no engine.

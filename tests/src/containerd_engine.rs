@@ -25,7 +25,6 @@ const CONFIGURATION: &str = "version = 2\ndisabled_plugins = [\"io.containerd.gr
 /// Dropping it ends it and its containers.
 pub struct ContainerdEngine {
     daemon: Daemon,
-    created: AtomicU64,
 }
 
 impl ContainerdEngine {
@@ -41,7 +40,6 @@ impl ContainerdEngine {
         });
         let engine = Self {
             daemon,
-            created: AtomicU64::new(0),
         };
         engine.wait_until_it_serves();
         engine.import(NAMESPACE);
@@ -161,7 +159,8 @@ impl TestEngine for ContainerdEngine {
 
     fn create(&self, labels: &[&str], command: &[&str]) -> String {
         // The runtime keeps its containers under one directory, whoever asks it to run them.
-        let number = self.created.fetch_add(1, Ordering::Relaxed);
+        static CREATED: AtomicU64 = AtomicU64::new(0);
+        let number = CREATED.fetch_add(1, Ordering::Relaxed);
         let id = format!("{NAMESPACE}/c{}-{number}", std::process::id());
         self.create_as(&id, labels, command);
         id

@@ -13,6 +13,7 @@ mod padded;
 mod reused_ids;
 mod routine;
 mod silent_collectors;
+mod unconfirmed;
 
 use crate::usage::Scene;
 use e2l_event::Event;

@@ -4,11 +4,11 @@ use super::Biller;
 use crate::error::BillingError;
 use crate::lines::{Book, parts, scopes};
 use crate::record::Record;
-use crate::statement::{Statement, metering_of};
+use crate::statement::Statement;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::{Index, Recording};
 use e2l_ledger::swarm::SERVICE_ID;
-use e2l_reader::{Container, Gathered, Interval, Key, ReadLimit, Source, SwarmLog};
+use e2l_reader::{Container, Gathered, Interval, Key, Metering, ReadLimit, Source, SwarmLog};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl<S: Source> Biller<'_, S> {
@@ -33,7 +33,7 @@ impl<S: Source> Biller<'_, S> {
         if services.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let metering = metering_of(statement.rules);
+        let metering = Metering::of(statement.rules);
         let read = self
             .read(&versions, statement.height, statement.rules, metering)
             .await?;

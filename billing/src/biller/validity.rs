@@ -4,9 +4,9 @@ use super::{Billed, Biller, Draft, Until};
 use crate::error::BillingError;
 use crate::money::parse;
 use crate::record::Record;
-use crate::statement::{FIRST_RULES, RULES, Statement, metering_of};
+use crate::statement::{FIRST_RULES, RULES, Statement};
 use billing_terms::Extra;
-use e2l_reader::{Gatherer, Recorder, Source, rfc3339};
+use e2l_reader::{Gatherer, Metering, Recorder, Source, rfc3339};
 
 impl<S: Source> Biller<'_, S> {
     /// Computes a statement that was issued again from the ledger. If its issuer was honest, the result is the same.
@@ -56,7 +56,7 @@ impl<S: Source> Biller<'_, S> {
                 *number,
                 Billed {
                     height,
-                    metering: metering_of(RULES),
+                    metering: Metering::CURRENT,
                     ..billed
                 },
                 extras,
@@ -100,7 +100,7 @@ impl<S: Source> Biller<'_, S> {
         extras: &[Extra],
     ) -> Result<Statement, BillingError<S::Error>> {
         let statement = self.statement(record, number, billed, extras).await?;
-        let metering = metering_of(RULES);
+        let metering = Metering::CURRENT;
         if billed.metering == metering || record.is_accepted(number) {
             return Ok(statement);
         }

@@ -411,11 +411,7 @@ impl Export<'_> {
             events,
             settled: true,
             next_hour: true,
-            splits_reused_ids: Metering::CURRENT.splits_reused_ids,
-            doubts_missing_facts: Metering::CURRENT.doubts_missing_facts,
-            ignores_duplicates: Metering::CURRENT.ignores_duplicates,
-            caps_limits: Metering::CURRENT.caps_limits,
-            corrects_fast_clocks: Metering::CURRENT.corrects_fast_clocks,
+            rules: Metering::RULES,
             configuration_from: 0,
         })
     }

@@ -102,8 +102,9 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
     } else {
         String::new()
     };
+    session.note(&format!("version {version} of {name} is proposed"));
     session.note(&format!(
-        "version {version} of {name} is proposed: {customer} agrees with `e2l tariff agree {name}{which}`"
+        "{customer} agrees with `e2l --actor {customer} tariff agree {name}{which}`"
     ));
     Ok(())
 }

@@ -167,14 +167,16 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
     }
     let mut out = std::io::stdout().lock();
     let claim = manifest.as_of.as_ref().map(|proof| &proof.claim);
+    let older_rules = older_rules(manifest.oldest_metering());
     if format != Format::Table {
-        let verdict = serde_json::json!({
+        let mut verdict = serde_json::json!({
             "valid": true, "kind": manifest.kind, "files": manifest.files.len(), "as_of": claim,
             "rows_proven": manifest.proofs, "chaincode": manifest.chaincode, "days": manifest.days(),
-            "recorded_by": manifest.recorded_by, "without": manifest.without, "merges_reused_ids": manifest.merges_reused_ids(),
-            "assumes_missing_facts": manifest.assumes_missing_facts(), "counts_duplicates": manifest.counts_duplicates(),
-            "counts_limits_above_host": manifest.counts_limits_above_host(), "trusts_fast_clocks": manifest.trusts_fast_clocks(),
+            "recorded_by": manifest.recorded_by, "without": manifest.without,
         });
+        for (applies, key, _) in older_rules {
+            verdict[key] = applies.into();
+        }
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
     }
@@ -199,29 +201,7 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
     if let Some(recorder) = &manifest.recorded_by {
         writeln!(out, "rows      ONLY what {} has recorded", quoted(recorder))?;
     }
-    let older_rules = [
-        (
-            manifest.merges_reused_ids(),
-            "a reused containerd id counts as its first container",
-        ),
-        (
-            manifest.assumes_missing_facts(),
-            "unread limits and lost ends count in full",
-        ),
-        (
-            manifest.counts_duplicates(),
-            "events that were recorded twice count twice",
-        ),
-        (
-            manifest.counts_limits_above_host(),
-            "limits above the host's size count in full",
-        ),
-        (
-            manifest.trusts_fast_clocks(),
-            "a fast clock can put later pauses in doubt",
-        ),
-    ];
-    for (_, rule) in older_rules.iter().filter(|(applies, _)| *applies) {
+    for (.., rule) in older_rules.iter().filter(|(applies, ..)| *applies) {
         writeln!(out, "rows      by OLDER rules: {rule}")?;
     }
     for actor in &manifest.without {
@@ -367,6 +347,42 @@ fn sentence(file: &ProofFile) -> String {
             format!("block {} is {}; {}", claim["height"], text("block"), endorsers())
         }
     }
+}
+
+/// How older rules differ from the current ones: whether the difference applies to `rules`, its key in JSON, and its description.
+fn older_rules(rules: e2l_reader::Metering) -> [(bool, &'static str, &'static str); 6] {
+    [
+        (
+            !rules.splits_reused_ids,
+            "merges_reused_ids",
+            "a reused containerd id counts as its first container",
+        ),
+        (
+            !rules.doubts_missing_facts,
+            "assumes_missing_facts",
+            "unread limits and lost ends count in full",
+        ),
+        (
+            !rules.ignores_duplicates,
+            "counts_duplicates",
+            "events that were recorded twice count twice",
+        ),
+        (
+            !rules.caps_limits,
+            "counts_limits_above_host",
+            "limits above the host's size count in full",
+        ),
+        (
+            !rules.corrects_fast_clocks,
+            "trusts_fast_clocks",
+            "a fast clock can put later pauses in doubt",
+        ),
+        (
+            !rules.doubts_unconfirmed_runs,
+            "trusts_unconfirmed_runs",
+            "runs that a collector cannot confirm count in full",
+        ),
+    ]
 }
 
 #[cfg(test)]

@@ -3,6 +3,8 @@
 use super::Pipeline;
 use crate::clock::{self, Ahead, Said, SaidOfPeers, Watch, now_nano};
 use crate::reconcile::{Inventory, WATCHED};
+use crate::source::NOT_READ;
+use crate::unconfirmed;
 use e2l_ledger::event::Event;
 use std::time::Duration;
 
@@ -88,7 +90,38 @@ impl Pipeline {
             event
                 .attributes
                 .extend(watched.map(|nano| (WATCHED.to_owned(), nano.to_string())));
+            self.report(vec![event]);
+        }
+    }
+
+    /// Records a heartbeat or the parts of an inventory, each with the runs that are unconfirmed.
+    fn report(&mut self, events: Vec<Event>) {
+        let list = unconfirmed::list(self.unconfirmed_runs());
+        self.reported_unconfirmed = self.unconfirmed_runs().count();
+        for mut event in events {
+            let list = list.clone().map(|list| (unconfirmed::ATTRIBUTE.to_owned(), list));
+            event.attributes.extend(list);
             self.say(event);
+        }
+    }
+
+    fn unconfirmed_runs(&self) -> impl Iterator<Item = (i64, &str)> {
+        let is_reading = !self.stats.get().troubles.contains_key(NOT_READ);
+        // A source without an engine has nothing to compare with.
+        let known = self.inventories.map(|_| self.spool.recorded());
+        known
+            .into_iter()
+            .flat_map(move |known| known.unconfirmed(is_reading))
+    }
+
+    /// Sends a heartbeat at once if half of the runs that were reported as unconfirmed no longer are. Bills need not wait for the next one.
+    pub(super) fn report_confirmed_runs(&mut self) {
+        let reported = self.reported_unconfirmed;
+        if reported > 0
+            && self.unconfirmed_runs().count() <= reported / 2
+            && let Some(heartbeat) = &mut self.heartbeat
+        {
+            heartbeat.make_due(std::time::Instant::now());
         }
     }
 
@@ -118,6 +151,6 @@ impl Pipeline {
         let collector = self.spool.sender().to_string();
         let alive = self.spool.recorded().still_running(seen);
         let parts = inventories.state(&collector, &alive, unsettled, now_nano());
-        parts.into_iter().for_each(|part| self.say(part));
+        self.report(parts);
     }
 }

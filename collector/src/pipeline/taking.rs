@@ -55,6 +55,7 @@ impl Pipeline {
                 self.take_inventory(&inventory, unsettled);
             }
         }
+        self.report_confirmed_runs();
         if !plan.again.is_empty() {
             // Nobody asks again when the collector stops.
             let _ = again.send(plan.again);

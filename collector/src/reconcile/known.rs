@@ -169,6 +169,21 @@ impl Known {
         unread.clone().filter(|time| self.watched_nano < Some(time.end))
     }
 
+    /// The running containers whose end may have been missed. Each comes with the last time at which it was known to run, in nanoseconds
+    /// since the Unix epoch. `is_reading` says whether the collector has the engine's stream now.
+    pub fn unconfirmed(&self, is_reading: bool) -> impl Iterator<Item = (i64, &str)> {
+        self.running().filter_map(move |(id, container)| {
+            // A restart can forget a gap, so each container needs a comparison or an event after it.
+            let is_followed = is_reading && (container.compared_nano > 0 || container.read > 0);
+            let since = match self.unread(id) {
+                Some(gap) => gap.start,
+                None if is_followed => return None,
+                None => container.last_nano.max(self.watched_nano.unwrap_or_default()),
+            };
+            Some((since.max(container.compared_nano), id.as_str()))
+        })
+    }
+
     /// Notes that an inventory was compared, and that all differences are recorded.
     pub fn note_comparison(&mut self, inventory: &Inventory) {
         let Some(read_nano) = inventory

@@ -32,6 +32,18 @@ pub struct Context {
     pub now_nano: i64,
 }
 
+impl Context {
+    /// The context for a container with this [unread time](Known::unread). If a fast clock has dated the spool in the future,
+    /// everything since the start of that time is this collector's to record.
+    fn after_gap(self, unread: Option<Range<i64>>) -> Self {
+        let gap = unread.filter(|_| self.opened_nano > self.now_nano);
+        Self {
+            opened_nano: gap.map_or(self.opened_nano, |gap| gap.start),
+            ..self
+        }
+    }
+}
+
 /// What a comparison says.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Plan {
@@ -60,7 +72,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
         }
         plan.events.extend(match seen {
             Some(seen) if entry.is_none() && may_be_forgotten(known, seen) => Vec::new(),
-            Some(seen) => containers::missed(entry, seen, context),
+            Some(seen) => containers::missed(entry, seen, &context.after_gap(known.unread(id))),
             None => entry.map_or_else(Vec::new, |entry| {
                 containers::gone(id, entry, context.now_nano, context.now_nano)
             }),

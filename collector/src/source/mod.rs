@@ -33,6 +33,9 @@ use std::ops::Range;
 use std::path::PathBuf;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
+/// The trouble of a source that has no stream of its engine.
+pub(crate) const NOT_READ: &str = "the engine's events are not read";
+
 /// What a source gives, in the order in which it counts.
 #[derive(Debug)]
 #[expect(

@@ -20,17 +20,30 @@ pub struct Metering {
     pub corrects_fast_clocks: bool,
     /// Whether a tariff's selector that is a container's id leaves out containers with that name. Only bills use this rule.
     pub prefers_ids: bool,
+    /// Whether an open run is in doubt while its collector cannot confirm it.
+    pub doubts_unconfirmed_runs: bool,
 }
 
 impl Metering {
+    /// The version of the rules of this release. Statements and exports name the version that they were computed by.
+    pub const RULES: u32 = 8;
     /// The rules of this release.
-    pub const CURRENT: Self = Self {
-        dating: Dating::ByCollector,
-        splits_reused_ids: true,
-        doubts_missing_facts: true,
-        ignores_duplicates: true,
-        caps_limits: true,
-        corrects_fast_clocks: true,
-        prefers_ids: true,
-    };
+    pub const CURRENT: Self = Self::of(Self::RULES);
+
+    /// The rules of a version. docs/format/billing.md describes each version.
+    pub const fn of(rules: u32) -> Self {
+        Self {
+            dating: match rules {
+                ..=2 => Dating::ByBlock,
+                _ => Dating::ByCollector,
+            },
+            splits_reused_ids: rules >= 4,
+            doubts_missing_facts: rules >= 5,
+            ignores_duplicates: rules >= 6,
+            caps_limits: rules >= 7,
+            corrects_fast_clocks: rules >= 7,
+            prefers_ids: rules >= 7,
+            doubts_unconfirmed_runs: rules >= 8,
+        }
+    }
 }

@@ -109,6 +109,9 @@ impl<S: Source> Gatherer<'_, S> {
         if self.metering.corrects_fast_clocks {
             watch.correct_fast_clock();
         }
+        if !self.metering.doubts_unconfirmed_runs {
+            watch.trust_unconfirmed_runs();
+        }
         Ok((watch, missed))
     }
 

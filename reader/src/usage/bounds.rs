@@ -48,6 +48,10 @@ impl Bound {
                     fixed(highest, cap == HostCap::Both) + above,
                 )
             }
+            Some((lowest, highest)) if lowest == highest && cap == HostCap::Both => {
+                let sum = fixed(lowest, true);
+                (sum, sum)
+            }
             Some((lowest, highest)) => (
                 fixed(lowest, cap >= HostCap::Lowest),
                 fixed(highest, cap == HostCap::Both),

@@ -65,6 +65,8 @@ pub enum Why {
     Contradicted(String),
     /// No event has the container's limits.
     LimitsNotRead,
+    /// The collector may have missed the end of the run, and cannot ask the engine.
+    Unconfirmed,
 }
 
 impl Why {
@@ -76,6 +78,7 @@ impl Why {
             Self::Before => "before the collector".to_owned(),
             Self::ReadLate => "limits read late".to_owned(),
             Self::LimitsNotRead => "limits not read".to_owned(),
+            Self::Unconfirmed => "not confirmed".to_owned(),
             Self::Gap(reason) => format!("gap: {reason}"),
             Self::Contradicted(collector) => format!("contradicted by {collector}"),
         }
@@ -90,6 +93,7 @@ impl fmt::Display for Why {
             Self::Before => f.write_str("whether it was paused before its collector began is not known"),
             Self::ReadLate => f.write_str("limits were changed before they were read"),
             Self::LimitsNotRead => f.write_str("a container's limits could not be read"),
+            Self::Unconfirmed => f.write_str("a collector cannot confirm that a container still runs"),
             Self::Gap(reason) => f.write_str(reason),
             Self::Contradicted(collector) => write!(f, "{collector} has recorded it otherwise"),
         }
@@ -147,6 +151,16 @@ impl Life {
     /// When it may have run or not, ascending.
     pub(crate) fn unknown_times(&self) -> Vec<Interval> {
         merged(self.unknown.iter().map(|unknown| unknown.time).collect())
+    }
+
+    /// Puts the open run in doubt from a moment on, if there is such a run.
+    pub(super) fn doubt_open_run(&mut self, since: i64) {
+        let open = self.runs.last().filter(|run| run.end == End::Open);
+        let time = open.and_then(|run| run.time.common(Interval::new(since, i64::MAX)));
+        self.unknown.extend(time.map(|time| Unknown {
+            time,
+            why: Why::Unconfirmed,
+        }));
     }
 
     /// While its collector did not read, a container may have been paused and gone on again.

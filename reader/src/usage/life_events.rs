@@ -396,6 +396,9 @@ impl LifeEvents {
             life.runs.push(run);
         }
         self.settle_gaps(&mut life);
+        if let Some(since) = watch.unconfirmed.since(id) {
+            life.doubt_open_run(self.last_sign.map_or(since, |(_, alive)| alive.max(since)));
+        }
         life.doubt_pauses(watch);
         life.doubts_missing_facts = !self.assumes_missing_facts;
         life.set_limits(self.limits, watch);

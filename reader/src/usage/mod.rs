@@ -15,6 +15,7 @@ mod losses;
 mod measure;
 mod meter;
 mod steps;
+mod unconfirmed;
 mod used;
 mod watch;
 

@@ -6,6 +6,7 @@ use super::gaps::{Gaps, NAMED_REASONS};
 use super::interval::{Interval, held_at};
 use super::life::Why;
 use super::losses::{LedgerPlace, Loss};
+use super::unconfirmed::Unconfirmed;
 use crate::budget::ENTRY;
 use crate::shortened::shortened;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -53,6 +54,8 @@ pub struct Watch {
     /// In the order of the ledger.
     losses: Vec<Loss>,
     fast_clock: FastClock,
+    /// From its last heartbeat or inventory.
+    pub(super) unconfirmed: Unconfirmed,
     /// The collector, as its last gap names it.
     id: String,
     /// What the engine ran on from a moment on. The second part of the key keeps the order of the ledger within one moment.
@@ -125,6 +128,9 @@ impl Watch {
         self.first.get_or_insert(event.time_nano);
         self.last = self.last.max(Some(event.time_nano.min(block_time_nano)));
         self.size += 32 * u64::from(self.days.insert(Day::of(event.time_nano)));
+        if matches!(event.action.as_str(), "heartbeat" | INVENTORY) {
+            self.unconfirmed = Unconfirmed::parse(attribute("unconfirmed").unwrap_or_default(), &wanted);
+        }
         match event.action.as_str() {
             INVENTORY => {
                 for id in inventory(event).filter(|id| wanted(id)) {
@@ -200,6 +206,11 @@ impl Watch {
                 }
             }
         }
+    }
+
+    /// Switches to the rules from before `Metering::doubts_unconfirmed_runs`. Call it after the last event.
+    pub(crate) fn trust_unconfirmed_runs(&mut self) {
+        self.unconfirmed = Unconfirmed::default();
     }
 
     /// The first loss of its spool that was recorded after an event.

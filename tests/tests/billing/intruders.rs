@@ -33,6 +33,14 @@ fn no_container_is_billed_for_more_than_its_host_has() {
         .replace("\"start\"", "\"gb-second\"");
     office.agree_on(&tariff.replace("0.105", "1"));
     has_totals(&office, "3030.00", "2322.00");
+
+    office.does("provider", &["statement", "cancel", "provider/shop/1"]);
+    office.does("provider", &["statement", "issue"]);
+    let runs = office.does("user", &["statement", "show", "provider/shop/2", "--line", "1"]);
+    assert!(
+        runs.contains("*2200") && runs.contains("exceeds its host's size"),
+        "{runs}"
+    );
 }
 
 #[test]

@@ -2,7 +2,8 @@
 
 use super::scene::Scene;
 use e2l_event::Event;
-use e2l_tests::{ContainerdEngine, PodmanEngine, PrivateEngine};
+use e2l_reader::{Life, Watch, Why};
+use e2l_tests::{ContainerdEngine, PodmanEngine, PrivateEngine, TestEngine, now_nano};
 
 fn recorded(scene: &Scene<'_>, id: &str, action: &str) -> Event {
     scene.wait_for(action, |ledger| {
@@ -56,6 +57,44 @@ fn an_oversized_container_of_containerd_hides_no_other() {
     scene.start_collector();
     recorded(&scene, &id, "destroy");
     recorded(&scene, &new, "start");
+}
+
+#[test]
+fn a_run_is_in_doubt_while_its_engine_is_away_and_a_pause_keeps_inventories_routine() {
+    let Some(engine) = ContainerdEngine::start("a_run_is_in_doubt_while_its_engine_is_away") else {
+        return;
+    };
+    let mut scene = Scene::set(&engine);
+    let id = scene.create_and_start();
+    recorded(&scene, &id, "start");
+    let doubt = |ledger: &super::ledger::Ledger| {
+        let mut watch = Watch::default();
+        ledger.events.iter().for_each(|event| watch.note(event, |_| true));
+        let mut unknown = Life::of(&id, ledger.of(&id), &watch).unknown.into_iter();
+        unknown.find(|unknown| unknown.why == Why::Unconfirmed)
+    };
+    engine.kill();
+    let killed = now_nano();
+    assert!(scene.wait_for("the run is in doubt", doubt).time.from < killed);
+    engine.restart();
+    scene.wait_for("the run is confirmed", |ledger| {
+        doubt(ledger).is_none().then_some(())
+    });
+
+    scene.pause(&id);
+    let inventory = scene.wait_for("an inventory names the pause", |ledger| {
+        let mut inventories = ledger.statements("inventory");
+        inventories
+            .find(|event| event.attributes.values().any(|ids| *ids == id))
+            .cloned()
+    });
+    scene.unpause(&id);
+    assert!(
+        e2l_event::Glance::of(&inventory.encode())
+            .unwrap()
+            .unwrap()
+            .is_routine()
+    );
 }
 
 #[test]

@@ -130,6 +130,7 @@ fn changes_are_stored_once_and_the_former_layout_is_still_read() {
     forge(&export, |former| {
         former["version"] = 5.into();
         for file in former["files"].as_array_mut().unwrap() {
+            file.as_object_mut().unwrap().remove("rules");
             file.as_object_mut().unwrap().remove("configuration_from");
         }
     });
@@ -149,6 +150,8 @@ fn changes_are_stored_once_and_the_former_layout_is_still_read() {
     );
     verify(&scene.network, &export, 0, "the ledger gives exactly these rows");
 
+    forge(&export, |later| later["files"][0]["rules"] = 99.into());
+    verify(&scene.network, &export, 2, "version 99 of the rules");
     forge(&export, |later| {
         (later["version"], later["new_field"]) = (99.into(), true.into())
     });

@@ -14,6 +14,7 @@ use e2l_ledger::event::Day;
 use e2l_ledger::proof::{Anchor, FinalHeaderProof};
 use e2l_reader::{Metering, ReadLimit, time_of};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
@@ -21,9 +22,18 @@ use std::path::{Component, Path, PathBuf};
 pub const MANIFEST: &str = "manifest.json";
 /// Version 2 added `proofs`, version 3 `recorded_by`, version 4 `without`, and version 5 each file's `next_hour`.
 /// Version 6 stores the changes of the configuration once, and adds each file's `configuration_from`.
-/// Version 7 adds each file's `splits_reused_ids`, version 8 its `doubts_missing_facts`, and version 9 its `ignores_duplicates`.
-/// Version 10 adds `caps_limits` and `corrects_fast_clocks`.
-const VERSION: u32 = 10;
+/// Versions 7 to 10 have the [`RULE_FLAGS`]. Version 11 replaces them by each file's `rules`.
+const VERSION: u32 = 11;
+/// The rules of the first exports.
+const FIRST_RULES: u32 = 3;
+/// The flags by which older manifests name a file's rules, each with the version of the rules that added it.
+const RULE_FLAGS: [(&str, u32); 5] = [
+    ("splits_reused_ids", 4),
+    ("doubts_missing_facts", 5),
+    ("ignores_duplicates", 6),
+    ("caps_limits", 7),
+    ("corrects_fast_clocks", 7),
+];
 
 /// The one word that tells a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,12 +74,6 @@ pub struct Manifest {
     pub as_of: Option<ProofFile>,
 }
 
-/// The field that every version of a manifest has.
-#[derive(Deserialize)]
-struct Versioned {
-    version: u32,
-}
-
 /// The rows of one day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -93,37 +97,24 @@ pub struct DayFile {
     /// page of that day's log, and have proofs of no more.
     #[serde(default)]
     pub next_hour: bool,
-    /// Whether containers that had one id count separately. In older files they all count as the first one.
-    #[serde(default)]
-    pub splits_reused_ids: bool,
-    /// See [`Metering::doubts_missing_facts`].
-    #[serde(default)]
-    pub doubts_missing_facts: bool,
-    /// See [`Metering::ignores_duplicates`].
-    #[serde(default)]
-    pub ignores_duplicates: bool,
-    /// See [`Metering::caps_limits`].
-    #[serde(default)]
-    pub caps_limits: bool,
-    /// See [`Metering::corrects_fast_clocks`].
-    #[serde(default)]
-    pub corrects_fast_clocks: bool,
+    /// The version of the rules by which the rows were computed: see [`Metering::of`].
+    pub rules: u32,
     /// First height of the newest configuration that was known when the day's proofs were fetched.
     #[serde(default)]
     pub configuration_from: u64,
 }
 
-impl DayFile {
-    /// The rules by which its rows were computed.
-    pub fn metering(&self) -> Metering {
-        Metering {
-            splits_reused_ids: self.splits_reused_ids,
-            doubts_missing_facts: self.doubts_missing_facts,
-            ignores_duplicates: self.ignores_duplicates,
-            caps_limits: self.caps_limits,
-            corrects_fast_clocks: self.corrects_fast_clocks,
-            ..Metering::CURRENT
+/// Replaces the [`RULE_FLAGS`] of each file in an older manifest by `rules`.
+fn number_rules(manifest: &mut Value) {
+    let files = manifest.get_mut("files").and_then(Value::as_array_mut);
+    for file in files.into_iter().flatten().filter_map(Value::as_object_mut) {
+        let mut rules = FIRST_RULES;
+        for (flag, since) in RULE_FLAGS {
+            if file.remove(flag) == Some(Value::Bool(true)) {
+                rules = since;
+            }
         }
+        file.entry("rules").or_insert(rules.into());
     }
 }
 
@@ -182,34 +173,13 @@ impl Manifest {
         stretches.map(words).collect()
     }
 
-    /// Whether some rows count all containers that had one id as the first one. The exporter can choose that, so its reader must be told.
-    pub fn merges_reused_ids(&self) -> bool {
-        self.lacks_rule(|file| file.splits_reused_ids)
-    }
-
-    /// Whether some rows count unread limits and lost ends in full. The exporter can choose that too.
-    pub fn assumes_missing_facts(&self) -> bool {
-        self.lacks_rule(|file| file.doubts_missing_facts)
-    }
-
-    /// Whether some rows count an event twice that was recorded twice. The exporter can choose that too.
-    pub fn counts_duplicates(&self) -> bool {
-        self.lacks_rule(|file| file.ignores_duplicates)
-    }
-
-    /// Whether some rows count limits above the host's size in full. The exporter can choose that too.
-    pub fn counts_limits_above_host(&self) -> bool {
-        self.lacks_rule(|file| file.caps_limits)
-    }
-
-    /// Whether some rows keep gaps that end in the future. The exporter can choose that too.
-    pub fn trusts_fast_clocks(&self) -> bool {
-        self.lacks_rule(|file| file.corrects_fast_clocks)
-    }
-
-    /// Whether some file was computed without a metering rule. Rows of events depend on no such rule.
-    fn lacks_rule(&self, has_rule: fn(&DayFile) -> bool) -> bool {
-        self.rows_of != What::Events && !self.files.iter().all(has_rule)
+    /// The oldest rules by which a file was computed. The exporter can choose them, so its reader must be told. Rows of events depend on no rules.
+    pub fn oldest_metering(&self) -> Metering {
+        let metered = self.files.iter().filter(|_| self.rows_of != What::Events);
+        metered
+            .map(|file| file.rules)
+            .min()
+            .map_or(Metering::CURRENT, Metering::of)
     }
 
     /// Leaves out the same actors as the export did, and limits no other.
@@ -255,19 +225,7 @@ impl Manifest {
     /// # Errors
     /// It is something else, or of another release.
     pub fn parse(text: &str, path: &Path) -> CliResult<Self> {
-        // The version is read first, because a later one has fields that this release does not know.
-        if let Ok(Versioned { version }) = serde_json::from_str(text)
-            && !(1..=VERSION).contains(&version)
-        {
-            return Err(CliError::usage(
-                format!(
-                    "{} has version {version}, which this release does not know",
-                    path.display()
-                ),
-                "use the release of e2l that has written it, or a later one",
-            ));
-        }
-        let manifest: Self = strict_json::read(text).map_err(|error| {
+        let malformed = |error: serde_json::Error| {
             CliError::usage(
                 format!(
                     "{} is not the manifest of an export: {}",
@@ -276,7 +234,27 @@ impl Manifest {
                 ),
                 "check the path, or export again into an empty directory",
             )
-        })?;
+        };
+        let unknown = |what: String| {
+            CliError::usage(
+                format!("{} has {what}, which this release does not know", path.display()),
+                "use the release of e2l that has written it, or a later one",
+            )
+        };
+        let mut given = strict_json::parse(text).map_err(malformed)?;
+        // The version is read first, because a later one has fields that this release does not know.
+        match given["version"].as_u64() {
+            Some(1..=10) => number_rules(&mut given),
+            Some(version) if version != u64::from(VERSION) => {
+                return Err(unknown(format!("version {version}")));
+            }
+            _ => {}
+        }
+        let manifest: Self = strict_json::convert(&given).map_err(malformed)?;
+        let mut rules = manifest.files.iter().map(|file| file.rules);
+        if let Some(rules) = rules.find(|rules| !(FIRST_RULES..=Metering::RULES).contains(rules)) {
+            return Err(unknown(format!("rows by version {rules} of the rules")));
+        }
         Ok(Self {
             version: VERSION,
             ..manifest
@@ -384,4 +362,24 @@ fn data_files(directory: &Path) -> CliResult<BTreeSet<PathBuf>> {
     }
     found.remove(&directory.join(MANIFEST));
     Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn the_flags_of_older_manifests_become_a_version_of_the_rules() {
+        let mut manifest = json!({"files": [
+            {},
+            {"splits_reused_ids": true, "doubts_missing_facts": true, "ignores_duplicates": false},
+            {"splits_reused_ids": true, "doubts_missing_facts": true, "ignores_duplicates": true, "caps_limits": true, "corrects_fast_clocks": true},
+        ]});
+        number_rules(&mut manifest);
+        assert_eq!(
+            manifest["files"],
+            json!([{"rules": 3}, {"rules": 5}, {"rules": 7}])
+        );
+    }
 }

@@ -13,7 +13,7 @@ use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::of_day;
 use e2l_ledger::proof::{Anchor, ConfigChange};
 use e2l_ledger::{Canonical, Domain};
-use e2l_reader::{Budget, Gatherer, Heights, Source, Unproven, Verifier, learn_changes};
+use e2l_reader::{Budget, Gatherer, Heights, Metering, Source, Unproven, Verifier, learn_changes};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -243,7 +243,7 @@ pub async fn verify_day(
         let gatherer = Gatherer::new(&rows, &manifest.chaincode, None, &|_, _, _| {});
         let mut gatherer = gatherer
             .within(Arc::new(Budget::new(manifest.read_limit())))
-            .metering(file.metering());
+            .metering(Metering::of(file.rules));
         if !file.next_hour {
             gatherer = gatherer.reading_one_page_after();
         }

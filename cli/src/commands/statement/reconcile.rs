@@ -358,6 +358,19 @@ fn read(path: &Path, named: &[(String, String)]) -> CliResult<(Vec<BilledRow>, B
 
 /// Rows of a Parquet file, after the names of its columns. They may take `allowed` bytes of memory, or more if the file is large.
 fn parquet_records(content: Vec<u8>, allowed: usize) -> Result<Vec<Vec<String>>, ParquetError> {
+    // The library panics on some damaged files. The user gets an error instead of a report of that panic.
+    let report = std::panic::take_hook();
+    std::panic::set_hook(Box::new(|_| {}));
+    let rows = std::panic::catch_unwind(|| decode_parquet(content, allowed));
+    std::panic::set_hook(report);
+    rows.unwrap_or_else(|_| {
+        Err(ParquetError::General(
+            "the file is damaged: ask for a new copy".to_owned(),
+        ))
+    })
+}
+
+fn decode_parquet(content: Vec<u8>, allowed: usize) -> Result<Vec<Vec<String>>, ParquetError> {
     let mut room = allowed.max(content.len().saturating_mul(MOST_PACKED));
     let file = SerializedFileReader::new(Bytes::from(content))?;
     let root = file.metadata().file_metadata().schema_descr().root_schema();
@@ -442,6 +455,17 @@ mod tests {
                 .concat()
                 .is_empty()
         );
+    }
+
+    #[test]
+    fn a_parquet_file_that_makes_the_library_panic_is_called_damaged() {
+        let file = packed("optional");
+        let mut errors = (0..file.len()).rev().filter_map(|at| {
+            let mut file = file.clone();
+            file[at] ^= 1;
+            parquet_records(file, 0).err()
+        });
+        assert!(errors.any(|error| error.to_string().contains("the file is damaged")));
     }
 
     #[test]

@@ -77,7 +77,7 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
     );
     let time = shown.time().map(|time| {
         format!(
-            "{} to {} UTC, from the ledger as of height {}",
+            "{} to {} UTC\nFrom the ledger as of height {}",
             stamp(time.from),
             stamp(time.to),
             shown.height
@@ -204,13 +204,14 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
         } else {
             String::new()
         };
+        let mark = if part.is_capped { "*" } else { "" };
         table.push(vec![
             Cell::new(&part.name, Style::Bold),
             Cell::new(short_id(&part.container), Style::Accent),
             started.into(),
             billed.into(),
             paused.into(),
-            shortened(&part.quantity(), DECIMALS).into(),
+            format!("{mark}{}", shortened(&part.quantity(), DECIMALS)).into(),
             Cell::new(&part.recorder, Style::Dim),
         ]);
         items.push(json!({
@@ -218,7 +219,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
             "started": part.run.as_ref().map(|run| e2l_reader::rfc3339(run.time.from)),
             "ended": part.run.as_ref().map(|run| e2l_reader::rfc3339(run.time.to)),
             "billed_from": part.time.map(|time| e2l_reader::rfc3339(time.from)),
-            "events": event_objects(&part.events),
+            "events": event_objects(&part.events), "capped": part.is_capped,
             "billed_to": part.time.map(|time| e2l_reader::rfc3339(time.to)),
         }));
     }
@@ -233,6 +234,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
             "billed_from",
             "billed_to",
             "events",
+            "capped",
         ],
         items: &items,
         table,
@@ -241,10 +243,11 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
     if parts.iter().any(|part| part.time.is_none() && part.run.is_none()) {
         session.note("not known: further time in which the container may have run");
     }
-    session.note(
-        "`e2l tariff show` says what paused time and short runs count; `e2l history ID` shows the events of a container",
-    );
-    session.note("limits of CPUs and memory count at most as the host's size (since rules 7)");
+    if parts.iter().any(|part| part.is_capped) {
+        session.note("* the container's limit exceeds its host's size, so that size is billed");
+    }
+    session.note("`e2l tariff show` says how pauses and short runs are billed");
+    session.note("`e2l history ID` shows the events of a container");
     Ok(())
 }
 

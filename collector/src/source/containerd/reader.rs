@@ -11,6 +11,7 @@ use crate::backoff::Backoff;
 use crate::clock::now_nano;
 use crate::gap;
 use crate::source::EngineIdentity;
+use crate::source::NOT_READ;
 use crate::source::intake::{Intake, Origin, PUBLISHED_WITHIN};
 use crate::stats::SharedStats;
 use parking_lot::Mutex;
@@ -22,8 +23,6 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tonic::Streaming;
 
-/// Said while it is so.
-const NOT_READ: &str = "containerd's events are not read";
 /// Why each subscription begins with a gap.
 const FORGETS: &str = "containerd remembers no events: what is not known from its state was not read";
 /// containerd answers a subscription with the first event only. After so long it surely has begun.

@@ -52,9 +52,7 @@ pub async fn all(
             }
             containers => containers?,
         };
-        let tasks = client.tasks(&namespace).await?;
-        let mut tasks: HashMap<String, Process> =
-            tasks.into_iter().map(|task| (task.id.clone(), task)).collect();
+        let mut tasks = tasks_by_id(client, &namespace).await?;
         for container in &containers {
             let listed = tasks.remove(&container.0.id);
             state.seen.push(one(client, &namespace, container, listed).await);
@@ -63,19 +61,26 @@ pub async fn all(
     Ok(state)
 }
 
+async fn tasks_by_id(client: &Client, namespace: &str) -> Result<HashMap<String, Process>, ContainerdError> {
+    let tasks = client.tasks(namespace).await?;
+    Ok(tasks.into_iter().map(|task| (task.id.clone(), task)).collect())
+}
+
 /// The containers of a namespace that are wanted or have a task.
 async fn one_by_one(
     client: &Client,
     namespace: &str,
     wanted: &BTreeSet<String>,
 ) -> Result<Vec<Seen>, ContainerdError> {
-    let (tasks, prefix) = (client.tasks(namespace).await?, name(namespace, ""));
+    let (tasks, prefix) = (tasks_by_id(client, namespace).await?, name(namespace, ""));
     let wanted = wanted.iter().filter_map(|name| name.strip_prefix(&prefix));
-    let ids = BTreeSet::from_iter(wanted.chain(tasks.iter().map(|task| task.id.as_str())));
+    let ids = BTreeSet::from_iter(wanted.chain(tasks.keys().map(String::as_str)));
     let mut seen = Vec::new();
     for id in ids {
         match client.container(namespace, id).await {
-            Ok(Some(container)) => seen.push(one(client, namespace, &container, None).await),
+            Ok(Some(container)) => {
+                seen.push(one(client, namespace, &container, tasks.get(id).cloned()).await)
+            }
             Ok(None) => {}
             Err(error) if error.is_too_large() => seen.push(untold(name(namespace, id), &error)),
             Err(error) => return Err(error),

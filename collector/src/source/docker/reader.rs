@@ -20,6 +20,7 @@ use super::raw;
 use super::tail::Tail;
 use crate::backoff::Backoff;
 use crate::clock::now_nano;
+use crate::source::NOT_READ;
 use crate::stats::SharedStats;
 use futures::FutureExt;
 use std::io;
@@ -28,9 +29,6 @@ use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
-
-/// Said while it is so.
-const NOT_READ: &str = "the engine's events are not read";
 
 /// When the stream of a log has brought nothing for so long, it is looked whether it still would.
 const LOOK: Duration = Duration::from_secs(2);

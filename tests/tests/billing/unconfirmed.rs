@@ -1,0 +1,32 @@
+//! A collector sends heartbeats, but cannot confirm that its containers still run.
+
+use super::old_rules::issue_unchecked;
+use super::{Office, PROJECT, TARIFF};
+use crate::usage::Scene;
+use e2l_event::made_up_id;
+
+#[test]
+fn an_unconfirmed_run_is_billed_only_when_it_is_confirmed_again() {
+    let scene = Scene::set();
+    let open = |name| scene.life(name, 1000, 0, &[PROJECT])[..2].to_vec();
+    let mut office = Office::set(&[open("hung"), open("web")], scene);
+    office.agree_on(TARIFF);
+    let [early, late] = [900, 100].map(|ago| office.0.now - ago * 1_000_000_000);
+    let range_after = |office: &mut Office, action: &str, list: &str| {
+        // Readers skip the inside of so many routine events.
+        let reports = vec![office.0.word(action, 0, &[("unconfirmed", list)]); 70];
+        office.0.record(&reports);
+        let draft = office.0.network.json("user", &["statement", "draft"]);
+        ["lowest", "highest"].map(|end| draft["statement"]["lines"][0][end].clone())
+    };
+    let hung = format!("{early}:{}", made_up_id("hung"));
+    assert_eq!(range_after(&mut office, "heartbeat", &hung), ["11.00", "20.00"]);
+    let all = format!("{hung} {late}:* malformed:*");
+    assert_eq!(range_after(&mut office, "inventory", &all), ["10.00", "20.00"]);
+
+    issue_unchecked(&office, 1, 7, office.height());
+    let why = "20.21 EUR instead of 10.21 EUR";
+    office.is_refused("user", &["statement", "accept", "provider/shop/1"], why);
+    office.does("provider", &["statement", "cancel", "provider/shop/1"]);
+    assert_eq!(range_after(&mut office, "inventory", ""), ["20.00", "20.00"]);
+}
