@@ -204,6 +204,8 @@ pub struct RunPart {
     pub exact: Exact,
     /// Whether the quantity is lower because the container's limit exceeds its host's size.
     pub is_capped: bool,
+    /// See [`Life::unconfirmed_since`]. `None` if that is after the billed time.
+    pub unconfirmed_since: Option<i64>,
     /// Price of one unit.
     pub price: Exact,
     /// How the line's amount is rounded.
@@ -313,6 +315,9 @@ fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPart> 
                 run: run.cloned(),
                 events: run.map(|run| ran.events_of(run)).unwrap_or_default(),
                 time,
+                unconfirmed_since: run
+                    .and_then(|run| ran.life.unconfirmed_since(run))
+                    .filter(|since| *since < scope.time.to),
                 is_capped: uncapped != quantity && billed(uncapped, scope.terms, priced) > exact,
                 exact,
                 price: priced.price.clone(),

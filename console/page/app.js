@@ -3,6 +3,7 @@ import * as bills from "./bills.js";
 import * as container from "./container.js";
 import { h, heading, nodes } from "./draw.js";
 import * as find from "./find.js";
+import { KEYED } from "./key.js";
 import * as ledgerView from "./ledger.js";
 import * as overview from "./overview.js";
 import { ledger } from "./panel.js";
@@ -44,16 +45,31 @@ function show() {
   document.title = `${view.querySelector("h1").textContent} - event2ledger`;
 }
 
+// Replaces the view by advice if the console refuses this browser's key.
+async function checkKey() {
+  const answer = await fetch(`${KEYED}/genesis.json`, { method: "HEAD" }).catch(() => null);
+  if (answer?.status !== 403) return;
+  shown.abort();
+  news.hidden = true;
+  view.replaceChildren(...nodes([
+    heading("This browser needs the console's key"),
+    h("p", { role: "alert" }, "Open the address that ", h("code", {}, "e2l console"), " has printed."),
+  ]));
+}
+
 // A browser keeps only six connections to a host, so a hidden tab gives up its stream.
 function follow() {
   stream?.close();
   if (document.hidden) return;
-  stream = new EventSource("/api/v1/live");
+  stream = new EventSource(`${KEYED}/api/v1/live`);
   stream.addEventListener("height", () => ledger.dispatchEvent(new Event("block")));
   stream.onopen = () => (news.hidden = true);
   stream.onerror = () => {
     // A browser connects again by itself, unless it was refused.
-    if (stream.readyState === EventSource.CLOSED) setTimeout(follow, 5000);
+    if (stream.readyState === EventSource.CLOSED) {
+      setTimeout(follow, 5000);
+      checkKey();
+    }
     news.textContent = "Live updates are interrupted. Are `e2l console` and the peers running?";
     news.hidden = false;
   };

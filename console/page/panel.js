@@ -1,5 +1,6 @@
 // A card that loads its own content. It has a green mark only while all that it shows was verified by this page.
 import { facts, h, name, nodes, note } from "./draw.js";
+import { KEYED } from "./key.js";
 import { SECOND, span, stamp, zone } from "./time.js";
 
 // A live panel rests this long between two readings, and at least four times as long as its last reading computed.
@@ -35,7 +36,7 @@ function showProof({ height, newest, time, block, endorsed_by, voters, busy }) {
       h("code", {}, `e2l verify ${file} --genesis genesis.json`)),
     note("For a file that proves the numbers too, use ", h("code", {}, "e2l export usage --proofs"), "."),
     h("div", { class: "bar" },
-      h("a", { href: `/api/v1/proofs/checkpoint?height=${height}`, download: file }, "Download the proof"),
+      h("a", { href: `${KEYED}/api/v1/proofs/checkpoint?height=${height}`, download: file }, "Download the proof"),
       h("button", { class: "push", onclick: () => dialog.close(), autofocus: true }, "Close")),
   ]));
   dialog.showModal();

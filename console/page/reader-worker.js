@@ -32,7 +32,7 @@ const retried = (load, tries = 3) => load().catch(async (error) => {
 const ready = (async () => {
   const [module, trusted] = await retried(() => Promise.all([
     WebAssembly.instantiateStreaming(fetch("verifier.wasm")),
-    fetch("/trusted.json").then((answer) => answer.text()),
+    fetch(`${self.name}/trusted.json`).then((answer) => answer.text()),
   ]));
   wasm = module.instance.exports;
   const why = textOf("trust", ...putText(trusted));
@@ -52,7 +52,7 @@ async function reasonOf(response) {
 
 function fetchProof(path) {
   const fetched = retried(async () => {
-    const response = await fetch(`/api/v1/proofs/${path}`, { cache: "no-store" });
+    const response = await fetch(`${self.name}/api/v1/proofs/${path}`, { cache: "no-store" });
     return response.ok ? { content: await response.arrayBuffer() } : { why: await reasonOf(response) };
   });
   return fetched.catch(() => ({ why: "The console's program does not answer. Is `e2l console` still running?" }));

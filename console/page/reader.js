@@ -1,6 +1,8 @@
 // Asks the verifier. Its answers are proven from the genesis, or they fail.
+import { KEYED } from "./key.js";
 
-const worker = new Worker(new URL("reader-worker.js", import.meta.url), { type: "module" });
+// A worker has no local storage, so it gets the key's path as its name.
+const worker = new Worker(new URL("reader-worker.js", import.meta.url), { type: "module", name: KEYED });
 const waiting = new Map();
 let lastNumber = 0;
 // The highest block that this page has verified. An answer as of an older block may hide what came since.
@@ -35,7 +37,7 @@ export const knowBlock = (height) => (highest = Math.max(highest, height));
 
 // Asks the console's program. The page verifies nothing of the answer.
 export async function told(path, signal) {
-  const response = await fetch(`/api/v1/${path}`, { signal });
+  const response = await fetch(`${KEYED}/api/v1/${path}`, { signal });
   const answer = await response.json();
   if (!response.ok) throw new Error(answer.error);
   return { answer };

@@ -384,13 +384,13 @@ impl NetworkConfig {
         }
     }
 
-    /// After an actor has left: who wanted the word of more actors than are left wants that of all of them. So a removal needs no
-    /// other change beside it.
+    /// After a removal, a policy that demands more actors than are left becomes [`Policy::All`]. A lower number would let a later
+    /// newcomer decide with fewer actors than anybody has agreed to.
     pub(crate) fn lower_policies(&mut self) {
-        let voters = u32::try_from(self.voters().count()).unwrap_or(u32::MAX);
+        let voters = self.voters().count();
         for policy in [&mut self.finality, &mut self.lifecycle] {
-            if let Policy::AtLeast(count) = policy {
-                *count = (*count).min(voters.max(1));
+            if !policy.is_met(voters, voters) {
+                *policy = Policy::All;
             }
         }
     }

@@ -40,18 +40,21 @@ fn admin(actor: &str) -> Member {
     }
 }
 
+fn vote(actor: &str, approves: bool) -> GovernanceVote {
+    GovernanceVote {
+        member: admin(actor),
+        certificate: Digest::ZERO,
+        transaction: Digest::ZERO,
+        height: 1,
+        approves,
+    }
+}
+
 /// The verdict after these actors have decided.
 fn verdict(config: &NetworkConfig, changes: &[Change], votes: &[(&str, bool)]) -> Verdict {
     let mut record = proposed(config, changes);
     for (actor, approves) in votes {
-        let vote = GovernanceVote {
-            member: admin(actor),
-            certificate: Digest::ZERO,
-            transaction: Digest::ZERO,
-            height: 1,
-            approves: *approves,
-        };
-        record.vote(vote, config, true).unwrap();
+        record.vote(vote(actor, *approves), config, true).unwrap();
     }
     record.verdict(config, true)
 }
@@ -216,10 +219,7 @@ fn a_removal_needs_no_other_policy_beside_it() {
     strict.finality = Policy::AtLeast(3);
     let out = proposed(&strict, &[remove("user")]);
     let after = out.proposal.apply(&strict).unwrap();
-    assert_eq!(
-        (after.finality, after.lifecycle),
-        (Policy::AtLeast(2), Policy::AtLeast(2))
-    );
+    assert_eq!((after.finality, after.lifecycle), (Policy::All, Policy::All));
     let mut lax = config(Policy::AtLeast(1));
     lax.finality = Policy::Majority;
     let after = proposed(&lax, &[remove("user")]).proposal.apply(&lax).unwrap();
@@ -404,4 +404,22 @@ fn an_actor_has_a_few_authorities_at_most() {
     config.check().unwrap();
     config.actors[0].authorities.push(authority);
     assert!(config.check().unwrap_err().to_string().contains("at most 8"));
+}
+
+#[test]
+fn an_actor_withdraws_its_proposal_unless_another_has_approved_it() {
+    let config = config(Policy::All);
+    let last_verdict = |votes: &[(&str, bool)]| {
+        let mut record = proposed(&config, &[remove("developer")]);
+        let each = votes
+            .iter()
+            .map(|(actor, approves)| record.vote(vote(actor, *approves), &config, true).unwrap());
+        Vec::from_iter(each).pop().unwrap()
+    };
+    let (proposes, rejects) = (("developer", true), ("developer", false));
+    assert_eq!(last_verdict(&[proposes, rejects]), Verdict::Rejected);
+    assert_eq!(
+        last_verdict(&[proposes, ("user", true), rejects]),
+        Verdict::Undecided
+    );
 }

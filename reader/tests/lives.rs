@@ -215,6 +215,19 @@ fn a_run_that_goes_on_counts_up_to_its_collectors_last_word_and_no_further() {
 }
 
 #[test]
+fn an_inventory_is_no_sign_of_life_for_a_run_that_it_calls_unconfirmed() {
+    let history = [inspected("start", 10, 10, None), event("destroy", 900)];
+    for (unconfirmed, alive) in [("other", 600), (ID, 10), ("*", 10)] {
+        let names = [
+            ("containers", ID.to_owned()),
+            ("unconfirmed", format!("0:{unconfirmed}")),
+        ];
+        let watch = watch(&[said("inventory", Observation::Observed, 600, &names)]);
+        assert_eq!(times(&Life::of(ID, &history, &watch)), [(10, alive)]);
+    }
+}
+
+#[test]
 fn an_end_that_was_not_read_lies_between_the_last_sign_of_life_and_the_gaps_end() {
     let history = [
         inspected("start", 10, 10, None),

@@ -82,6 +82,7 @@ class Page:
         self.root = address.split("/enter/")[0]
         self.until("the page is there", lambda: self.find("nav a"))
         assert "enter" not in self.browser.current_url, "the address holds the key"
+        assert not self.browser.get_cookies(), "other ports of this host would get a cookie"
 
     def find(self, selector):
         return self.browser.find_elements(By.CSS_SELECTOR, selector)
@@ -180,7 +181,7 @@ def lies(page, file, container):
         page.shoot(f"lie-{lie}")
     # The preview must not pass a lie on either. The console has not read the day of this zone yet.
     Path(file).write_text("garbled")
-    status = "return fetch('/api/v1/today?offset=1').then((answer) => answer.status, () => null)"
+    status = "return fetch(`/key/${localStorage.getItem('key')}/api/v1/today?offset=1`).then((answer) => answer.status, () => null)"
     assert page.until("the console answers", lambda: page.browser.execute_script(status)) == 502
 
 

@@ -38,9 +38,7 @@ impl ContainerdEngine {
             std::fs::write(directory.join("config.toml"), CONFIGURATION).expect("a file");
             write_image(directory);
         });
-        let engine = Self {
-            daemon,
-        };
+        let engine = Self { daemon };
         engine.wait_until_it_serves();
         engine.import(NAMESPACE);
         Some(engine)

@@ -187,7 +187,11 @@ fn is_closed_to_others(entrance: &str) {
     assert_eq!(status(&[&api, "-H", "Authorization: Bearer 0"]), "403");
     assert_eq!(status(&[&api, "-H", &bearer, "-H", "Host: evil.example"]), "421");
     assert_eq!(status(&[&api, "-H", &bearer, "-X", "POST"]), "405");
-    assert_eq!(status(&[&format!("{address}/enter/0")]), "403");
+    for path in ["enter/0", "trusted.json", "genesis.json", "key/0/api/v1/events"] {
+        assert_eq!(status(&[&format!("{address}/{path}")]), "403", "{path}");
+    }
+    let keyed = format!("{address}/key/{key}/api/v1/events");
+    assert_eq!(status(&[&keyed, "-H", "Cookie: n=Müller"]), "200");
 }
 
 fn ends_while_a_page_listens(mut console: Console) {

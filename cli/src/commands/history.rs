@@ -219,7 +219,7 @@ async fn note_gaps(session: &Session, of: Option<(&str, &[History])>) {
         let attribute = |name: &str| said.as_ref()?.attributes.get(name)?.parse::<i64>().ok();
         if let (Some(gaps @ 1..), Some(started)) = (attribute("gaps"), attribute("started_nano")) {
             session.note(&format!(
-                "{} has recorded gaps since it was started, {} UTC: {gaps}. Events may be missing in them, also of others than this: `e2l \
+                "gaps of {} since its start at {} UTC: {gaps}. Events of any container may be missing there. `e2l \
                  events --action gap --collector {}` lists them",
                 status.member,
                 stamp(started),

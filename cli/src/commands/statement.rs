@@ -281,11 +281,8 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
         let place = (line as usize).checked_sub(1);
         let runs = place.and_then(|place| runs.get(place)).ok_or_else(|| {
             CliError::usage(
-                format!(
-                    "{name} has {} lines that are computed from runs, and {line} is none of them",
-                    statement.lines.len()
-                ),
-                "name one of them",
+format!("line {line} of {name} is not computed from runs"),
+format!("name a line from 1 to {}. For a correction, compare the corrected statement's line with `e2l usage --runs`", statement.lines.len()),
             )
         })?;
         return show::runs(session, runs);

@@ -3,6 +3,8 @@
 mod period;
 mod show;
 
+pub(crate) use show::note_unconfirmed;
+
 use crate::collector_name::collector_name;
 use crate::commands::history::find::{Found, find};
 use crate::error::{CliError, CliResult};
@@ -266,11 +268,11 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
         stamp(gathered.time_nano)
     )];
     if !gathered.is_listed {
-        let scope = "all events of these days were read; a container without any counts if its collector's inventory names it";
+        let scope = "all events and inventories of these days were read";
         notes.push(scope.to_owned());
     }
     if period.to > gathered.time_nano {
-        let open = "what still runs counts up to its collector's last heartbeat, or its own last event";
+        let open = "running containers count up to their last report";
         notes.push(open.to_owned());
     }
     let doubled = match gathered.doubled {

@@ -130,14 +130,15 @@ fn verify_statement(args: &VerifyArgs, file: &StatementFile, format: Format) -> 
     };
     writeln!(
         out,
-        "valid: computed anew from the proofs in the file, the ledger gives exactly this statement; {}\n",
+        "valid: by the proofs in the file, the ledger gives exactly this statement\n{}\n",
         sanitise(&who)
     )?;
     write!(out, "{}", statement_text(&file.statement, Terminal::stdout()))?;
     writeln!(
         out,
-        "\nThe file tells what was said up to height {height}: before you pay, see with `e2l statement list` whether it was taken back since.\n\
-         It is of the network whose genesis has the digest {}.",
+        "\nThe file shows the ledger up to height {height}.\n\
+         Before you pay, check with `e2l statement list` that it was not cancelled.\n\
+         Genesis: {}",
         file.statement.network
     )?;
     match differences.as_deref() {

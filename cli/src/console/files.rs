@@ -26,6 +26,7 @@ files! {
     "bills.js": "text/javascript",
     "container.js": "text/javascript",
     "draw.js": "text/javascript",
+    "key.js": "text/javascript",
     "ledger.js": "text/javascript",
     "overview.js": "text/javascript",
     "panel.js": "text/javascript",
@@ -53,19 +54,31 @@ static DIRECTORY: LazyLock<String> = LazyLock::new(|| {
 });
 const KEPT: &str = "private, max-age=2592000, immutable";
 
-/// The page, its files, and the genesis that it verifies from.
+/// Whether a path belongs to [`routes`]. These need no key, because they are the same for every ledger.
+pub fn is_public(path: &str) -> bool {
+    let first = path.split('/').nth(1).unwrap_or_default();
+    path == "/" || ["files", "favicon.ico"].contains(&first) || VIEWS.contains(&first)
+}
+
+/// The genesis, and all else that the page trusts.
+pub fn trust_routes() -> Router<Console> {
+    Router::new()
+        .route("/genesis.json", get(genesis))
+        .route("/trusted.json", get(trusted))
+}
+
+/// The page and its files.
 pub fn routes() -> Router<Console> {
     Router::new()
         .route("/", get(async || page()))
         .route(&format!("{}{{name}}", *DIRECTORY), get(file))
-        .route("/genesis.json", get(genesis))
-        .route("/trusted.json", get(trusted))
         // The page has its icon in itself. Browsers may ask before they have read that.
         .route("/favicon.ico", get(async || StatusCode::NO_CONTENT))
         .fallback(view)
 }
 
-fn page() -> Response {
+/// The page, which is the same for all views.
+pub fn page() -> Response {
     (
         [(CONTENT_TYPE, "text/html; charset=utf-8")],
         PAGE.replace("/files/", &DIRECTORY),

@@ -1,20 +1,14 @@
 //! Who is answered, and what a browser may do with the answer.
 
-use super::Console;
-use axum::body::Body;
+use super::{Console, files};
 use axum::extract::{Request, State};
 use axum::http::header::{
-    ALLOW, AUTHORIZATION, CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, COOKIE, HOST, HeaderName,
-    HeaderValue, REFERRER_POLICY, SET_COOKIE, X_CONTENT_TYPE_OPTIONS,
+    ALLOW, AUTHORIZATION, CACHE_CONTROL, CONTENT_SECURITY_POLICY, HOST, HeaderName, HeaderValue,
+    REFERRER_POLICY, X_CONTENT_TYPE_OPTIONS,
 };
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-
-/// Name of the cookie. Browsers send a cookie to every port of a host, and several consoles may run.
-fn cookie_name(console: &Console) -> String {
-    format!("e2l_console_{}", console.0.port)
-}
 
 /// The page loads nothing from anywhere else, and nothing of a stranger's is ever a script. Compiling the verifier is allowed.
 const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; img-src 'self' data:; \
@@ -76,7 +70,7 @@ fn refusal(console: &Console, request: &Request) -> Option<Response> {
     if let Some(key) = request.uri().path().strip_prefix("/enter/") {
         return Some(enter(console, key));
     }
-    if has_key(console, request.headers()) {
+    if has_key(console, request) || console.0.has_page && files::is_public(request.uri().path()) {
         return None;
     }
     let why = "open the address that `e2l console` has printed: it gives this browser its key";
@@ -93,31 +87,21 @@ fn is_host(console: &Console, headers: &HeaderMap) -> bool {
     })
 }
 
-/// Gives a browser its key, and leads it to an address that has none in it.
+/// Serves the page, which saves the key and removes it from its address.
 fn enter(console: &Console, key: &str) -> Response {
     if key != console.key() {
         let why = "this key is of an earlier console: open the address that `e2l console` has printed last";
         return (StatusCode::FORBIDDEN, why).into_response();
     }
-    let cookie = format!(
-        "{}={key}; Path=/; HttpOnly; SameSite=Strict",
-        cookie_name(console)
-    );
-    // A page, and no redirection: browsers leave strict cookies out of a redirection that another page has begun.
-    let page =
-        "<!doctype html><meta http-equiv=\"refresh\" content=\"0;url=/\"><a href=\"/\">Open the console</a>";
-    let headers = [
-        (SET_COOKIE, cookie),
-        (CONTENT_TYPE, "text/html; charset=utf-8".to_owned()),
-    ];
-    (headers, Body::from(page)).into_response()
+    files::page()
 }
 
-fn has_key(console: &Console, headers: &HeaderMap) -> bool {
-    let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
-    let cookies = text(COOKIE).unwrap_or_default().split(';');
-    let mut cookies = cookies.filter_map(|cookie| cookie.trim().split_once('='));
-    let bearer = text(AUTHORIZATION).and_then(|value| value.strip_prefix("Bearer "));
-    let own = cookie_name(console);
-    bearer == Some(console.key()) || cookies.any(|(name, key)| name == own && key == console.key())
+/// The key is never a cookie, because browsers send a cookie to every port of a host.
+fn has_key(console: &Console, request: &Request) -> bool {
+    let header = request
+        .headers()
+        .get(AUTHORIZATION)
+        .and_then(|value| value.to_str().ok());
+    let bearer = header.and_then(|value| value.strip_prefix("Bearer "));
+    bearer == Some(console.key()) || request.uri().path().starts_with(&console.keyed_path())
 }

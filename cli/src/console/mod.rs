@@ -25,7 +25,7 @@ pub struct Console(Arc<Shared>);
 struct Shared {
     session: Session,
     port: u16,
-    /// Secret that every request must carry: browsers send it in a cookie, scripts in the header `Authorization`.
+    /// Secret that every request for data must carry: the page sends it in the path, scripts in the header `Authorization`.
     key: String,
     has_page: bool,
     today: today::TodayCache,
@@ -56,7 +56,7 @@ impl Console {
         format!("http://127.0.0.1:{}", self.0.port)
     }
 
-    /// Where a browser gets its key. No other address of the console has one in it.
+    /// Where a browser gets its key. The addresses of views do not have it.
     pub fn entrance(&self) -> String {
         format!("{}/enter/{}", self.address(), self.0.key)
     }
@@ -64,6 +64,11 @@ impl Console {
     /// The key itself, for scripts.
     pub fn key(&self) -> &str {
         &self.0.key
+    }
+
+    /// The page asks for data below this path. Event streams and downloads cannot send the key in a header.
+    fn keyed_path(&self) -> String {
+        format!("/key/{}", self.0.key)
     }
 
     fn session(&self) -> &Session {
@@ -101,7 +106,10 @@ pub async fn serve(listener: TcpListener, console: Console, stop: impl Future<Ou
     let mut background = tokio::task::JoinSet::new();
     let mut routes = Router::new().nest("/api/v1", api::routes().nest("/proofs", proofs::routes()));
     if console.0.has_page {
-        routes = routes.merge(files::routes());
+        let data = routes.merge(files::trust_routes());
+        routes = files::routes()
+            .nest(&console.keyed_path(), data.clone())
+            .merge(data);
         background.spawn(today::keep_fresh(console.clone()));
     }
     let routes = routes

@@ -20,7 +20,7 @@ const ARGUMENT: &str = "--compile-into";
 pub fn static_limits() -> StaticLimits {
     StaticLimits {
         component_bytes: MOST_BYTES,
-        ..StaticLimits::default()
+        ..StaticLimits::of_accepted()
     }
 }
 

@@ -147,7 +147,7 @@ impl Queue {
 
     fn compile(&self, runtime: &Runtime) {
         while let Some(job) = self.next() {
-            match runtime.admit_ahead(&job.bytes, &StaticLimits::of_any_size(), &job.cancelled) {
+            match runtime.admit_ahead(&job.bytes, &StaticLimits::of_accepted(), &job.cancelled) {
                 _ if job.cancelled.load(Ordering::Relaxed) => {}
                 // It may never be approved, and is compiled then if it is.
                 Err(error) if !error.is_verdict() => tracing::warn!(

@@ -76,7 +76,7 @@ impl Chaincodes {
             Some(compiled) => compiled,
             None => {
                 let bytes = self.signed_bytes(definition, state)?;
-                self.runtime.admit(&bytes, &StaticLimits::of_any_size())
+                self.runtime.admit(&bytes, &StaticLimits::of_accepted())
             }
         };
         let admitted = compiled.map_err(|source| ExecutionError::Admission {

@@ -179,6 +179,11 @@ fn count_work(work: &Work, counts: &mut Counts, limits: &StaticLimits) -> Result
         work.total(),
         limits.function_work,
     )?;
+    limit(
+        "globals that one function sets",
+        work.set_globals.len() as u64,
+        u64::from(limits.set_globals),
+    )?;
     counts.work += work.total();
     limit("units of work for the compiler", counts.work, limits.work)?;
     counts.weight += work.weight;

@@ -36,6 +36,8 @@ pub struct StaticLimits {
     pub table_elements: u64,
     /// Globals of all modules.
     pub globals: u32,
+    /// Globals that one function sets. Compiling takes cubic time in their number. Rust sets only the stack pointer.
+    pub set_globals: u32,
 }
 
 impl Default for StaticLimits {
@@ -57,12 +59,21 @@ impl Default for StaticLimits {
             tables: 8,
             table_elements: 100_000,
             globals: 1_000,
+            set_globals: 16,
         }
     }
 }
 
 impl StaticLimits {
-    /// For what was accepted before: how large a component may be is the network's to say, and may be less by now.
+    /// For a component that is on the ledger. Limits that came later do not apply, or an active contract could stop the ledger at a change of the engine.
+    pub fn of_accepted() -> Self {
+        Self {
+            set_globals: u32::MAX,
+            ..Self::of_any_size()
+        }
+    }
+
+    /// For a new component, where the network's limit on its size is not known.
     pub fn of_any_size() -> Self {
         Self {
             component_bytes: u64::MAX,

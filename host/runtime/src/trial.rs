@@ -169,7 +169,7 @@ fn serve(trial: Trial) -> Result<(), String> {
     input.read_to_end(&mut component).map_err(|error| text(&error))?;
     let compile = move || {
         let runtime = Runtime::new().map_err(|error| error.to_string())?;
-        match runtime.admit(&component, &StaticLimits::of_any_size()) {
+        match runtime.admit(&component, &StaticLimits::of_accepted()) {
             Err(error) if !error.is_verdict() => Err(error.to_string()),
             _ => Ok(()),
         }

@@ -7,6 +7,7 @@
 
 use crate::admission::{AdmissionError, features, invalid, limit};
 use crate::merges::Merges;
+use std::collections::BTreeSet;
 use wasmparser::{FuncValidator, FunctionBody, ModuleArity, Operator, OperatorsReader, WasmModuleResources};
 
 // Measured with wasmtime 48, in units of about 100 ns (docs/decisions/0037-what-compiling-may-cost.md).
@@ -42,6 +43,8 @@ pub(crate) struct Work {
     /// Parameters and locals.
     locals: u64,
     merges: Merges,
+    /// Indexes of the globals that it sets.
+    pub set_globals: BTreeSet<u32>,
 }
 
 impl Work {
@@ -114,8 +117,11 @@ impl Work {
             .saturating_add(of_jumps / ARGUMENTS_PER_UNIT)
     }
 
-    /// Counts the branches of an instruction that `merges` has already seen.
+    /// Counts an instruction that `merges` has already seen.
     fn note(&mut self, operator: &Operator<'_>) {
+        if let Operator::GlobalSet { global_index } = operator {
+            self.set_globals.insert(*global_index);
+        }
         self.branches += match operator {
             Operator::Loop { .. } => 1 + self.merges.open_loops,
             Operator::Block { .. } | Operator::If { .. } => 1,

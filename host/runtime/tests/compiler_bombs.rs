@@ -160,7 +160,7 @@ const NESTED_BLOCKS: Bomb = bomb("nested blocks that shift 256 locals", 256, |f,
     }
 });
 
-const BOMBS: [Bomb; 27] = [
+const BOMBS: [Bomb; 29] = [
     bomb("square roots", 2, |f, n| {
         f.instructions().local_get(0).local_get(0).f32_load(PLACE);
         repeat(f, n, &[Instruction::F32Sqrt]);
@@ -290,9 +290,39 @@ const BOMBS: [Bomb; 27] = [
             f.instructions().end();
         },
     },
+    bomb("branches that set 16 globals", 1, |f, n| {
+        for number in 0..n {
+            f.instructions()
+                .local_get(0)
+                .i32_load(PLACE)
+                .if_(BlockType::Empty);
+            f.instructions()
+                .local_get(0)
+                .global_set(number % 16)
+                .else_()
+                .end();
+        }
+    }),
+    bomb("back edges that set 16 globals", 1, |f, n| {
+        f.instructions()
+            .local_get(0)
+            .i32_load(PLACE)
+            .local_set(0)
+            .loop_(BlockType::Empty);
+        for number in 0..n {
+            f.instructions().local_get(0).if_(BlockType::Empty);
+            f.instructions()
+                .local_get(0)
+                .global_set(number % 16)
+                .end()
+                .local_get(0)
+                .br_if(0);
+        }
+        f.instructions().end();
+    }),
 ];
 
-/// A module whose function 0 does nothing, 1 traps and has results; and so many copies of this one.
+/// A module with `copies` of the bomb. Its function 0 does nothing, and function 1 traps. It has 17 globals.
 fn module(bomb: &Bomb, size: u32, copies: u32) -> Module {
     let mut types = TypeSection::new();
     types.ty().function([], []);
@@ -314,12 +344,22 @@ fn module(bomb: &Bomb, size: u32, copies: u32) -> Module {
     }
     let mut memories = MemorySection::new();
     memories.memory(memory(1));
+    let mut globals = GlobalSection::new();
+    for _ in 0..17 {
+        let global = GlobalType {
+            val_type: ValType::I32,
+            mutable: true,
+            shared: false,
+        };
+        globals.global(global, &ConstExpr::i32_const(0));
+    }
     let mut module = Module::new();
     module
         .section(&types)
         .section(&functions)
         .section(&table(10))
         .section(&memories)
+        .section(&globals)
         .section(&code);
     module
 }
@@ -402,6 +442,20 @@ fn shifting_many_locals_between_many_branches_is_refused() {
         let refused = check(&holding(&[module(&bomb, size, 1)])).expect_err(bomb.name);
         assert!(refused.to_string().contains("work for the compiler"), "{refused}");
     }
+}
+
+#[test]
+fn a_function_of_a_new_component_sets_only_a_few_globals() {
+    let bomb = bomb("globals", 1, |f, n| {
+        for global in 0..n {
+            f.instructions().local_get(0).global_set(global);
+        }
+    });
+    check(&holding(&[module(&bomb, 16, 2)])).unwrap();
+    let component = holding(&[module(&bomb, 17, 1)]);
+    let refused = check(&component).unwrap_err();
+    assert!(refused.to_string().contains("one function sets"), "{refused}");
+    check_component(&component, &StaticLimits::of_accepted()).unwrap();
 }
 
 #[test]

@@ -126,6 +126,10 @@ impl ProposalRecord {
         }
         let earlier = self.votes.insert(actor.clone(), vote);
         let verdict = match self.verdict(config, alone) {
+            // The actor withdraws its proposal. Otherwise those of a stolen key could keep it from proposing anything.
+            _ if actor == self.proposer.actor && self.votes.values().all(|vote| !vote.approves) => {
+                Verdict::Rejected
+            }
             // Fewer may vote than did before. But nothing comes into force by a rejection.
             Verdict::Approved if !approves => Verdict::Undecided,
             verdict => verdict,

@@ -69,6 +69,9 @@ impl<S: Source> Gatherer<'_, S> {
         height: u64,
     ) -> Result<(Watch, Vec<Interval>), S::Error> {
         let (mut watch, mut missed) = (Watch::default(), Vec::new());
+        if !self.metering.doubts_unconfirmed_runs {
+            watch.trust_unconfirmed_runs();
+        }
         let (mut next_position, mut engine_nano) = (0, i64::MIN);
         let note = |entry: LogEntry| {
             let mut event = Event::decode(&entry.value)?;
@@ -108,9 +111,6 @@ impl<S: Source> Gatherer<'_, S> {
         self.sparse_history(&recorder.own_log(), needed, note).await?;
         if self.metering.corrects_fast_clocks {
             watch.correct_fast_clock();
-        }
-        if !self.metering.doubts_unconfirmed_runs {
-            watch.trust_unconfirmed_runs();
         }
         Ok((watch, missed))
     }

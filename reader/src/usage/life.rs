@@ -78,7 +78,7 @@ impl Why {
             Self::Before => "before the collector".to_owned(),
             Self::ReadLate => "limits read late".to_owned(),
             Self::LimitsNotRead => "limits not read".to_owned(),
-            Self::Unconfirmed => "not confirmed".to_owned(),
+            Self::Unconfirmed => "a collector cannot confirm a run".to_owned(),
             Self::Gap(reason) => format!("gap: {reason}"),
             Self::Contradicted(collector) => format!("contradicted by {collector}"),
         }
@@ -151,6 +151,22 @@ impl Life {
     /// When it may have run or not, ascending.
     pub(crate) fn unknown_times(&self) -> Vec<Interval> {
         merged(self.unknown.iter().map(|unknown| unknown.time).collect())
+    }
+
+    /// Since when its collector cannot confirm one of its runs, in nanoseconds since the Unix epoch. `None` for a run that is confirmed or has ended.
+    pub fn unconfirmed_since(&self, run: &Run) -> Option<i64> {
+        let unknown = if run.end == End::Open {
+            &self.unknown[..]
+        } else {
+            &[]
+        };
+        Some(
+            unknown
+                .iter()
+                .rfind(|unknown| unknown.why == Why::Unconfirmed)?
+                .time
+                .from,
+        )
     }
 
     /// Puts the open run in doubt from a moment on, if there is such a run.

@@ -56,6 +56,7 @@ pub struct Watch {
     fast_clock: FastClock,
     /// From its last heartbeat or inventory.
     pub(super) unconfirmed: Unconfirmed,
+    trusts_unconfirmed_runs: bool,
     /// The collector, as its last gap names it.
     id: String,
     /// What the engine ran on from a moment on. The second part of the key keeps the order of the ledger within one moment.
@@ -128,11 +129,13 @@ impl Watch {
         self.first.get_or_insert(event.time_nano);
         self.last = self.last.max(Some(event.time_nano.min(block_time_nano)));
         self.size += 32 * u64::from(self.days.insert(Day::of(event.time_nano)));
-        if matches!(event.action.as_str(), "heartbeat" | INVENTORY) {
+        if matches!(event.action.as_str(), "heartbeat" | INVENTORY) && !self.trusts_unconfirmed_runs {
             self.unconfirmed = Unconfirmed::parse(attribute("unconfirmed").unwrap_or_default(), &wanted);
         }
         match event.action.as_str() {
             INVENTORY => {
+                // An inventory also names unconfirmed runs, so that readers find them. That is no sign of life.
+                let wanted = |id: &str| wanted(id) && self.unconfirmed.since(id).is_none();
                 for id in inventory(event).filter(|id| wanted(id)) {
                     self.size += 16;
                     self.alive
@@ -208,9 +211,9 @@ impl Watch {
         }
     }
 
-    /// Switches to the rules from before `Metering::doubts_unconfirmed_runs`. Call it after the last event.
+    /// Switches to the rules from before `Metering::doubts_unconfirmed_runs`. Call it before the first event.
     pub(crate) fn trust_unconfirmed_runs(&mut self) {
-        self.unconfirmed = Unconfirmed::default();
+        self.trusts_unconfirmed_runs = true;
     }
 
     /// The first loss of its spool that was recorded after an event.

@@ -21,6 +21,11 @@ fn an_unconfirmed_run_is_billed_only_when_it_is_confirmed_again() {
     };
     let hung = format!("{early}:{}", made_up_id("hung"));
     assert_eq!(range_after(&mut office, "heartbeat", &hung), ["11.00", "20.00"]);
+    let runs = office.does("user", &["usage", "--runs", "--since", "1h"]);
+    assert!(
+        runs.contains("hung: its collector cannot confirm") && !runs.contains("web: its"),
+        "{runs}"
+    );
     let all = format!("{hung} {late}:* malformed:*");
     assert_eq!(range_after(&mut office, "inventory", &all), ["10.00", "20.00"]);
 

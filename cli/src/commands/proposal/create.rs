@@ -255,6 +255,9 @@ async fn propose_changes(
         check_newcomer(session, change).await?;
         check_cost(session, change).await?;
     }
+    for warning in super::policies::warnings(&proposal, &config) {
+        session.note(&warning);
+    }
     follow_unfinal_changes(session, &mut proposal).await?;
     avoid_used_id(session, &mut proposal).await;
     let id = proposal.id();

@@ -7,6 +7,7 @@ mod executable;
 mod holders;
 mod labels;
 mod list;
+mod policies;
 mod read;
 mod readable;
 mod show;

@@ -107,6 +107,9 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
                 format!("tariffs can never select by {key} again. To agree, add --drop-label {key}");
             writeln!(out, "warning       {}", indented(&warning))?;
         }
+        for warning in super::policies::warnings(&record.proposal, &session.config()) {
+            writeln!(out, "warning       {}", indented(&warning))?;
+        }
         writeln!(out, "to approve    e2l proposal approve \\\n              {id}")?;
     }
     if matches!(record.outcome, ProposalStatus::Preparing { .. }) {

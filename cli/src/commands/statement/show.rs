@@ -1,14 +1,15 @@
 //! Statements for people and programs.
 
+use crate::commands::usage::note_unconfirmed;
 use crate::error::CliResult;
 use crate::output::{
     Cell, Column, Format, Listing, Style, Table, Terminal, sanitise, sanitise_json, short_id, short_stamp,
-    span, stamp,
+    span, stamp, wrapped,
 };
 use crate::session::Session;
 use e2l_billing::contract::Deed;
 use e2l_billing::{Record, RunPart, Statement, shortened, unit_name};
-use e2l_reader::EventRef;
+use e2l_reader::{EventRef, Why, nano_of};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::time::Duration;
@@ -117,6 +118,15 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
             ));
         }
     }
+    if shown
+        .lines
+        .iter()
+        .any(|line| line.reasons.contains(&Why::Unconfirmed.code()))
+    {
+        notes.push(
+            "A later statement corrects unconfirmed runs. `e2l collectors` shows the trouble.".to_owned(),
+        );
+    }
     let mut number = shown.lines.len();
     let mut added = |text: String, amount: &str, is_line: bool| {
         number += usize::from(is_line);
@@ -160,7 +170,10 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
             .until
             .as_ref()
             .map_or("sent no heartbeat yet".to_owned(), |until| {
-                format!("reported up to {until}")
+                format!(
+                    "reported up to {} UTC",
+                    nano_of(until).map(stamp).unwrap_or_default()
+                )
             });
         let awaited = if reporting.is_awaited {
             ", which is before the end"
@@ -169,9 +182,12 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
         };
         notes.push(format!("{} has {state}{awaited}", reporting.collector));
     }
-    let notes = notes
-        .iter()
-        .map(|note| terminal.paint(Style::Dim, &sanitise(note)) + "\n");
+    let notes = notes.iter().map(|note| {
+        terminal.paint(
+            Style::Dim,
+            &wrapped(&sanitise(note), terminal.width.unwrap_or(usize::MAX), "  "),
+        ) + "\n"
+    });
     format!(
         "{}\n{}\n\n{}\n{}",
         terminal.paint(Style::Bold, &sanitise(&title)),
@@ -204,7 +220,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
         } else {
             String::new()
         };
-        let mark = if part.is_capped { "*" } else { "" };
+        let mark = if part.is_capped { "^" } else { "" };
         table.push(vec![
             Cell::new(&part.name, Style::Bold),
             Cell::new(short_id(&part.container), Style::Accent),
@@ -243,8 +259,14 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
     if parts.iter().any(|part| part.time.is_none() && part.run.is_none()) {
         session.note("not known: further time in which the container may have run");
     }
+    note_unconfirmed(
+        session,
+        parts
+            .iter()
+            .filter_map(|part| Some((part.name.as_str(), part.unconfirmed_since?))),
+    );
     if parts.iter().any(|part| part.is_capped) {
-        session.note("* the container's limit exceeds its host's size, so that size is billed");
+        session.note("^: the container's limit exceeds its host's size, so that size is billed");
     }
     session.note("`e2l tariff show` says how pauses and short runs are billed");
     session.note("`e2l history ID` shows the events of a container");

@@ -185,9 +185,12 @@ pub fn reasons(line: &Line) -> Vec<String> {
 
 /// Writes one line for each run.
 pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interval)) -> CliResult<()> {
-    let mut found = Vec::new();
+    let (mut found, mut unconfirmed) = (Vec::new(), Vec::new());
     for container in &gathered.containers {
-        let runs = gathered.life(container).runs.into_iter();
+        let life = gathered.life(container);
+        let last = life.runs.last().filter(|run| run.is_within(period));
+        unconfirmed.extend(last.and_then(|run| Some((container.name(), life.unconfirmed_since(run)?))));
+        let runs = life.runs.into_iter();
         found.extend(
             runs.filter(|run| run.is_within(period))
                 .map(|run| (container, run)),
@@ -200,7 +203,24 @@ pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interva
         .map(|(container, run)| run_object(container, gathered.watch(container), run));
     print_list(session.format(), &run_fields(), objects, || {
         table_of_runs(gathered, by, &found)
-    })
+    })?;
+    note_unconfirmed(session, unconfirmed.into_iter());
+    Ok(())
+}
+
+/// Names the open runs that their collectors cannot confirm. Each is a container's name, and the start of the doubt in nanoseconds since the Unix epoch.
+pub fn note_unconfirmed<'a>(session: &Session, mut runs: impl Iterator<Item = (&'a str, i64)>) {
+    for (name, since) in runs.by_ref().take(NAMED) {
+        session.note(&format!(
+            "{}: its collector cannot confirm the run after {} UTC",
+            sanitise(name),
+            stamp(since)
+        ));
+    }
+    match runs.count() {
+        0 => {}
+        more => session.note(&format!("and {more} more")),
+    }
 }
 
 fn table_of_runs(gathered: &Gathered, by: &Key, runs: &[(&Container, Run)]) -> Table {

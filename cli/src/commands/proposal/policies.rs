@@ -1,0 +1,60 @@
+//! Tells approvers what a proposal means for the policies.
+
+use e2l_ledger::governance::GovernanceProposal;
+use e2l_ledger::{InForce, Policy, Suffrage};
+
+/// A warning for each policy that a proposal replaces, or leaves without a majority.
+pub(super) fn warnings(proposal: &GovernanceProposal, before: &InForce) -> Vec<String> {
+    // An actor that waits for its vote gets it without another approval.
+    let voters = |config: &InForce| {
+        config
+            .actors
+            .iter()
+            .filter(|actor| actor.suffrage != Suffrage::Nonvoter)
+            .count()
+    };
+    let Ok(after) = proposal.apply(before) else {
+        return Vec::new();
+    };
+    let policies = [
+        ("finality", before.finality, after.finality),
+        ("lifecycle", before.lifecycle, after.lifecycle),
+    ];
+    let affected = policies
+        .into_iter()
+        .filter(|(_, old, new)| old != new || voters(&after) != voters(before));
+    affected
+        .filter_map(|(name, old, new)| warning(name, (old, new), voters(&after)))
+        .collect()
+}
+
+fn warning(name: &str, (old, new): (Policy, Policy), voters: usize) -> Option<String> {
+    let required = new.required(voters);
+    if !Policy::Majority.is_met(required, voters) {
+        return Some(format!(
+            "the {name} policy then needs only {required} of {voters} voters, which is not a majority"
+        ));
+    }
+    (old != new).then(|| format!("the {name} policy changes from {old} to {new}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replaced_policy_and_one_without_a_majority_are_named() {
+        let two = Policy::AtLeast(2);
+        assert_eq!(warning("finality", (two, two), 3), None);
+        assert!(
+            warning("finality", (two, two), 4)
+                .unwrap()
+                .contains("only 2 of 4")
+        );
+        assert!(
+            warning("finality", (two, Policy::All), 1)
+                .unwrap()
+                .contains("to all actors")
+        );
+    }
+}
