@@ -31,9 +31,22 @@ impl Component {
     /// # Errors
     /// Peers would refuse it.
     pub fn admit(bytes: Vec<u8>, place: &str) -> CliResult<Self> {
+        // Each network decides how large it may be: see `Component::fits`.
+        Self::within(&StaticLimits::of_any_size(), bytes, place)
+    }
+
+    /// Admits a component that is in force. It may be older than some limits.
+    ///
+    /// # Errors
+    /// Peers would not run it.
+    pub fn active(bytes: Vec<u8>) -> CliResult<Self> {
+        Self::within(&StaticLimits::of_accepted(), bytes, "the active component")
+    }
+
+    fn within(limits: &StaticLimits, bytes: Vec<u8>, place: &str) -> CliResult<Self> {
         let runtime = Runtime::with_test_cache(std::env::var_os(e2l_runtime::TEST_CACHE_VARIABLE))
             .map_err(|error| CliError::usage(error, "use a processor and system that wasmtime supports"))?;
-        let description = describe(&runtime, &bytes).map_err(|why| {
+        let description = describe(&runtime, &bytes, limits).map_err(|why| {
             CliError::refused(
                 format!("{place} is not a contract that peers would run: {why}"),
                 "build one with `e2l chaincode build` or `make chaincode`",
@@ -102,14 +115,12 @@ impl Component {
 }
 
 /// Runs the contract's own description, on a thread with the stack that contracts may use up.
-fn describe(runtime: &Runtime, bytes: &[u8]) -> Result<Description, String> {
+fn describe(runtime: &Runtime, bytes: &[u8], limits: &StaticLimits) -> Result<Description, String> {
     let run = || {
-        // Each network decides how large it may be: see `Component::fits`.
-        let limits = StaticLimits::of_any_size();
         // A trial compiles twice, and this release's own contracts are known to be harmless.
         let admitted = match is_built_in(bytes) {
-            true => runtime.admit(bytes, &limits),
-            false => runtime.admit_on_trial(bytes, &limits),
+            true => runtime.admit(bytes, limits),
+            false => runtime.admit_on_trial(bytes, limits),
         };
         let admitted = admitted.map_err(|error| error.to_string())?;
         admitted.describe().map_err(|error| error.to_string())

@@ -43,6 +43,14 @@ impl Handshakes {
         }
     }
 
+    /// Waits until few dropped handshakes still hold their descriptors. An aborted task closes its socket only when it next runs.
+    pub(crate) async fn room(&mut self) {
+        // Waiting for each single task would slow down accepting during a flood.
+        while self.tasks.len() > self.most + self.most / 8 {
+            self.tasks.join_next().await;
+        }
+    }
+
     /// Starts a handshake; whether another one had to give way for it.
     pub(crate) fn start(
         &mut self,
@@ -104,6 +112,20 @@ mod tests {
         assert_ne!(source("2001:db8:1:2::1"), source("2001:db8:1:3::1"));
         assert_eq!(source("::ffff:192.0.2.1"), source("192.0.2.1"));
         assert_ne!(source("::ffff:192.0.2.1"), source("::ffff:192.0.2.2"));
+    }
+
+    #[tokio::test]
+    async fn dropped_handshakes_do_not_pile_up() {
+        let (mut handshakes, sockets) = (Handshakes::new(8, 4), std::sync::Arc::new(()));
+        for _ in 0..100 {
+            handshakes.room().await;
+            let socket = sockets.clone();
+            handshakes.start(source("192.0.2.1"), async move {
+                let _open = socket;
+                std::future::pending().await
+            });
+            assert!(std::sync::Arc::strong_count(&sockets) <= 11);
+        }
     }
 
     #[tokio::test]

@@ -203,6 +203,7 @@ impl Refused {
 async fn accept(listener: TcpListener, door: Arc<Door>, mut handshakes: Handshakes) {
     let mut pauses = Backoff::new(Duration::from_millis(10), Duration::from_secs(1));
     loop {
+        handshakes.room().await;
         match listener.accept().await {
             Ok((tcp, address)) => {
                 pauses.reset();

@@ -7,8 +7,7 @@ const MOST_NAMED: usize = 32;
 
 /// Lists runs as `SINCE:ID`, the oldest first. If there are too many, a last entry `SINCE:*` stands for all other containers.
 /// The time comes first, so that a list that is cut off has no wrong time. Returns `None` for no runs.
-pub fn list<'a>(runs: impl Iterator<Item = (i64, &'a str)>) -> Option<String> {
-    let mut runs = Vec::from_iter(runs);
+pub fn list(mut runs: Vec<(i64, &str)>) -> Option<String> {
     runs.sort_unstable();
     runs.truncate(MOST_NAMED + 1);
     if let Some((_, id)) = runs.get_mut(MOST_NAMED) {
@@ -25,7 +24,10 @@ mod tests {
     #[test]
     fn one_old_doubt_does_not_reach_the_containers_that_are_not_named() {
         let runs = std::iter::repeat_n((900, "web"), 1000).chain([(5, "hung")]);
-        assert_eq!(list(runs), Some(format!("5:hung {}900:*", "900:web ".repeat(31))));
-        assert_eq!(list(std::iter::empty()), None);
+        assert_eq!(
+            list(runs.collect()),
+            Some(format!("5:hung {}900:*", "900:web ".repeat(31)))
+        );
+        assert_eq!(list(Vec::new()), None);
     }
 }

@@ -228,6 +228,28 @@ fn an_inventory_is_no_sign_of_life_for_a_run_that_it_calls_unconfirmed() {
 }
 
 #[test]
+fn a_successor_confirms_the_run_that_its_predecessor_could_not() {
+    let watch = watch(&[said(
+        "heartbeat",
+        Observation::Observed,
+        600,
+        &[("unconfirmed", "0:*".to_owned())],
+    )]);
+    for ended in [300, 900] {
+        let history = [
+            inspected("start", 10, 10, None),
+            inspected("die", ended, 10, Some(ended)),
+        ];
+        let mut life = Life::of(ID, &history[..1], &watch);
+        life.go_on(&watch, &Life::of(ID, &history, &Watch::default()));
+        assert_eq!(
+            life.measure(ALWAYS, &watch).run.least,
+            ((ended - 10) * SECOND) as u128
+        );
+    }
+}
+
+#[test]
 fn an_end_that_was_not_read_lies_between_the_last_sign_of_life_and_the_gaps_end() {
     let history = [
         inspected("start", 10, 10, None),

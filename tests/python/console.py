@@ -78,8 +78,8 @@ class Page:
         self.browser, self.directory = open_browser(), Path(directory)
         self.said = []
         self.browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": STOPWATCH})
-        self.browser.get(address)
         self.root = address.split("/enter/")[0]
+        self.go(address.removeprefix(self.root))
         self.until("the page is there", lambda: self.find("nav a"))
         assert "enter" not in self.browser.current_url, "the address holds the key"
         assert not self.browser.get_cookies(), "other ports of this host would get a cookie"

@@ -53,7 +53,7 @@ pub struct AuthorityArgs {
 /// What is revoked.
 #[derive(Debug, Clone, clap::Args)]
 pub struct RevokeArgs {
-    /// Certificates (PEM files), their digests if they are on the ledger, or digests of keys
+    /// Certificates (PEM files), their digests if they are on the ledger, or the digest of a key as key:DIGEST
     #[arg(required = true, value_name = "CERTIFICATE")]
     pub certificates: Vec<String>,
     #[command(flatten)]

@@ -5,9 +5,10 @@ mod replace;
 mod status;
 mod view;
 
+pub(crate) use relocate::answers;
 pub use status::objects;
 
-use crate::commands::proposal::{Lifetime, authority_digest, propose, propose_removal};
+use crate::commands::proposal::{AbsentVoters, Lifetime, authority_digest, propose, propose_removal};
 use crate::error::{CliError, CliResult};
 use crate::peer_address::peer_address;
 use crate::session::Session;
@@ -48,6 +49,8 @@ pub enum PeerCommand {
         /// The actors that leave
         #[arg(value_name = "ACTOR", required = true)]
         leaving: Vec<String>,
+        #[command(flatten)]
+        absent: AbsentVoters,
         #[command(flatten)]
         life: Lifetime,
     },
@@ -120,7 +123,11 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
             }
             propose(session, Change::AddActor(actor), Vec::new(), life).await
         }
-        PeerCommand::Remove { leaving, life } => propose_removal(session, leaving, life).await,
+        PeerCommand::Remove {
+            leaving,
+            absent,
+            life,
+        } => propose_removal(session, leaving, *absent, life).await,
         PeerCommand::Replace { name, address, life } => {
             let peer = PeerPlace {
                 name: name.clone(),

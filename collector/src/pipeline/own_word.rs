@@ -96,8 +96,9 @@ impl Pipeline {
 
     /// Records a heartbeat or the parts of an inventory, each with the runs that are unconfirmed.
     fn report(&mut self, events: Vec<Event>) {
-        let list = unconfirmed::list(self.unconfirmed_runs());
-        self.reported_unconfirmed = self.unconfirmed_runs().count();
+        let runs = Vec::from_iter(self.unconfirmed_runs());
+        let (count, list) = (runs.len(), unconfirmed::list(runs));
+        self.reported_unconfirmed = count;
         for mut event in events {
             let list = list.clone().map(|list| (unconfirmed::ATTRIBUTE.to_owned(), list));
             event.attributes.extend(list);
@@ -114,7 +115,7 @@ impl Pipeline {
             .flat_map(move |known| known.unconfirmed(is_reading))
     }
 
-    /// Sends a heartbeat at once if half of the runs that were reported as unconfirmed no longer are. Bills need not wait for the next one.
+    /// Sends a heartbeat at once when the number of unconfirmed runs has halved. One for each run would be too many.
     pub(super) fn report_confirmed_runs(&mut self) {
         let reported = self.reported_unconfirmed;
         if reported > 0

@@ -30,6 +30,7 @@ impl Life {
     /// Goes on with what another collector of the same actor tells after this one's last word: it may have taken its place.
     pub fn go_on(&mut self, watch: &Watch, other: &Self) {
         self.learn_limits(watch, other);
+        self.confirm_open_run(other);
         let Some(last) = self.breaks_off(watch) else {
             return;
         };
@@ -40,7 +41,7 @@ impl Life {
             .map(|(at, _)| at)
             .collect();
         for run in other.runs.iter().filter(|run| run.time.to > last) {
-            let is_same = |own: &Run| own.time.from.abs_diff(run.time.from) <= TOLD_WITHIN.unsigned_abs();
+            let is_same = |own: &Run| is_same_run(own, run);
             let same = open.iter().position(|at| self.runs.get(*at).is_some_and(is_same));
             match same.and_then(|same| self.runs.get_mut(open.remove(same))) {
                 Some(own) => {
@@ -57,6 +58,29 @@ impl Life {
         }
         self.unknown.extend(after(last, other.unknown.iter().cloned()));
         self.is_removed = other.is_removed;
+    }
+
+    /// Ends the doubt about an unconfirmed run, as far as another collector of the same actor is sure of that run. Pauses stay in doubt.
+    fn confirm_open_run(&mut self, other: &Self) {
+        let open = self.runs.last().filter(|run| run.end == End::Open);
+        let Some(run) = open.and_then(|open| other.runs.iter().find(|run| is_same_run(open, run))) else {
+            return;
+        };
+        let certain = run.time.without(&other.unknown_times());
+        let doubts = Vec::from_iter(
+            self.unknown
+                .extract_if(.., |unknown| unknown.why == Why::Unconfirmed),
+        );
+        let unconfirmed = |time| Unknown {
+            time,
+            why: Why::Unconfirmed,
+        };
+        for Unknown { time, .. } in doubts {
+            self.unknown
+                .extend(time.without(&certain).into_iter().map(unconfirmed));
+            self.unknown_pauses
+                .extend(time.common_with(&certain).map(unconfirmed));
+        }
     }
 
     /// Takes the limits that another collector of the same actor has read after this one's last word, or all if this one has read none.
@@ -200,6 +224,11 @@ impl Life {
         ];
         said.into_iter().flatten().max().unwrap_or(i64::MIN)
     }
+}
+
+/// Whether two collectors' runs of a container have the same start.
+fn is_same_run(one: &Run, other: &Run) -> bool {
+    one.time.from.abs_diff(other.time.from) <= TOLD_WITHIN.unsigned_abs()
 }
 
 /// The parts of the doubts that lie after a moment.

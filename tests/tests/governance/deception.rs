@@ -160,6 +160,11 @@ fn a_certificate_with_a_false_name_does_not_get_anothers_key_revoked() {
         let why = refused(&network, "user", &["cert", "revoke", text(&file)]);
         assert!(why.contains("on the ledger its key is that of"), "{why}");
     }
+    // The digest of an unknown certificate is not taken for a key's: that would revoke nothing.
+    let digest = "ab".repeat(32);
+    let why = refused(&network, "user", &["cert", "revoke", &digest]);
+    assert!(why.contains("its key is unknown"), "{why}");
+    network.run("user", &["cert", "revoke", &format!("key:{digest}")]);
 }
 
 /// A leader could collect approvals in this way, and order its proposal with a harmful component before them.

@@ -275,3 +275,21 @@ fn an_actor_is_removed_while_a_shorter_request_lifetime_is_not_final() {
     assert!(proposing.wait().unwrap().success());
     approving.wait().unwrap();
 }
+
+#[test]
+fn a_vote_that_ordering_needs_is_not_taken_away() {
+    let mut network = Network::start(1);
+    let gone = lose_one(&mut network);
+    let other = if gone == "user" { "developer" } else { "user" };
+    let take_vote = ["proposal", "create", "vote", other, "no"];
+    let id = network.run("provider", &[&take_vote[..], &["--allow-absent"]].concat());
+    for command in [
+        &take_vote[..],
+        &["peer", "remove", other],
+        &["proposal", "approve", &id],
+    ] {
+        let refused = said(&network.e2l(other, command));
+        assert!(refused.contains(&format!("do not answer: {gone}")), "{refused}");
+    }
+    network.run("provider", &["proposal", "create", "vote", gone, "no"]);
+}

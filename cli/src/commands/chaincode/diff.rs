@@ -76,7 +76,7 @@ async fn compare(
         return ComponentDiff::first(&new);
     };
     match component_bytes(session, &active.digest).await? {
-        Some(old) => ComponentDiff::between(&Component::admit(old, "the active component")?, &new),
+        Some(old) => ComponentDiff::between(&Component::active(old)?, &new),
         None => ComponentDiff::with_unknown(active, &new),
     }
 }

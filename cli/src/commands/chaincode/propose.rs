@@ -32,7 +32,15 @@ pub(super) async fn approve(session: &Session, args: &ApproveArgs) -> CliResult<
     if let Some(source) = &args.rebuild {
         rebuild(session, &id, source).await?;
     }
-    proposal::approve(session, &id, &[], &proposal::DroppedLabels::default(), args.trial).await
+    proposal::approve(
+        session,
+        &id,
+        &[],
+        &proposal::DroppedLabels::default(),
+        proposal::AbsentVoters::default(),
+        args.trial,
+    )
+    .await
 }
 
 /// Builds the source, which must give the one component that the proposal deploys.

@@ -125,7 +125,8 @@ async fn answers_at(client: &LedgerClient, peer: &PeerAddress, address: &str) ->
     }
 }
 
-async fn answers(client: &LedgerClient, actor: &str) -> bool {
+/// Whether an actor's peer answers within five seconds.
+pub async fn answers(client: &LedgerClient, actor: &str) -> bool {
     match client.only(actor) {
         Some(peer) => matches!(timeout(TIMEOUT, peer.status()).await, Ok(Ok(_))),
         None => false,

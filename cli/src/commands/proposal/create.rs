@@ -4,6 +4,7 @@ use super::authorities::{self, check_cost, check_newcomer, read_certificate};
 use super::decide::conclude;
 use super::holders::{Holders, other_holder};
 use super::labels::DroppedLabels;
+use super::quorum::AbsentVoters;
 use super::read::newest;
 use super::readable::{only_removes, sole_change};
 use super::unfinal::{base_config, follow_unfinal_changes};
@@ -39,7 +40,7 @@ pub enum CreateCommand {
     /// A key stays revoked, whatever certificate it gets: whoever had it needs a certificate with a new key, as `e2l cert
     /// renew` makes. Peers refuse it; a proof file may leave the revocation out.
     Revoke {
-        /// Certificates (PEM files), their digests if they are on the ledger, or digests of keys
+        /// Certificates (PEM files), their digests if they are on the ledger, or the digest of a key as key:DIGEST
         #[arg(required = true, value_name = "CERTIFICATE")]
         certificates: Vec<String>,
         #[command(flatten)]
@@ -76,6 +77,8 @@ pub enum CreateCommand {
         /// Whether it is to vote
         #[arg(value_enum)]
         votes: Votes,
+        #[command(flatten)]
+        absent: AbsentVoters,
         #[command(flatten)]
         life: Lifetime,
     },
@@ -185,9 +188,16 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
             );
             (Change::Policies { finality, lifecycle }, life)
         }
-        CreateCommand::Vote { of, votes, life } => {
+        CreateCommand::Vote {
+            of,
+            votes,
+            absent,
+            life,
+        } => {
             let (actor, votes) = (of.clone(), *votes == Votes::Yes);
-            (Change::Vote { actor, votes }, life)
+            let change = Change::Vote { actor, votes };
+            absent.check(session, [&change]).await?;
+            (change, life)
         }
         CreateCommand::Engine { program, life } => {
             let engine = program.as_deref().map_or_else(|| Ok(engine()), engine_of)?;
@@ -219,12 +229,19 @@ pub(crate) async fn propose(
 }
 
 /// Proposes that these actors leave together, and prints the proposal's id.
-pub(crate) async fn propose_removal(session: &Session, actors: &[String], life: &Lifetime) -> CliResult<()> {
+pub(crate) async fn propose_removal(
+    session: &Session,
+    actors: &[String],
+    absent: AbsentVoters,
+    life: &Lifetime,
+) -> CliResult<()> {
     let changes = BTreeSet::from_iter(actors)
         .into_iter()
         .cloned()
         .map(Change::RemoveActor);
-    propose_changes(session, changes.collect(), Vec::new(), life).await
+    let changes = Vec::from_iter(changes);
+    absent.check(session, &changes).await?;
+    propose_changes(session, changes, Vec::new(), life).await
 }
 
 async fn propose_changes(
@@ -329,7 +346,7 @@ async fn check_holder(
     Err(CliError::refused(
         format!("{text} names {named}, but on the ledger its key is that of {holder}; nothing was proposed"),
         format!(
-            "to revoke that key anyway, name its digest: {}",
+            "to revoke that key anyway, name it as key:{}",
             certificate.key_digest()
         ),
     ))
@@ -337,6 +354,9 @@ async fn check_holder(
 
 /// Digest of the key that is meant, and its certificate if that is known.
 async fn key(session: &Session, text: &str) -> CliResult<(Digest, Option<Certificate>)> {
+    if let Some(Ok(key)) = text.strip_prefix("key:").map(str::parse) {
+        return Ok((key, None));
+    }
     let der = match text.parse() {
         Err(_) => read_certificate(Path::new(text))?,
         Ok(digest) => {
@@ -344,16 +364,21 @@ async fn key(session: &Session, text: &str) -> CliResult<(Digest, Option<Certifi
                 .verifier()?
                 .state_value(&StateKey::certificate(&digest))
                 .await?;
-            match known.0 {
-                Some(der) => der,
-                None => return Ok((digest, None)),
-            }
+            known.0.ok_or_else(|| {
+                CliError::usage(
+                    format!(
+                        "the ledger has no certificate {}, so its key is unknown; nothing was proposed",
+                        digest.short()
+                    ),
+                    "name the certificate's file. If this is the digest of a key, write key:DIGEST",
+                )
+            })?
         }
     };
     let certificate = Certificate::parse(&der).map_err(|error| {
         CliError::usage(
             format!("{text} is not a member's certificate: {error}"),
-            "name a certificate file (PEM), its digest, or the digest of a key",
+            "name a certificate file (PEM), its digest, or a key as key:DIGEST",
         )
     })?;
     Ok((certificate.key_digest(), Some(certificate)))

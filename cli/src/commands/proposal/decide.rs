@@ -3,7 +3,7 @@
 use super::read::{Seen, arrived, listed, seen};
 use super::readable::{only_removes, sole_change};
 use super::show::awaited;
-use super::{DroppedLabels, LocalTrial, authorities, executable};
+use super::{AbsentVoters, DroppedLabels, LocalTrial, authorities, executable};
 use crate::error::{CliError, CliResult, Exit};
 use crate::request::request;
 use crate::session::Session;
@@ -39,6 +39,7 @@ pub(crate) async fn approve(
     id: &Digest,
     own_authorities: &[PathBuf],
     dropped: &DroppedLabels,
+    absent: AbsentVoters,
     trial: LocalTrial,
 ) -> CliResult<()> {
     let named = own_authorities
@@ -54,6 +55,9 @@ pub(crate) async fn approve(
         dropped.check(session, change).await?;
         executable::check(session, change, trial).await?;
     }
+    absent
+        .check(session, proposal.changes.iter().map(|proposed| &proposed.change))
+        .await?;
     conclude(session, id, decision(function::APPROVE, id), ("approved", true)).await
 }
 

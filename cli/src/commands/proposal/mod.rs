@@ -8,6 +8,7 @@ mod holders;
 mod labels;
 mod list;
 mod policies;
+mod quorum;
 mod read;
 mod readable;
 mod show;
@@ -19,6 +20,7 @@ pub use create::CreateCommand;
 pub(crate) use create::{Lifetime, parse_policy, propose, propose_removal};
 pub(crate) use decide::{approve, reject, resolve};
 pub(crate) use labels::DroppedLabels;
+pub(crate) use quorum::AbsentVoters;
 pub(crate) use read::record;
 pub(crate) use readable::sole_change;
 pub(crate) use show::{changed_limits, show};
@@ -77,6 +79,8 @@ pub struct ApproveArgs {
     #[command(flatten)]
     dropped: DroppedLabels,
     #[command(flatten)]
+    absent: AbsentVoters,
+    #[command(flatten)]
     trial: LocalTrial,
 }
 
@@ -119,6 +123,7 @@ pub async fn run(session: &Session, command: &ProposalCommand) -> CliResult<()> 
                 &args.proposal.proposal,
                 &args.authority,
                 &args.dropped,
+                args.absent,
                 args.trial,
             )
             .await

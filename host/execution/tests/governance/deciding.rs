@@ -305,7 +305,16 @@ fn an_actor_takes_its_vote_back_before_it_is_decided() {
         let [developer, user] = &members.others;
         assert_eq!(stage.call(&members.admin, reject(id)).0, ValidationCode::Valid);
         assert!(!stage.record(&id).votes["provider"].approves);
-        assert_eq!(stage.call(developer, approve(id)).0, ValidationCode::Valid);
+        // That was its only approval, so the proposal is withdrawn.
+        assert_eq!(
+            stage.call(developer, approve(id)).0,
+            ValidationCode::ProposalClosed
+        );
+
+        let proposal = stage.proposal([limits(|limits| limits.block_max_transactions = 8)], 40);
+        let id = proposal.id();
+        assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::Valid);
+        assert_eq!(stage.call(user, reject(id)).0, ValidationCode::Valid);
         assert_eq!(stage.record(&id).outcome, ProposalStatus::Open, "one of three");
         assert_eq!(stage.call(user, approve(id)).0, ValidationCode::Valid);
         let from_height = stage.height() + 1;
