@@ -9,7 +9,7 @@ use crate::join::{fetch_new, no_peer_since, observe};
 use crate::links::{Link, Links};
 use crate::lost_data::Marks;
 use crate::node::Node;
-use crate::take_part::{recover_without_vote, take_part};
+use crate::take_part::{NOT_VOTING, recover_without_vote, take_part};
 use crate::unfinal::learn_finality;
 use e2l_consensus::{Leadership, RaftNode};
 use std::collections::BTreeMap;
@@ -160,6 +160,8 @@ pub async fn serve_in_role(
                 Err(error) = take_part(node.clone(), raft.clone(), links.clone(), &marks) => return Err(error),
                 () = until(&node, || !node.is_voter()) => raft.resign().await,
             }
+            // A peer without a vote no longer waits to use it.
+            node.alarms.end(NOT_VOTING);
         }
     };
     tokio::select! {

@@ -24,7 +24,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 const LATE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Cause of the alarm that this peer does not vote.
-const NOT_VOTING: &str = "not voting";
+pub const NOT_VOTING: &str = "not voting";
 
 /// Pause before a founder looks again whether others vote, and how often it does.
 const FOUNDING_PAUSE: Duration = Duration::from_millis(20);

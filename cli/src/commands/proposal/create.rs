@@ -365,7 +365,7 @@ async fn key(session: &Session, text: &str) -> CliResult<(Digest, Option<Certifi
                 .state_value(&StateKey::certificate(&digest))
                 .await?;
             known.0.ok_or_else(|| {
-                CliError::usage(
+                CliError::refused(
                     format!(
                         "the ledger has no certificate {}, so its key is unknown; nothing was proposed",
                         digest.short()
