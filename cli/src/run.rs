@@ -9,7 +9,7 @@ use crate::commands::{
 };
 use crate::demo;
 use crate::error::{CliError, CliResult, Exit};
-use crate::output::{Format, INDENT, Style, Terminal, sanitise_message, wrapped};
+use crate::output::{Format, INDENT, Style, Terminal, sanitise_message};
 use crate::say;
 use crate::session::Session;
 use crate::settings::{Settings, Surroundings};
@@ -74,7 +74,7 @@ fn message(error: &CliError, terminal: Terminal) -> String {
     // Each label takes the place of the first line's indentation.
     let text = |text: &str| {
         let indented = format!("{INDENT}{}", sanitise_message(text));
-        wrapped(&indented, terminal.width.unwrap_or(usize::MAX), INDENT).split_off(INDENT.len())
+        terminal.wrap(&indented, INDENT).split_off(INDENT.len())
     };
     format!(
         "{} {}\n {} {}",

@@ -3,7 +3,7 @@
 use crate::checkpoint_file;
 use crate::error::{CliError, CliResult};
 use crate::network_dir::{NetworkDir, read_anchor, read_genesis};
-use crate::output::{Format, Style, Terminal, sanitise_message, wrapped};
+use crate::output::{Format, Style, Terminal, sanitise_message};
 use crate::say;
 use crate::settings::{Place, Settings};
 use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events, wire};
@@ -331,11 +331,7 @@ impl Material {
 /// Writes a note to standard error, wrapped to the terminal's width.
 pub(crate) fn say_wrapped(style: Style, text: &str) {
     let terminal = Terminal::stderr();
-    let text = wrapped(
-        &sanitise_message(text),
-        terminal.width.unwrap_or(usize::MAX),
-        "  ",
-    );
+    let text = terminal.wrap(&sanitise_message(text), "  ");
     say!("{}", terminal.paint(style, &text));
 }
 

@@ -16,7 +16,7 @@ pub struct Inventories {
     own: Option<Duration>,
     agreed: Duration,
     last: Option<Instant>,
-    /// Whether the last one was the first since the collector started.
+    /// Whether the current inventory is the first since the collector started.
     is_first: bool,
 }
 

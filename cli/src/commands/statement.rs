@@ -281,8 +281,12 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
         let place = (line as usize).checked_sub(1);
         let runs = place.and_then(|place| runs.get(place)).ok_or_else(|| {
             CliError::usage(
-format!("line {line} of {name} is not computed from runs"),
-format!("name a line from 1 to {}. For a correction, compare the corrected statement's line with `e2l usage --runs`", statement.lines.len()),
+                format!("line {line} of {name} is not computed from runs"),
+                format!(
+                    "name a line from 1 to {}. For a correction, compare the corrected \
+                     statement's line with `e2l usage --runs`",
+                    statement.lines.len()
+                ),
             )
         })?;
         return show::runs(session, runs);

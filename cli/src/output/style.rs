@@ -60,6 +60,11 @@ impl Terminal {
         Self::of(is, terminal_size::terminal_size_of(std::io::stdout()))
     }
 
+    /// Breaks text between words to fit the width. Each added line starts with `indent`.
+    pub fn wrap(self, text: &str, indent: &str) -> String {
+        super::text::wrapped(text, self.width.unwrap_or(usize::MAX), indent)
+    }
+
     /// Of standard error.
     pub fn stderr() -> Self {
         let is = std::io::stderr().is_terminal();

@@ -33,8 +33,8 @@ pub struct Context {
 }
 
 impl Context {
-    /// The context for a container with this [unread time](Known::unread). If a fast clock has dated the spool in the future,
-    /// everything since the start of that time is this collector's to record.
+    /// Corrects `opened_nano` if a fast clock has put it in the future. The start of the container's [gap](Known::unread) replaces it,
+    /// so that runs within that gap are still recorded.
     fn after_gap(self, unread: Option<Range<i64>>) -> Self {
         let gap = unread.filter(|_| self.opened_nano > self.now_nano);
         Self {

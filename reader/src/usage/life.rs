@@ -155,18 +155,11 @@ impl Life {
 
     /// Since when its collector cannot confirm one of its runs, in nanoseconds since the Unix epoch. `None` for a run that is confirmed or has ended.
     pub fn unconfirmed_since(&self, run: &Run) -> Option<i64> {
-        let unknown = if run.end == End::Open {
-            &self.unknown[..]
-        } else {
-            &[]
-        };
-        Some(
-            unknown
-                .iter()
-                .rfind(|unknown| unknown.why == Why::Unconfirmed)?
-                .time
-                .from,
-        )
+        if run.end != End::Open {
+            return None;
+        }
+        let doubt = self.unknown.iter().rfind(|doubt| doubt.why == Why::Unconfirmed)?;
+        Some(doubt.time.from)
     }
 
     /// Puts the open run in doubt from a moment on, if there is such a run.

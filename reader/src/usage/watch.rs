@@ -134,7 +134,7 @@ impl Watch {
         }
         match event.action.as_str() {
             INVENTORY => {
-                // An inventory also names unconfirmed runs, so that readers find them. That is no sign of life.
+                // An inventory also names unconfirmed runs, so that readers find them. That does not show that they ran.
                 let wanted = |id: &str| wanted(id) && self.unconfirmed.since(id).is_none();
                 for id in inventory(event).filter(|id| wanted(id)) {
                     self.size += 16;

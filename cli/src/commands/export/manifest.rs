@@ -110,7 +110,12 @@ fn number_rules(manifest: &mut Value) {
     for file in files.into_iter().flatten().filter_map(Value::as_object_mut) {
         let mut rules = FIRST_RULES;
         for (flag, since) in RULE_FLAGS {
-            if file.remove(flag) == Some(Value::Bool(true)) {
+            // A flag of another type stays, so that the manifest is refused.
+            let Some(&Value::Bool(is_set)) = file.get(flag) else {
+                continue;
+            };
+            file.remove(flag);
+            if is_set {
                 rules = since;
             }
         }
@@ -381,5 +386,8 @@ mod tests {
             manifest["files"],
             json!([{"rules": 3}, {"rules": 5}, {"rules": 7}])
         );
+        let mut malformed = json!({"files": [{"caps_limits": "yes"}]});
+        number_rules(&mut malformed);
+        assert_eq!(malformed["files"][0]["caps_limits"], "yes");
     }
 }

@@ -2,7 +2,7 @@
 
 use super::view::{FIELDS, StatusView};
 use crate::error::{CliError, CliResult};
-use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, sanitise, span, stamp, wrapped};
+use crate::output::{Cell, Column, Format, Listing, Style, Table, Terminal, sanitise, span, stamp};
 use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_client::{ClientError, LedgerClient, PeerAddress};
@@ -85,7 +85,7 @@ fn print_people(view: &StatusView) -> CliResult<()> {
     for (style, name, value) in facts.chain(alarms) {
         let indent = " ".repeat(14);
         let text = format!("{indent}{}", sanitise(value));
-        let text = wrapped(&text, terminal.width.unwrap_or(usize::MAX), &indent);
+        let text = terminal.wrap(&text, &indent);
         let name = terminal.paint(style, &format!("{name:<13}"));
         writeln!(out, "{name} {}", text.trim_start())?;
     }

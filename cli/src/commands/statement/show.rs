@@ -4,7 +4,7 @@ use crate::commands::usage::note_unconfirmed;
 use crate::error::CliResult;
 use crate::output::{
     Cell, Column, Format, Listing, Style, Table, Terminal, sanitise, sanitise_json, short_id, short_stamp,
-    span, stamp, wrapped,
+    span, stamp,
 };
 use crate::session::Session;
 use e2l_billing::contract::Deed;
@@ -182,12 +182,9 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
         };
         notes.push(format!("{} has {state}{awaited}", reporting.collector));
     }
-    let notes = notes.iter().map(|note| {
-        terminal.paint(
-            Style::Dim,
-            &wrapped(&sanitise(note), terminal.width.unwrap_or(usize::MAX), "  "),
-        ) + "\n"
-    });
+    let notes = notes
+        .iter()
+        .map(|note| terminal.paint(Style::Dim, &terminal.wrap(&sanitise(note), "  ")) + "\n");
     format!(
         "{}\n{}\n\n{}\n{}",
         terminal.paint(Style::Bold, &sanitise(&title)),
