@@ -17,7 +17,15 @@ const RECEIPT_PAUSE: Duration = Duration::from_millis(200);
 /// # Errors
 /// A peer refuses it, none answers, or none proves it.
 pub async fn request(session: &Session, call: Call) -> CliResult<VerifiedTransaction> {
-    let expires_at = expiry(session).await?;
+    postdated_request(session, call, 0).await
+}
+
+/// Like [`request`], but the ledger treats the call as signed this many blocks later. Peers may refuse more than 5,000 blocks.
+///
+/// # Errors
+/// As [`request`].
+pub async fn postdated_request(session: &Session, call: Call, blocks: u64) -> CliResult<VerifiedTransaction> {
+    let expires_at = expiry(session).await?.saturating_add(blocks);
     let nonce: [u8; 16] = rand::random();
     let request = SignedRequest::sign(session.network(), nonce, expires_at, call, session.signer());
     let tx_id = request.header.transaction_id();

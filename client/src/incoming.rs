@@ -5,6 +5,7 @@ use crate::backoff::Backoff;
 use crate::caller::Caller;
 use crate::connection::TlsConnection;
 use crate::distrust::caller_distrusted;
+use crate::fair_turns::{FairTurns, Queue};
 use crate::handshakes::Handshakes;
 use crate::tls_reason::{tls_kind, tls_reason};
 use e2l_identity::{LogLimit, Trust};
@@ -202,12 +203,14 @@ impl Refused {
 
 async fn accept(listener: TcpListener, door: Arc<Door>, mut handshakes: Handshakes) {
     let mut pauses = Backoff::new(Duration::from_millis(10), Duration::from_secs(1));
+    let mut turns = FairTurns::default();
     loop {
         handshakes.room().await;
         match listener.accept().await {
             Ok((tcp, address)) => {
                 pauses.reset();
-                if handshakes.start(address.ip().into(), Arc::clone(&door).enter(tcp, address))
+                let source = address.ip().into();
+                if handshakes.start(source, Arc::clone(&door).enter(tcp, address, turns.queue(source)))
                     && let Some(suppressed) = door.log.admit("handshakes")
                 {
                     tracing::warn!(
@@ -238,8 +241,8 @@ fn is_the_callers(error: &io::Error) -> bool {
 }
 
 impl Door {
-    async fn enter(self: Arc<Self>, tcp: TcpStream, address: SocketAddr) {
-        let shaken = timeout(self.handshake_timeout, self.handshake(tcp, address)).await;
+    async fn enter(self: Arc<Self>, tcp: TcpStream, address: SocketAddr, queue: Queue) {
+        let shaken = timeout(self.handshake_timeout, self.handshake(tcp, address, queue)).await;
         let connection = shaken.unwrap_or_else(|_| {
             let limit = self.handshake_timeout.as_secs_f32();
             Err(Refused::new("timeout", format!("no handshake within {limit} s")))
@@ -255,12 +258,20 @@ impl Door {
         }
     }
 
-    async fn handshake(&self, tcp: TcpStream, address: SocketAddr) -> Result<TlsConnection, Refused> {
+    async fn handshake(
+        &self,
+        tcp: TcpStream,
+        address: SocketAddr,
+        queue: Queue,
+    ) -> Result<TlsConnection, Refused> {
         tcp.set_nodelay(true)
             .map_err(|error| Refused::new("connection", error))?;
-        let mut tls = self
-            .acceptor
-            .accept(tcp)
+        // A silent connection needs no turn.
+        tcp.readable()
+            .await
+            .map_err(|error| Refused::new("connection", error))?;
+        let mut tls = queue
+            .run(self.acceptor.accept(tcp))
             .await
             .map_err(|error| Refused::new(tls_kind(&error), tls_reason(&error)))?;
         // A finished handshake does not show that the caller wants this peer. A third one may have passed it on, and the caller then

@@ -29,6 +29,7 @@ mod error;
 mod event_filter;
 mod events;
 mod failover;
+mod fair_turns;
 mod framing;
 mod handshakes;
 mod hearing;

@@ -165,6 +165,30 @@ fn a_removal_changes_nothing_else_without_the_one_that_leaves() {
 }
 
 #[test]
+fn a_removal_may_end_with_one_revocation() {
+    let all = config(Policy::All);
+    let others = [("developer", true), ("provider", true)];
+    let revoke = || Change::Revoke([Digest::ZERO].into());
+    let both = [remove("user"), revoke()];
+    assert_eq!(verdict(&all, &both, &others), Verdict::Approved);
+    assert_eq!(verdict(&all, &both, &others[..1]), Verdict::Undecided);
+    for changes in [vec![revoke()], vec![revoke(), remove("user"), revoke()]] {
+        assert_eq!(verdict(&all, &changes, &others), Verdict::Undecided);
+    }
+}
+
+#[test]
+fn a_proposer_withdraws_a_proposal_that_another_actor_has_approved() {
+    let config = config(Policy::Majority);
+    let mut record = proposed(&config, &[authorities(&config, "user", "developer")]);
+    for actor in ["developer", "provider"] {
+        record.vote(vote(actor, true), &config, true).unwrap();
+    }
+    let verdict = record.vote(vote("developer", false), &config, true);
+    assert_eq!(verdict.unwrap(), Verdict::Rejected);
+}
+
+#[test]
 fn nobody_gets_other_authorities_against_its_will() {
     for policy in [Policy::Majority, Policy::AtLeast(1)] {
         let config = config(policy);
@@ -172,7 +196,8 @@ fn nobody_gets_other_authorities_against_its_will() {
         let others = [("developer", true), ("provider", true)];
         assert_eq!(verdict(&config, &change, &others), Verdict::Undecided);
         let against = [others[0], others[1], ("user", false)];
-        assert_eq!(verdict(&config, &change, &against), Verdict::Rejected);
+        // A thief may have rejected it, so the actor can still approve.
+        assert_eq!(verdict(&config, &change, &against), Verdict::Undecided);
         let with_it = [("developer", true), ("user", true)];
         assert_eq!(verdict(&config, &change, &with_it), Verdict::Approved);
     }

@@ -9,6 +9,7 @@ mod provable;
 mod refusals;
 mod revocation;
 mod steps;
+mod thieves;
 mod unexecuted;
 mod upgrades;
 

@@ -49,6 +49,9 @@ pub enum PeerCommand {
         /// The actors that leave
         #[arg(value_name = "ACTOR", required = true)]
         leaving: Vec<String>,
+        /// Also revoke this stolen key, which then cannot reject the removal: a PEM file, a certificate's digest, or key:DIGEST
+        #[arg(long, value_name = "CERTIFICATE")]
+        revoke: Vec<String>,
         #[command(flatten)]
         absent: AbsentVoters,
         #[command(flatten)]
@@ -125,9 +128,10 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
         }
         PeerCommand::Remove {
             leaving,
+            revoke,
             absent,
             life,
-        } => propose_removal(session, leaving, *absent, life).await,
+        } => propose_removal(session, leaving, revoke, *absent, life).await,
         PeerCommand::Replace { name, address, life } => {
             let peer = PeerPlace {
                 name: name.clone(),

@@ -629,6 +629,9 @@ pub struct RaftReply {
     /// In the answer to a request for a vote: the certificate that the standing is signed with, DER bytes.
     #[prost(bytes = "bytes", tag = "3")]
     pub certificate: ::prost::bytes::Bytes,
+    /// In the answer to a request for a vote, `standing` always has version 1. A receiver whose log has a generation adds version 2 here.
+    #[prost(bytes = "bytes", tag = "4")]
+    pub full_standing: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ForwardRequest {

@@ -96,6 +96,7 @@ impl RaftNode {
             .map_err(|error| ConsensusError::Settings(error.to_string()))?;
         let log = RaftLog::open(&options.dir)?;
         step_down(&log, options.node_id)?;
+        options.reached.note_generation(log.generation()?);
         let newest = application.newest_block().ordered.index;
         // After a restore, only the log may know how far this node had come.
         let (_, executed) = log.executed()?;
@@ -245,6 +246,17 @@ impl RaftNode {
         Ok(())
     }
 
+    /// Gives the log a generation above both its present one and `above`. Call it when a recovery is complete, before this node votes again.
+    ///
+    /// # Errors
+    /// The log cannot be read or written.
+    pub fn begin_generation(&self, above: u64) -> Result<(), ConsensusError> {
+        let generation = self.lasting.log.generation()?.max(above).saturating_add(1);
+        self.lasting.log.save_generation(generation)?;
+        self.lasting.network.reached.note_generation(generation);
+        Ok(())
+    }
+
     /// How far this node's log reaches.
     pub fn reach(&self) -> Reach {
         let metrics = self.raft().metrics().borrow().clone();
@@ -260,13 +272,15 @@ impl RaftNode {
     /// How far this node is now: what it has told others lies no farther, or its files were replaced by older ones.
     pub fn place(&self) -> Place {
         let LeaderId { term, node_id } = self.raft().server_metrics().borrow().vote.leader_id;
+        let told = self.lasting.network.reached.get();
         let place = Place {
+            generation: told.generation,
             term,
             leader: node_id,
             entry: self.reach().last,
         };
         // openraft's metrics may lag behind its answers.
-        place.max(self.lasting.network.reached.get())
+        place.max(told)
     }
 
     /// Hands a proposal to Raft; they get there in the order of the calls. The future resolves when the

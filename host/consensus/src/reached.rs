@@ -6,6 +6,8 @@ use parking_lot::Mutex;
 /// How far a node is in Raft. A later vote counts more than a longer log, since its leader may have replaced entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Place {
+    /// The log's generation. It counts most: a node that has recovered may be in a lower term than its lost log was.
+    pub generation: u64,
     /// The latest term in which the node has voted, stood for election, led or followed.
     pub term: u64,
     /// Raft id of the node that it has voted for or followed in that term. Of two in one term the higher id counts as the later.
@@ -23,13 +25,19 @@ impl Reached {
     /// The node is about to tell that it votes for this leader, or follows it and has its log up to an entry.
     pub(crate) fn note(&self, vote: &Vote<u64>, reaches: Option<LogId<u64>>) {
         let own = reaches.filter(|last| last.leader_id == vote.leader_id);
+        let mut reached = self.0.lock();
         let place = Place {
+            generation: reached.generation,
             term: vote.leader_id.term,
             leader: vote.leader_id.node_id,
             entry: own.map_or(0, |last| last.index),
         };
-        let mut reached = self.0.lock();
         *reached = place.max(*reached);
+    }
+
+    /// The log has this generation on disk.
+    pub(crate) fn note_generation(&self, generation: u64) {
+        self.0.lock().generation = generation;
     }
 
     /// The farthest.
@@ -57,7 +65,15 @@ mod tests {
             let last = last.map(|(term, index)| LogId::new(CommittedLeaderId::new(term, leader), index));
             reached.note(&Vote::new(term, leader), last);
             let (term, leader, entry) = farthest;
-            assert_eq!(reached.get(), Place { term, leader, entry });
+            assert_eq!(
+                reached.get(),
+                Place {
+                    generation: 0,
+                    term,
+                    leader,
+                    entry
+                }
+            );
         }
     }
 }

@@ -7,6 +7,7 @@ use crate::host::CallHost;
 use crate::overlay::SharedArgument;
 use e2l_ledger::governance::{
     CannotApply, GovernanceProposal, ProposalIndex, ProposalRecord, ProposalStatus, authorities_digest,
+    may_decide,
 };
 use e2l_ledger::{
     ActorConfig, Canonical, ChaincodeDefinition, Digest, InForce, Limits, Provenance, Refused, StateKey,
@@ -56,16 +57,15 @@ impl BlockRun<'_> {
                 let number = number.to_be_bytes().to_vec();
                 self.overlay().put_system(StateKey::revoked(key), number);
             }
-            self.close_revived(next)?;
+            self.close_obsolete(next)?;
             let from = self.height + 1;
             self.overlay().put_config(from, next.config())?;
         }
         Ok(changed)
     }
 
-    /// Closes the superseded proposals that would fit the next configuration again. Their approvals were given for an earlier situation.
-    /// For example, an actor leaves and later rejoins. An old proposal to remove it must not become valid again.
-    fn close_revived(&mut self, next: &InForce) -> Result<(), ExecutionError> {
+    /// Closes the open proposals that the next configuration makes [obsolete](why_obsolete).
+    fn close_obsolete(&mut self, next: &InForce) -> Result<(), ExecutionError> {
         let Some(bytes) = self.overlay().get(&StateKey::proposals())? else {
             return Ok(());
         };
@@ -73,11 +73,9 @@ impl BlockRun<'_> {
         for id in Vec::from_iter(index.open.keys().copied()) {
             if let Some(mut record) = self.proposal_record(&id)?
                 && record.is_open(height + 1)
-                && let changes = &record.proposal.changes
-                && let Some(stale) = changes.iter().find(|one| one.is_superseded_in(self.config))
-                && !changes.iter().any(|one| one.is_superseded_in(next))
+                && let Some(why) = why_obsolete(&record, self.config, next)
             {
-                record.outcome = self.failed(cannot_apply(CannotApply::Superseded(stale.change.to_string())));
+                record.outcome = self.failed(why);
                 self.chaincodes.forget_proposed(&record.proposal);
                 self.put_record(&id, &record);
                 index.close(&id);
@@ -225,6 +223,20 @@ impl BlockRun<'_> {
         let state = |key: &StateKey| overlay.as_ref().map_or(Ok(None), |overlay| overlay.get(key));
         self.chaincodes.of(definition, &state)
     }
+}
+
+/// Why an open proposal must be closed when the configuration changes from `before` to `next`:
+///
+/// - Its proposer no longer votes. Former voters could otherwise fill the list of open proposals.
+/// - It was superseded and would fit again. For example, an actor leaves and later rejoins. An old proposal to remove it must not become valid again.
+fn why_obsolete(record: &ProposalRecord, before: &InForce, next: &InForce) -> Option<Refused> {
+    if let Err(refused) = may_decide(&record.proposer, next) {
+        return Some(refused);
+    }
+    let changes = &record.proposal.changes;
+    let stale = changes.iter().find(|one| one.is_superseded_in(before))?;
+    let fits_again = !changes.iter().any(|one| one.is_superseded_in(next));
+    fits_again.then(|| cannot_apply(CannotApply::Superseded(stale.change.to_string())))
 }
 
 /// What a contract's preparation or migration came to; refused unless it was accepted.

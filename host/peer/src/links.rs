@@ -276,6 +276,7 @@ impl Transport for Links {
                 Ok(reply) => {
                     self.node.standing.hear(target, &reply.standing);
                     if kind == MessageKind::Vote {
+                        self.node.standing.hear(target, &reply.full_standing);
                         hear_vote(&self.node, target, &reply.standing, &reply.certificate);
                     }
                     Ok(reply.body)

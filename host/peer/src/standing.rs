@@ -5,13 +5,12 @@ use crate::fetched::has_no_proof;
 use crate::finality::Finality;
 use crate::links::{Link, Links};
 use crate::node::Node;
+use crate::told_standing::place_of;
 use crate::unfinal::SURPLUS;
 use bytes::Bytes;
 use e2l_client::wire::StandingReply;
-use e2l_consensus::{Participation, RaftNode};
-use e2l_ledger::{
-    Canonical, Certificate, Digest, RaftStanding, Signature, SignedStanding, SignedVote, Signer, Vote,
-};
+use e2l_consensus::{Participation, Place, RaftNode};
+use e2l_ledger::{Canonical, Certificate, Digest, Promise, Signature, SignedVote, Signer, Vote};
 use e2l_store::StoreError;
 use futures::future::join_all;
 use std::collections::BTreeMap;
@@ -46,7 +45,7 @@ pub struct Standing {
     /// Whether it votes.
     pub voting: bool,
     /// How far this peer has told it that it is in ordering: proven by this peer's own signature.
-    pub own_standing: Option<(RaftStanding, Certificate)>,
+    pub own_standing: Option<(Place, Certificate)>,
 }
 
 impl Standing {
@@ -76,10 +75,10 @@ pub fn reply(
         }
     }
     let (mut raft_standing, mut raft_certificate) = (Bytes::new(), Bytes::new());
-    if let Some(told) = node.standing.heard_of(raft_id)
+    if let Some((told, bytes)) = node.standing.heard_of(raft_id)
         && let Some(certificate) = node.endorsers.get(&told.signature.certificate)?
     {
-        (raft_standing, raft_certificate) = (told.encode().into(), certificate.der().to_vec().into());
+        (raft_standing, raft_certificate) = (bytes, certificate.der().to_vec().into());
     }
     let reach = raft.reach();
     Ok(StandingReply {
@@ -190,13 +189,13 @@ fn own_vote(node: &Node, vote: &[u8], der: &[u8]) -> Option<(Vote, Certificate)>
 }
 
 /// How far this peer has said it is in ordering, if it has signed that itself, with the Raft id that it has now.
-fn own_standing(node: &Node, told: &[u8], der: &[u8]) -> Option<(RaftStanding, Certificate)> {
+fn own_standing(node: &Node, told: &[u8], der: &[u8]) -> Option<(Place, Certificate)> {
     let certificate = Certificate::parse(der).ok()?;
-    let SignedStanding { standing, signature } = SignedStanding::decode(told).ok()?;
-    let is_mine = standing.network == node.network
-        && Some(standing.raft_id) == node.me.raft_id()
-        && has_signed(node, &standing.digest(), &signature, &certificate);
-    is_mine.then_some((standing, certificate))
+    let told = Promise::read(told).ok()?;
+    let is_mine = told.standing.network == node.network
+        && Some(told.standing.raft_id) == node.me.raft_id()
+        && has_signed(node, &told.digest(), &told.signature, &certificate);
+    is_mine.then_some((place_of(&told), certificate))
 }
 
 /// Whether this peer has signed something, with the key that it has now or had before.

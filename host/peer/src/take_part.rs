@@ -51,6 +51,7 @@ pub async fn take_part(
     drop_retired(&node, &links, &mut answers).await;
     if compare(&node, &raft, &answers)? || raft.is_rejoining()? || accepts_loss {
         follow_until_whole(&node, &raft, &links, accepts_loss).await?;
+        begin_generation(&raft, &answers)?;
     }
     raft.participate(Participation::Voting)?;
     if accepts_loss {
@@ -75,6 +76,15 @@ pub async fn recover_without_vote(node: &Node, links: &Links, marks: &Marks<'_>)
         }
     }
     Ok(())
+}
+
+/// Makes the promises of all earlier logs obsolete. A liar could otherwise show one at each start, and make it look like another loss.
+///
+/// The clock covers lost logs that no answer shows. If it was wrong, such a log's promise causes one more recovery.
+fn begin_generation(raft: &RaftNode, answers: &[Standing]) -> Result<(), ConsensusError> {
+    let shown = answers.iter().flat_map(|answer| &answer.own_standing);
+    let now = u64::try_from(now_nano()).unwrap_or(0);
+    raft.begin_generation(shown.map(|(told, _)| told.generation).fold(now, u64::max))
 }
 
 /// Remembers what others show that this peer has signed; says whether it has lost anything.
@@ -107,6 +117,7 @@ async fn hear_the_late(
         drop_retired(node, links, &mut late).await;
         if compare(node, raft, &late)? {
             follow_until_whole(node, raft, links, false).await?;
+            begin_generation(raft, &late)?;
             raft.participate(Participation::Voting)?;
         }
     }
@@ -132,7 +143,6 @@ async fn wait_for_voters(node: &Node, raft: &RaftNode, links: &Links) {
 fn what_is_lost(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Option<String> {
     // Read after the answers came: what this peer knows only grows.
     let (signed, place) = (node.store.signed(), raft.place());
-    let (term, last) = (place.term, place.entry);
     for answer in answers {
         for (vote, _) in &answer.own_votes {
             // What this actor's peer has signed with another disk is not this one's to know.
@@ -151,17 +161,20 @@ fn what_is_lost(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Option<St
                 ));
             }
         }
-        if let Some((told, _)) = answer
-            .own_standing
-            .as_ref()
-            .filter(|(told, _)| told.place() > (term, place.leader, last))
-        {
-            return Some(format!(
-                "this peer has told the peer of {} that it is in term {} and holds the Raft log up to entry {}: here it is in term {term} and \
-                 ends at entry {last}",
-                answer.actor, told.term, told.entry
-            ));
-        }
+        let Some((told, _)) = answer.own_standing.as_ref().filter(|(told, _)| *told > place) else {
+            continue;
+        };
+        return Some(match told.generation > place.generation {
+            true => format!(
+                "the peer of {} has this peer's signature from after a recovery that its Raft log does not know",
+                answer.actor
+            ),
+            false => format!(
+                "this peer has told the peer of {} that it is in term {} and holds the Raft log up to entry {}: here it is in term {} and \
+                 ends at entry {}",
+                answer.actor, told.term, told.entry, place.term, place.entry
+            ),
+        });
     }
     None
 }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use e2l_consensus::{Place, Reached};
 use e2l_ledger::proof::Signed;
-use e2l_ledger::{Canonical, Digest, RaftStanding, SignedStanding, Signer};
+use e2l_ledger::{Canonical, Digest, Promise, RaftStanding, SignedStanding, Signer};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,7 +19,8 @@ pub struct ToldStanding {
     reached: Arc<Reached>,
     /// The last one that was signed, where it is, and the certificate of the key.
     own: Mutex<Option<(Place, Digest, Bytes)>>,
-    heard: Mutex<BTreeMap<u64, SignedStanding>>,
+    /// Each with its encoding, by Raft id.
+    heard: Mutex<BTreeMap<u64, (Promise, Bytes)>>,
     election: Mutex<Election>,
     /// What each other peer has shown last of who has voted for it.
     shown: Mutex<BTreeMap<u64, Vec<Bytes>>>,
@@ -55,24 +56,24 @@ impl ToldStanding {
             leader: place.leader,
             entry: place.entry,
         };
-        let bytes = Bytes::from(SignedStanding::sign(standing, signer).encode());
+        let bytes = Bytes::from(Promise::signed_bytes(standing, place.generation, signer));
         *own = Some((place, certificate, bytes.clone()));
         bytes
     }
 
     /// Keeps what the peer of a Raft id tells of itself. Nobody checks the signature before that peer asks for it: a false one
     /// harms who has sent it.
-    pub fn hear(&self, raft_id: u64, told: &[u8]) {
-        let Ok(told) = SignedStanding::decode(told) else {
+    pub fn hear(&self, raft_id: u64, bytes: &[u8]) {
+        let Ok(told) = Promise::read(bytes) else {
             return;
         };
         if told.standing.raft_id != raft_id {
             return;
         }
         let mut heard = self.heard.lock();
-        let known = heard.get(&raft_id).map(|known| known.standing.place());
-        if known.is_none_or(|known| known < told.standing.place()) {
-            heard.insert(raft_id, told);
+        let known = heard.get(&raft_id).map(|(known, _)| place_of(known));
+        if known.is_none_or(|known| known < place_of(&told)) {
+            heard.insert(raft_id, (told, Bytes::copy_from_slice(bytes)));
         }
     }
 
@@ -129,10 +130,29 @@ impl ToldStanding {
         self.shown.lock().get(&raft_id).cloned().unwrap_or_default()
     }
 
-    /// The farthest that the peer of a Raft id has told.
-    pub fn heard_of(&self, raft_id: u64) -> Option<SignedStanding> {
+    /// The farthest that the peer of a Raft id has told, and its encoding.
+    pub fn heard_of(&self, raft_id: u64) -> Option<(Promise, Bytes)> {
         self.heard.lock().get(&raft_id).cloned()
     }
+}
+
+/// How far a promise says that its signer is.
+pub fn place_of(promise: &Promise) -> Place {
+    let RaftStanding {
+        term, leader, entry, ..
+    } = promise.standing;
+    Place {
+        generation: promise.generation,
+        term,
+        leader,
+        entry,
+    }
+}
+
+/// Signs this peer's [own](ToldStanding::own) standing again as version 1, in which a leader shows its votes. `None` if it has that version.
+pub fn without_generation(own: &[u8], signer: &dyn Signer) -> Option<Bytes> {
+    let promise = Promise::decode(own).ok()?;
+    Some(SignedStanding::sign(promise.standing, signer).encode().into())
 }
 
 #[cfg(test)]

@@ -25,6 +25,8 @@ const HEIGHT: &str = "height";
 const EXECUTED: &str = "executed";
 /// Whether this node is on its way back into the group.
 const REJOINING: &str = "rejoining";
+/// Grows with each recovery from lost promises.
+const GENERATION: &str = "generation";
 
 /// Durable storage of Raft's vote and entries. A cheap handle; all clones share one database.
 #[derive(Clone)]
@@ -103,6 +105,7 @@ impl RaftLog {
         self.height()?;
         self.executed()?;
         self.is_rejoining()?;
+        self.generation()?;
         let purged = self.purged()?.map(|(index, _)| index);
         let expected = match purged {
             Some(index) => Some(index.saturating_add(1)),
@@ -262,6 +265,22 @@ impl RaftLog {
     /// The write or sync failed, now or before.
     pub fn set_rejoining(&self, rejoining: bool) -> Result<(), StoreError> {
         self.save(REJOINING, &[u8::from(rejoining)], true)
+    }
+
+    /// The number that the last completed recovery has given this log, or 0.
+    ///
+    /// # Errors
+    /// The record is corrupt or cannot be read.
+    pub fn generation(&self) -> Result<u64, StoreError> {
+        Ok(self.number_named(GENERATION)?.unwrap_or(0))
+    }
+
+    /// Saves the [generation](Self::generation); durable on return.
+    ///
+    /// # Errors
+    /// The write or sync failed, now or before.
+    pub fn save_generation(&self, generation: u64) -> Result<(), StoreError> {
+        self.save(GENERATION, &generation.to_be_bytes(), true)
     }
 
     /// The committed log id as last saved; a crash may lose the newest ones.

@@ -119,14 +119,24 @@ impl GovernanceProposal {
         Ok(changed)
     }
 
-    /// The actors that it removes, if it does nothing else. If it does anything else the list is empty: then the removed actor has its say
-    /// like any other, or the others could change anything without it.
+    /// The actors that it removes, if it does nothing else. Otherwise the list is empty, and those actors have their usual say.
+    ///
+    /// Its last change may also revoke keys, so that a stolen key cannot reject the removal. The same approvals could revoke them one block later.
     pub fn removed_alone(&self) -> Vec<&str> {
-        let removed = self.changes.iter().map(|proposed| match &proposed.change {
+        let removals = match self.changes.split_last() {
+            Some((last, earlier)) if matches!(last.change, Change::Revoke(_)) => earlier,
+            _ => &self.changes,
+        };
+        let removed = removals.iter().map(|proposed| match &proposed.change {
             Change::RemoveActor(actor) => Some(actor.as_str()),
             _ => None,
         });
         removed.collect::<Option<_>>().unwrap_or_default()
+    }
+
+    /// Whether it sets this actor's authorities, and does nothing else.
+    pub fn only_sets_authorities_of(&self, actor: &str) -> bool {
+        self.changes.len() == 1 && self.needs_consent_of(actor)
     }
 
     /// Actors that it gives other authorities: each of them must approve, also one that does not vote.

@@ -127,9 +127,7 @@ impl ProposalRecord {
         let earlier = self.votes.insert(actor.clone(), vote);
         let verdict = match self.verdict(config, alone) {
             // The actor withdraws its proposal. Otherwise those of a stolen key could keep it from proposing anything.
-            _ if actor == self.proposer.actor && self.votes.values().all(|vote| !vote.approves) => {
-                Verdict::Rejected
-            }
+            _ if undecided && !approves && actor == self.proposer.actor => Verdict::Rejected,
             // Fewer may vote than did before. But nothing comes into force by a rejection.
             Verdict::Approved if !approves => Verdict::Undecided,
             verdict => verdict,
@@ -203,16 +201,18 @@ impl ProposalRecord {
         }
     }
 
-    /// What an actor has decided.
+    /// What an actor has decided. Its rejection of its own new authorities only withholds its consent, and closes nothing.
+    /// The thief of an authority could otherwise reject every replacement.
     fn said(&self, actor: &str) -> Option<bool> {
-        self.votes.get(actor).map(|vote| vote.approves)
+        let approves = self.votes.get(actor)?.approves;
+        (approves || !self.proposal.only_sets_authorities_of(actor)).then_some(approves)
     }
 
     /// Actors whose decision is still open.
     pub fn undecided<'a>(&'a self, config: &'a NetworkConfig) -> impl Iterator<Item = &'a str> {
         let voters = config.voters().map(|(actor, _)| actor.name.as_str());
         let asked: BTreeSet<&str> = voters.chain(self.proposal.consenting()).collect();
-        asked.into_iter().filter(|actor| !self.votes.contains_key(*actor))
+        asked.into_iter().filter(|actor| self.said(actor).is_none())
     }
 
     /// What became of it, as of a height: one or a few words.

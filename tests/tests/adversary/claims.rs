@@ -1,7 +1,10 @@
 //! What a malicious peer claims of others when they start again.
 
 use super::stage::{HONEST, Stage};
+use e2l_client::wire::StandingReply;
 use e2l_consensus::{MessageKind, forge};
+use e2l_identity::Validity;
+use e2l_ledger::{Promise, RaftStanding, Signer};
 use e2l_tests::{PATIENCE, wait_until};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -56,4 +59,56 @@ async fn a_peer_that_accepts_a_loss_follows_no_leader_until_it_has_heard_all_vot
         .await;
     assert!(answer.is_err(), "it takes entries");
     assert_eq!(stage.status(0).await.applied_height, 1);
+}
+
+/// From now on the liar shows the second honest peer a promise of a very high term, as a lost log of this generation could have signed it.
+fn show_promise(stage: &Stage, generation: u64) {
+    let key = stage.peer_identity(HONEST[1], Validity::days(time::OffsetDateTime::now_utc(), 1));
+    let standing = RaftStanding {
+        network: stage.members.digest(),
+        raft_id: stage.liar.raft_id_of(HONEST[1]),
+        term: 1_000_000,
+        leader: stage.liar.raft_id,
+        entry: 0,
+    };
+    stage.liar.say_standing(StandingReply {
+        term: stage.liar.term(),
+        leads: true,
+        voting: true,
+        raft_standing: Promise::signed_bytes(standing, generation, &key).into(),
+        raft_certificate: key.certificate().der().to_vec().into(),
+        ..StandingReply::default()
+    });
+}
+
+/// Restarts the second honest peer, and waits until it votes. Returns how often it has had to recover so far.
+async fn recoveries_after_restart(stage: &mut Stage, arguments: &[&str]) -> usize {
+    stage.network.stop_peer(HONEST[1]);
+    stage.network.try_start_peer(HONEST[1], arguments).unwrap();
+    wait_until("it has asked the liar", PATIENCE, || {
+        (stage.liar.times_said() > 0).then_some(())
+    });
+    stage.liar.others_vote().await;
+    stage
+        .network
+        .peer_log(HONEST[1])
+        .matches("has caught up and votes again")
+        .count()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_promise_from_before_a_recovery_is_not_another_loss() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.say_log_ends_at(stage.liar.beginning.entry);
+    assert_eq!(recoveries_after_restart(&mut stage, &["--rejoin"]).await, 1);
+    // A later generation does show a loss, but only once. Its clock was far ahead.
+    for (generation, recoveries) in [(0, 1), (5, 1), (1 << 63, 2), (1 << 63, 2)] {
+        show_promise(&stage, generation);
+        assert_eq!(
+            recoveries_after_restart(&mut stage, &[]).await,
+            recoveries,
+            "generation {generation}"
+        );
+    }
+    stage.the_honest_go_on(0).await;
 }

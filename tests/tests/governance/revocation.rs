@@ -1,6 +1,7 @@
 //! Certificates that are revoked.
 
 use super::steps::{start_collector_of, text};
+use super::thieves::stolen_admin;
 use e2l_ledger::governance::{GOVERNANCE, function};
 use e2l_ledger::{Call, Canonical, Envelope, SignedRequest};
 use e2l_tests::{Members, Network, PATIENCE, said, wait_until};
@@ -56,22 +57,7 @@ async fn a_stolen_admin_key_that_has_used_up_the_quota_is_revoked() {
     let limit = ["--limit", "actor_daily_bytes=67108864"];
     let mut network = Network::laid_out(&e2l_tests::free_addresses(), 1, &limit);
     network.start_peers();
-    let (members, home) = (Members::of(&network).unwrap(), network.root().join("stolen"));
-    network.run(
-        "user",
-        &[
-            "cert",
-            "issue",
-            "--role",
-            "admin",
-            "--name",
-            "stolen",
-            "--out",
-            text(&home),
-        ],
-    );
-    let certificate = home.join("admin.pem");
-    let stolen = e2l_identity::Identity::load(&certificate, &home.join("admin.key")).unwrap();
+    let (members, (stolen, certificate)) = (Members::of(&network).unwrap(), stolen_admin(&network));
     let thief = members.only(&stolen, "user").unwrap();
     for nonce in 0.. {
         let call = Call {

@@ -39,6 +39,7 @@ pub(super) async fn approve(session: &Session, args: &ApproveArgs) -> CliResult<
         &proposal::DroppedLabels::default(),
         proposal::AbsentVoters::default(),
         args.trial,
+        proposal::Stance::Approve,
     )
     .await
 }

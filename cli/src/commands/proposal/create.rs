@@ -1,7 +1,7 @@
 //! `e2l proposal create`.
 
 use super::authorities::{self, check_cost, check_newcomer, read_certificate};
-use super::decide::conclude;
+use super::decide::{Stance, conclude};
 use super::holders::{Holders, other_holder};
 use super::labels::DroppedLabels;
 use super::quorum::AbsentVoters;
@@ -167,7 +167,10 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
     let config = session.current_config().await?;
     let (change, life) = match command {
         CreateCommand::Limits { set, life } => (Change::Limits(with_settings(&config.limits, set)?), life),
-        CreateCommand::Revoke { certificates, life } => return revoke(session, certificates, life).await,
+        CreateCommand::Revoke { certificates, life } => {
+            let (change, life) = revocation(session, certificates, life).await?;
+            return propose(session, change, Vec::new(), &life).await;
+        }
         CreateCommand::Authorities { of, files, life } => {
             let authorities = files
                 .iter()
@@ -228,10 +231,11 @@ pub(crate) async fn propose(
     propose_changes(session, vec![change], components, life).await
 }
 
-/// Proposes that these actors leave together, and prints the proposal's id.
+/// Proposes that these actors leave together, and prints the proposal's id. The same proposal revokes the keys of the certificates in `revoked`.
 pub(crate) async fn propose_removal(
     session: &Session,
     actors: &[String],
+    revoked: &[String],
     absent: AbsentVoters,
     life: &Lifetime,
 ) -> CliResult<()> {
@@ -239,9 +243,14 @@ pub(crate) async fn propose_removal(
         .into_iter()
         .cloned()
         .map(Change::RemoveActor);
-    let changes = Vec::from_iter(changes);
+    let mut changes = Vec::from_iter(changes);
     absent.check(session, &changes).await?;
-    propose_changes(session, changes, Vec::new(), life).await
+    if revoked.is_empty() {
+        return propose_changes(session, changes, Vec::new(), life).await;
+    }
+    let (change, life) = revocation(session, revoked, life).await?;
+    changes.push(change);
+    propose_changes(session, changes, Vec::new(), &life).await
 }
 
 async fn propose_changes(
@@ -264,7 +273,7 @@ async fn propose_changes(
         .check_form()
         .map_err(|why| CliError::usage(why, "shorten it, or make several proposals"))?;
     // The ledger decides; this only says so before anything is sent.
-    proposal
+    let after = proposal
         .apply(&config)
         .map_err(|why| CliError::usage(why, "correct the proposal"))?;
     if !only_removes(&proposal) {
@@ -272,7 +281,7 @@ async fn propose_changes(
         check_newcomer(session, change).await?;
         check_cost(session, change).await?;
     }
-    for warning in super::policies::warnings(&proposal, &config) {
+    for warning in super::policies::warnings(&config, &after) {
         session.note(&warning);
     }
     follow_unfinal_changes(session, &mut proposal).await?;
@@ -284,7 +293,7 @@ async fn propose_changes(
         argument: Proposing { proposal, components }.encode(),
     };
     session.note(&format!("proposal {id}"));
-    conclude(session, &id, call, ("proposed", true)).await
+    conclude(session, &id, call, Stance::Propose).await
 }
 
 /// Adds a random tag to the note if a closed proposal has this id. Another actor can foresee an id, and use it up.
@@ -299,7 +308,7 @@ async fn avoid_used_id(session: &Session, proposal: &mut GovernanceProposal) {
 }
 
 /// The ledger knows the holder of a key only once the key has signed something there. So the note names the holders, as far as it has room.
-async fn revoke(session: &Session, named: &[String], life: &Lifetime) -> CliResult<()> {
+async fn revocation(session: &Session, named: &[String], life: &Lifetime) -> CliResult<(Change, Lifetime)> {
     let (mut keys, mut life) = (BTreeSet::new(), life.clone());
     let holders = Holders::read(session).await;
     for text in named {
@@ -320,7 +329,7 @@ async fn revoke(session: &Session, named: &[String], life: &Lifetime) -> CliResu
             note.trim_start().clone_into(&mut life.note);
         }
     }
-    propose(session, Change::Revoke(keys), Vec::new(), &life).await
+    Ok((Change::Revoke(keys), life))
 }
 
 /// Refuses a certificate whose key belongs to another actor on the ledger. An attacker could use such a certificate to get that key revoked.

@@ -5,12 +5,28 @@ use super::readable::{only_removes, sole_change};
 use super::show::awaited;
 use super::{AbsentVoters, DroppedLabels, LocalTrial, authorities, executable};
 use crate::error::{CliError, CliResult, Exit};
-use crate::request::request;
+use crate::request::postdated_request;
 use crate::session::Session;
 use e2l_ledger::governance::{Decision, GOVERNANCE, ProposalRecord, ProposalStatus, function};
 use e2l_ledger::{Call, Canonical, Digest, ValidationCode};
 use std::io::Write;
 use std::path::PathBuf;
+
+/// For how many blocks an [overriding](Stance::Override) approval wins against its own actor's rejections.
+const OVERRIDE_BLOCKS: u64 = 2_000;
+
+/// What a call says about a proposal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stance {
+    /// Makes it, which counts as an approval.
+    Propose,
+    /// Approves it, unless the actor rejects it while this call is under way.
+    Approve,
+    /// Approves it even then. A thief can reject in every block.
+    Override,
+    /// Rejects it.
+    Reject,
+}
 
 /// The proposal that an id, or the start of one, names. Use it only for reading: the start can name another proposal later.
 pub(crate) async fn resolve(session: &Session, text: &str) -> CliResult<Digest> {
@@ -41,6 +57,7 @@ pub(crate) async fn approve(
     dropped: &DroppedLabels,
     absent: AbsentVoters,
     trial: LocalTrial,
+    stance: Stance,
 ) -> CliResult<()> {
     let named = own_authorities
         .iter()
@@ -58,12 +75,12 @@ pub(crate) async fn approve(
     absent
         .check(session, proposal.changes.iter().map(|proposed| &proposed.change))
         .await?;
-    conclude(session, id, decision(function::APPROVE, id), ("approved", true)).await
+    conclude(session, id, decision(function::APPROVE, id), stance).await
 }
 
 /// Rejects a proposal, and says what came of it.
 pub(crate) async fn reject(session: &Session, id: &Digest) -> CliResult<()> {
-    conclude(session, id, decision(function::REJECT, id), ("rejected", false)).await
+    conclude(session, id, decision(function::REJECT, id), Stance::Reject).await
 }
 
 fn decision(function: &str, id: &Digest) -> Call {
@@ -74,14 +91,16 @@ fn decision(function: &str, id: &Digest) -> Call {
     }
 }
 
-/// Makes a call about a proposal, and says what came of it. `word` tells what the call does, and `approves` whether it counts as an approval.
-pub(super) async fn conclude(
-    session: &Session,
-    id: &Digest,
-    call: Call,
-    (word, approves): (&str, bool),
-) -> CliResult<()> {
-    let done = request(session, call).await.map_err(|error| match error.exit() {
+/// Makes a call about a proposal, and says what came of it.
+pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance: Stance) -> CliResult<()> {
+    let (word, approves, blocks) = match stance {
+        Stance::Propose => ("proposed", true, 0),
+        Stance::Approve => ("approved", true, 0),
+        Stance::Override => ("approved", true, OVERRIDE_BLOCKS),
+        Stance::Reject => ("rejected", false, 0),
+    };
+    let done = postdated_request(session, call, blocks).await;
+    let done = done.map_err(|error| match error.exit() {
         Exit::NotProven => error.and_next(&format!(
             "The others need not wait for that: they can decide now, with `e2l proposal approve {id}`"
         )),
@@ -132,8 +151,15 @@ pub(super) async fn conclude(
         }
     ));
     match record.outcome {
+        ProposalStatus::Open if stance == Stance::Propose => {
+            session.note(&format!(
+                "the others read it with `e2l proposal show {}`, which prints the command to approve it",
+                id.short()
+            ));
+            Ok(())
+        }
         ProposalStatus::Failed { code, why, .. } => Err(CliError::refused(
-            format!("the proposal was approved and could not be put in force, {code}: {why}"),
+            format!("the proposal could not be put in force, {code}: {why}"),
             code.remedy(),
         )),
         _ => Ok(()),

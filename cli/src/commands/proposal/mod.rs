@@ -18,7 +18,7 @@ mod unfinal;
 pub(crate) use authorities::authority_digest;
 pub use create::CreateCommand;
 pub(crate) use create::{Lifetime, parse_policy, propose, propose_removal};
-pub(crate) use decide::{approve, reject, resolve};
+pub(crate) use decide::{Stance, approve, reject, resolve};
 pub(crate) use labels::DroppedLabels;
 pub(crate) use quorum::AbsentVoters;
 pub(crate) use read::record;
@@ -47,7 +47,8 @@ pub enum ProposalCommand {
     Approve(ApproveArgs),
     /// Reject a proposal in the name of the actor, signed by its admin
     ///
-    /// It is closed when so many have rejected it that the policy cannot be met any more. This also stops an approved
+    /// A rejection by the proposing actor withdraws an open proposal. Otherwise
+    /// it is closed when so many have rejected it that the policy cannot be met any more. This also stops an approved
     /// contract that is still being prepared, and removes what its preparation has written.
     Reject(DecideArgs),
     /// The open proposals and the last 10 closed ones; proven against the genesis
@@ -76,6 +77,9 @@ pub struct ApproveArgs {
     /// Your own copy of a new certificate authority (PEM) that the proposal gives your actor
     #[arg(long, value_name = "FILE")]
     authority: Vec<PathBuf>,
+    /// Approve even if a thief keeps rejecting in your actor's name. Let all other actors approve first
+    #[arg(long)]
+    override_rejections: bool,
     #[command(flatten)]
     dropped: DroppedLabels,
     #[command(flatten)]
@@ -125,6 +129,10 @@ pub async fn run(session: &Session, command: &ProposalCommand) -> CliResult<()> 
                 &args.dropped,
                 args.absent,
                 args.trial,
+                match args.override_rejections {
+                    true => Stance::Override,
+                    false => Stance::Approve,
+                },
             )
             .await
         }

@@ -1,10 +1,9 @@
 //! Tells approvers what a proposal means for the policies.
 
-use e2l_ledger::governance::GovernanceProposal;
 use e2l_ledger::{InForce, Policy, Suffrage};
 
 /// A warning for each policy that a proposal replaces, or leaves without a majority.
-pub(super) fn warnings(proposal: &GovernanceProposal, before: &InForce) -> Vec<String> {
+pub(super) fn warnings(before: &InForce, after: &InForce) -> Vec<String> {
     // An actor that waits for its vote gets it without another approval.
     let voters = |config: &InForce| {
         config
@@ -13,18 +12,15 @@ pub(super) fn warnings(proposal: &GovernanceProposal, before: &InForce) -> Vec<S
             .filter(|actor| actor.suffrage != Suffrage::Nonvoter)
             .count()
     };
-    let Ok(after) = proposal.apply(before) else {
-        return Vec::new();
-    };
     let policies = [
         ("finality", before.finality, after.finality),
         ("lifecycle", before.lifecycle, after.lifecycle),
     ];
     let affected = policies
         .into_iter()
-        .filter(|(_, old, new)| old != new || voters(&after) != voters(before));
+        .filter(|(_, old, new)| old != new || voters(after) != voters(before));
     affected
-        .filter_map(|(name, old, new)| warning(name, (old, new), voters(&after)))
+        .filter_map(|(name, old, new)| warning(name, (old, new), voters(after)))
         .collect()
 }
 

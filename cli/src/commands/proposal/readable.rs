@@ -6,7 +6,7 @@ use e2l_ledger::governance::{Change, GovernanceProposal};
 /// The longest version of a contract that is approved, in bytes.
 const MAX_VERSION: usize = 64;
 
-/// Whether a proposal removes actors and does nothing else. Such a proposal may have several changes: if two actors are gone and all must
+/// Whether a proposal removes actors, and at most revokes keys besides. Such a proposal may have several changes: if two actors are gone and all must
 /// approve, neither can be removed alone.
 pub(crate) fn only_removes(proposal: &GovernanceProposal) -> bool {
     !proposal.removed_alone().is_empty()

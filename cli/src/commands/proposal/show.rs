@@ -107,7 +107,12 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
                 format!("tariffs can never select by {key} again. To agree, add --drop-label {key}");
             writeln!(out, "warning       {}", indented(&warning))?;
         }
-        for warning in super::policies::warnings(&record.proposal, &session.config()) {
+        let config = session.config();
+        let after = record.proposal.apply(&config);
+        for warning in after
+            .iter()
+            .flat_map(|after| super::policies::warnings(&config, after))
+        {
             writeln!(out, "warning       {}", indented(&warning))?;
         }
         writeln!(out, "to approve    e2l proposal approve \\\n              {id}")?;

@@ -151,6 +151,10 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
             one.statement, one.line, one.name
         );
         added(what, &one.amount, true);
+        notes.push(format!(
+            "line {} of statement {} was billed at {}, and now comes to {}",
+            one.line, one.statement, one.before, one.now
+        ));
     }
     for extra in &shown.extras {
         added(

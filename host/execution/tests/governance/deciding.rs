@@ -305,7 +305,7 @@ fn an_actor_takes_its_vote_back_before_it_is_decided() {
         let [developer, user] = &members.others;
         assert_eq!(stage.call(&members.admin, reject(id)).0, ValidationCode::Valid);
         assert!(!stage.record(&id).votes["provider"].approves);
-        // That was its only approval, so the proposal is withdrawn.
+        // The proposer has withdrawn it.
         assert_eq!(
             stage.call(developer, approve(id)).0,
             ValidationCode::ProposalClosed
@@ -440,5 +440,24 @@ fn a_proposal_is_decided_once_also_within_a_block() {
             ]
         );
         assert!(matches!(stage.record(&id).outcome, ProposalStatus::Active { .. }));
+    });
+}
+
+#[test]
+fn the_proposals_of_a_former_voter_are_closed() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let actor = "provider".to_owned();
+        for change in [
+            Change::RemoveActor(actor.clone()),
+            Change::Vote { actor, votes: false },
+        ] {
+            let mut stage = Stage::new(&members);
+            let left = stage.proposal([limits(|limits| limits.block_max_transactions = 7)], 40);
+            assert_eq!(stage.propose(&left, Vec::new()).0, ValidationCode::Valid);
+            decide(&mut stage, vec![change], Vec::new());
+            assert_eq!(stage.record(&left.id()).status_at(0), "failed");
+            assert!(stage.index().open.is_empty());
+        }
     });
 }

@@ -13,7 +13,7 @@ use crate::proofs::NoProof;
 use crate::soundness::{Unsound, verified_proof};
 use crate::standing;
 use crate::standpoint::standpoint;
-use bytes::Bytes;
+use crate::told_standing::without_generation;
 use e2l_client::wire::peering_server::Peering;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::wire::{
@@ -208,15 +208,19 @@ impl Peering for PeeringApi {
                 }
             })?;
         self.node.standing.hear(authenticated, &standing);
-        let certificate = match kind {
-            MessageKind::Vote => self.node.me.signer().certificate().der().to_vec().into(),
-            _ => Bytes::new(),
-        };
-        Ok(Response::new(RaftReply {
+        let mut reply = RaftReply {
             body,
             standing: self.node.raft_standing(),
-            certificate,
-        }))
+            ..RaftReply::default()
+        };
+        if kind == MessageKind::Vote {
+            let signer = self.node.me.signer();
+            reply.certificate = signer.certificate().der().to_vec().into();
+            if let Some(vote) = without_generation(&reply.standing, &*signer) {
+                reply.full_standing = std::mem::replace(&mut reply.standing, vote);
+            }
+        }
+        Ok(Response::new(reply))
     }
 
     async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardReply>, Status> {
