@@ -178,17 +178,6 @@ fn a_removal_may_end_with_one_revocation() {
 }
 
 #[test]
-fn a_proposer_withdraws_a_proposal_that_another_actor_has_approved() {
-    let config = config(Policy::Majority);
-    let mut record = proposed(&config, &[authorities(&config, "user", "developer")]);
-    for actor in ["developer", "provider"] {
-        record.vote(vote(actor, true), &config, true).unwrap();
-    }
-    let verdict = record.vote(vote("developer", false), &config, true);
-    assert_eq!(verdict.unwrap(), Verdict::Rejected);
-}
-
-#[test]
 fn nobody_gets_other_authorities_against_its_will() {
     for policy in [Policy::Majority, Policy::AtLeast(1)] {
         let config = config(policy);
@@ -432,7 +421,7 @@ fn an_actor_has_a_few_authorities_at_most() {
 }
 
 #[test]
-fn an_actor_withdraws_its_proposal_unless_another_has_approved_it() {
+fn an_actor_withdraws_its_proposal_even_if_another_has_approved_it() {
     let config = config(Policy::All);
     let last_verdict = |votes: &[(&str, bool)]| {
         let mut record = proposed(&config, &[remove("developer")]);
@@ -445,6 +434,6 @@ fn an_actor_withdraws_its_proposal_unless_another_has_approved_it() {
     assert_eq!(last_verdict(&[proposes, rejects]), Verdict::Rejected);
     assert_eq!(
         last_verdict(&[proposes, ("user", true), rejects]),
-        Verdict::Undecided
+        Verdict::Rejected
     );
 }

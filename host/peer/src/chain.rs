@@ -6,6 +6,7 @@ use crate::backdating::report_backdated;
 use crate::catch_up::ordered_at;
 use crate::evidence::check_ledger_batch;
 use crate::node::{Executed, HeadError, Node};
+use crate::retired_keys::forget_retired_votes;
 use crate::rotation::needs_new_key;
 use crate::signed_tip::sign_receipt;
 use e2l_consensus::{Committed, OrderedAt};
@@ -19,7 +20,6 @@ use e2l_ledger::{
     StateKey, Vote,
 };
 use e2l_store::{ActorVote, BlockWrite, SignOnceError, Statement, StoreError, View};
-use std::cell::Cell;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -30,6 +30,8 @@ const QUICK: Duration = Duration::from_millis(5);
 
 /// Cause of the alarm that this peer has signed something else than its ledger has.
 const SIGNED_OTHERWISE: &str = "signed otherwise";
+/// Cause of the alarm that this peer's key has endorsed a height above its ledger.
+const SIGNED_AHEAD: &str = "signed ahead";
 
 /// Why the chain cannot go on. All but [`ChainError::Foreign`] stop the peer.
 #[derive(Debug, thiserror::Error)]
@@ -108,8 +110,6 @@ pub struct Chain {
     marker: Vec<u8>,
     /// Whether the last block was executed in no time.
     quick: bool,
-    /// Height up to which it was said that this peer signs nothing again.
-    signed_before: Cell<u64>,
     /// Whether the executor is ahead of the store. Nothing is executed any more.
     is_spoiled: bool,
 }
@@ -128,7 +128,6 @@ impl Chain {
             tip: tip.header,
             marker: tip.raft_applied.unwrap_or_default(),
             quick: true,
-            signed_before: Cell::new(0),
             is_spoiled: false,
         })
     }
@@ -287,9 +286,7 @@ impl Chain {
         self.signs_not(Statement::Acknowledgement, height, signed);
     }
 
-    /// This peer signs no `statement` at a height, because of the last one that it has signed. Nothing is wrong if that one
-    /// is of a height above: the peer executes anew what it had before its files were lost, and the others have what it
-    /// signed then. If it is of this very height, it says something else than this ledger.
+    /// Tells the operator why this peer does not sign a `statement`. Its last one is either a different one for this height, or is for a later height.
     fn signs_not(&self, statement: Statement, height: u64, (last, digest): (u64, Digest)) {
         if last == height {
             self.node.alarms.tell_first(
@@ -299,12 +296,13 @@ impl Chain {
                      now: it signs nothing at this height; compare its ledger with the others' (`e2l audit`)"
                 ),
             );
-        } else if last > self.signed_before.get() {
-            self.signed_before.set(last);
-            tracing::info!(
-                height,
-                last,
-                "this peer has signed up to the last of these heights before: it signs nothing again until it is above"
+        } else if statement == Statement::Endorsement {
+            self.node.alarms.tell(
+                SIGNED_AHEAD,
+                format!(
+                    "this peer's key has endorsed height {last}: it signs nothing again until it is above. If it has lost no files, \
+                     the key is stolen: give the peer a new one, and revoke the old one"
+                ),
             );
         }
     }
@@ -341,6 +339,9 @@ impl Chain {
             next_config,
         } = execution;
         let (height, header) = (block.header.height, block.header.digest());
+        if let Some(next) = &next_config {
+            forget_retired_votes(&self.node, height, (&self.config, next))?;
+        }
         let vote = self.endorse(height, header)?;
         let mut write = BlockWrite {
             block: &block,
@@ -392,13 +393,16 @@ impl Chain {
     /// Signs the header, unless this peer has signed another one at this height or above, or what it computes is not
     /// what the others do.
     fn endorse(&self, height: u64, header: Digest) -> Result<Option<ActorVote>, ChainError> {
+        let signed = self.node.store.signed().endorsement;
+        if signed.is_none_or(|(last, _)| last <= height) {
+            self.node.alarms.end(SIGNED_AHEAD);
+        }
         if !self.node.me.votes_under(&self.config) {
             return Ok(None);
         }
         if self.node.with_finality(|finality| finality.outvoted()).is_some() {
             return Ok(None);
         }
-        let signed = self.node.store.signed().endorsement;
         let in_the_way =
             |(last, digest): &(u64, Digest)| *last > height || (*last == height && *digest != header);
         if let Some(signed) = signed.filter(in_the_way) {

@@ -274,9 +274,9 @@ impl Transport for Links {
             };
             match link.raft(request, timeout).await {
                 Ok(reply) => {
-                    self.node.standing.hear(target, &reply.standing);
+                    self.node.standing.hear(target, &reply.standing, None);
                     if kind == MessageKind::Vote {
-                        self.node.standing.hear(target, &reply.full_standing);
+                        self.node.standing.hear(target, &reply.full_standing, None);
                         hear_vote(&self.node, target, &reply.standing, &reply.certificate);
                     }
                     Ok(reply.body)

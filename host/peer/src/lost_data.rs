@@ -160,7 +160,7 @@ fn learn_own_votes(
     log: &mut LogStanding,
 ) -> Result<()> {
     for answer in answers {
-        for (vote, _) in &answer.own_votes {
+        for (vote, certificate) in &answer.own_votes {
             let raft_id = node.me.raft_id_in(&node.anchor.config_at(vote.height()));
             if raft_id == node.seat() && !log.rejoining {
                 begin_rejoining(&options.data_dir.join("raft"))?;
@@ -173,7 +173,7 @@ fn learn_own_votes(
                     )?;
                 }
             }
-            node.store.remember_signed(vote)?;
+            node.store.remember_signed(vote, certificate.der())?;
         }
     }
     Ok(())

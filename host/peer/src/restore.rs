@@ -43,8 +43,8 @@ pub async fn restore(
             Err(_) => ask_all(node, links).await,
         };
         drop_retired(node, links, &mut answers).await;
-        for (vote, _) in answers.iter().flat_map(|answer| &answer.own_votes) {
-            node.store.remember_signed(vote)?;
+        for (vote, certificate) in answers.iter().flat_map(|answer| &answer.own_votes) {
+            node.store.remember_signed(vote, certificate.der())?;
         }
         fetch_all(node, links, chain, &answers).await?;
         lower_to_proven(node, links, &mut answers).await;

@@ -7,6 +7,7 @@ use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::told_standing::place_of;
 use crate::unfinal::SURPLUS;
+use crate::votes_in::now_nano;
 use bytes::Bytes;
 use e2l_client::wire::StandingReply;
 use e2l_consensus::{Participation, Place, RaftNode};
@@ -192,7 +193,10 @@ fn own_vote(node: &Node, vote: &[u8], der: &[u8]) -> Option<(Vote, Certificate)>
 fn own_standing(node: &Node, told: &[u8], der: &[u8]) -> Option<(Place, Certificate)> {
     let certificate = Certificate::parse(der).ok()?;
     let told = Promise::read(told).ok()?;
+    // No clock gives a higher generation. The bound grows, so a thief of the key cannot use up all generations.
+    let highest = (1_u64 << 63).saturating_add_signed(now_nano());
     let is_mine = told.standing.network == node.network
+        && told.generation <= highest
         && Some(told.standing.raft_id) == node.me.raft_id()
         && has_signed(node, &told.digest(), &told.signature, &certificate);
     is_mine.then_some((place_of(&told), certificate))

@@ -90,8 +90,8 @@ fn begin_generation(raft: &RaftNode, answers: &[Standing]) -> Result<(), Consens
 /// Remembers what others show that this peer has signed; says whether it has lost anything.
 fn compare(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Result<bool, ConsensusError> {
     let lost = what_is_lost(node, raft, answers);
-    for (vote, _) in answers.iter().flat_map(|answer| &answer.own_votes) {
-        node.store.remember_signed(vote)?;
+    for (vote, certificate) in answers.iter().flat_map(|answer| &answer.own_votes) {
+        node.store.remember_signed(vote, certificate.der())?;
     }
     if let Some(why) = &lost {
         note_loss(node, why)?;

@@ -63,16 +63,22 @@ impl ToldStanding {
 
     /// Keeps what the peer of a Raft id tells of itself. Nobody checks the signature before that peer asks for it: a false one
     /// harms who has sent it.
-    pub fn hear(&self, raft_id: u64, bytes: &[u8]) {
+    ///
+    /// A standing under another certificate replaces the kept one, so that a thief's standing does not hide the later ones.
+    /// For a request, `caller` is the digest of the connection's certificate. The standing must name that certificate.
+    pub fn hear(&self, raft_id: u64, bytes: &[u8], caller: Option<Digest>) {
         let Ok(told) = Promise::read(bytes) else {
             return;
         };
-        if told.standing.raft_id != raft_id {
+        let certificate = told.signature.certificate;
+        if told.standing.raft_id != raft_id || caller.is_some_and(|caller| caller != certificate) {
             return;
         }
         let mut heard = self.heard.lock();
-        let known = heard.get(&raft_id).map(|(known, _)| place_of(known));
-        if known.is_none_or(|known| known < place_of(&told)) {
+        let known = heard
+            .get(&raft_id)
+            .filter(|(known, _)| known.signature.certificate == certificate);
+        if known.is_none_or(|(known, _)| place_of(known) < place_of(&told)) {
             heard.insert(raft_id, (told, Bytes::copy_from_slice(bytes)));
         }
     }
@@ -158,6 +164,35 @@ pub fn without_generation(own: &[u8], signer: &dyn Signer) -> Option<Bytes> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_thiefs_standing_does_not_hide_those_of_the_next_key() {
+        let (told, stolen, next) = (ToldStanding::default(), Digest([1; 32]), Digest([2; 32]));
+        for (generation, certificate, caller) in [
+            (99, stolen, stolen),
+            (99, next, stolen),
+            (7, next, next),
+            (6, next, next),
+        ] {
+            let promise = Promise {
+                standing: RaftStanding {
+                    network: Digest::ZERO,
+                    raft_id: 1,
+                    term: 1,
+                    leader: 1,
+                    entry: 0,
+                },
+                generation,
+                signature: e2l_ledger::Signature {
+                    certificate,
+                    algorithm: e2l_ledger::Algorithm::Ed25519,
+                    bytes: [0; 64],
+                },
+            };
+            told.hear(1, &promise.encode(), Some(caller));
+        }
+        assert_eq!(told.heard_of(1).unwrap().0.generation, 7);
+    }
 
     #[test]
     fn only_the_elections_of_former_peers_are_forgotten() {

@@ -338,20 +338,46 @@ impl LedgerStore {
         self.0.endorsed.reserve_now(&self.0.database, (height, *header))
     }
 
-    /// Takes it as signed what this peer's own signature shows, as after a database was lost or rolled back: it
-    /// signs nothing at or below that height but the same. Durable on return; lower heights change nothing.
+    /// Remembers a vote of this peer that another peer has shown, and its certificate (DER). This peer then signs nothing else at or below
+    /// that height. Durable on return.
     ///
     /// # Errors
-    /// A write that failed, now or before.
-    pub fn remember_signed(&self, vote: &Vote) -> Result<(), StoreError> {
-        let (statement, signed) = match vote {
-            Vote::Acknowledgement(vote) => (Statement::Acknowledgement, (vote.height, vote.proposal)),
-            Vote::Endorsement(vote) => (Statement::Endorsement, (vote.height, vote.header)),
+    /// A corrupt record; a write that failed, now or before.
+    pub fn remember_signed(&self, vote: &Vote, certificate: &[u8]) -> Result<(), StoreError> {
+        let (record, signed) = match vote {
+            Vote::Acknowledgement(vote) => (&self.0.acknowledged, (vote.height, vote.proposal)),
+            Vote::Endorsement(vote) => (&self.0.endorsed, (vote.height, vote.header)),
         };
-        self.remember(statement, signed).map(|_| ())
+        record.revise(&self.0.database, |basis| basis.add(signed, certificate))
     }
 
-    /// The same of a record; says whether it is the highest now.
+    /// Forgets the [shown](Self::remember_signed) votes above `height` whose certificates (DER) are void. Durable on return.
+    ///
+    /// # Errors
+    /// A corrupt record; a write that failed, now or before.
+    pub fn forget_shown(&self, height: u64, is_void: impl Fn(&[u8]) -> bool) -> Result<(), StoreError> {
+        for record in [&self.0.acknowledged, &self.0.endorsed] {
+            record.revise(&self.0.database, |basis| {
+                basis
+                    .shown
+                    .retain(|((at, _), der)| *at <= height || !is_void(der));
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Like [`signed`](Self::signed), but without the votes that only others have shown.
+    ///
+    /// # Errors
+    /// A record is corrupt or cannot be read.
+    pub fn signed_itself(&self) -> Result<SignRecord, StoreError> {
+        Ok(SignRecord {
+            ack: self.0.acknowledged.own(&self.0.database)?,
+            endorsement: self.0.endorsed.own(&self.0.database)?,
+        })
+    }
+
+    /// Takes over a statement from an earlier ledger of this peer. Returns whether it is the highest now.
     pub(crate) fn remember(&self, statement: Statement, signed: Signed) -> Result<bool, StoreError> {
         let record = match statement {
             Statement::Acknowledgement => &self.0.acknowledged,

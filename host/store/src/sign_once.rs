@@ -1,6 +1,8 @@
 //! What this peer has signed: at most one proposal and one header per height, always upwards. The record is
 //! durable before a signature leaves, so that a crash cannot make an honest peer contradict itself.
 
+mod shown;
+
 use crate::columns::META;
 use crate::database::Database;
 use crate::error::StoreError;
@@ -124,10 +126,18 @@ impl SignOnce {
             }
             _ => {}
         }
-        let mut content = new.0.to_le_bytes().to_vec();
-        content.extend_from_slice(new.1.as_bytes());
-        database.put_named(batch, META, self.statement.record(), &content)?;
+        self.put(database, batch, new)?;
         Ok(Some(Reservation { last, new }))
+    }
+
+    fn put(
+        &self,
+        database: &Database,
+        batch: &mut WriteBatch,
+        (height, digest): Signed,
+    ) -> Result<(), StoreError> {
+        let content = [&height.to_le_bytes()[..], digest.as_bytes()].concat();
+        database.put_named(batch, META, self.statement.record(), &content)
     }
 
     /// Durable on return.

@@ -357,3 +357,26 @@ fn a_grown_ledger_is_read_after_any_damage() {
         }
     }
 }
+
+#[test]
+fn only_shown_votes_of_a_void_certificate_are_forgotten() {
+    let dir = tempfile::tempdir().unwrap();
+    let (network, header) = (digest("network"), digest("header"));
+    let store = open(dir.path());
+    store.reserve_endorsement(3, &header).unwrap();
+    for (height, certificate) in [(900, "stolen"), (7, "lost"), (5, "lost"), (2, "old")] {
+        let vote = Vote::Endorsement(Endorsement {
+            network,
+            height,
+            header,
+        });
+        store.remember_signed(&vote, certificate.as_bytes()).unwrap();
+    }
+    drop(store);
+    for (above, void, left) in [(900, "stolen", 900), (4, "stolen", 7), (0, "lost", 3)] {
+        let store = open(dir.path());
+        store.forget_shown(above, |der| der == void.as_bytes()).unwrap();
+        assert_eq!(store.signed().endorsement, Some((left, header)));
+        assert_eq!(store.signed_itself().unwrap().endorsement, Some((3, header)));
+    }
+}

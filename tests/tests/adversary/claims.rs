@@ -101,8 +101,8 @@ async fn a_promise_from_before_a_recovery_is_not_another_loss() {
     let mut stage = Stage::set("majority").await;
     stage.liar.say_log_ends_at(stage.liar.beginning.entry);
     assert_eq!(recoveries_after_restart(&mut stage, &["--rejoin"]).await, 1);
-    // A later generation does show a loss, but only once. Its clock was far ahead.
-    for (generation, recoveries) in [(0, 1), (5, 1), (1 << 63, 2), (1 << 63, 2)] {
+    // Only a thief signs the highest generation. A possible later one does show a loss, but only once.
+    for (generation, recoveries) in [(0, 1), (5, 1), (u64::MAX, 1), (1 << 63, 2), (1 << 63, 2)] {
         show_promise(&stage, generation);
         assert_eq!(
             recoveries_after_restart(&mut stage, &[]).await,

@@ -344,3 +344,26 @@ async fn a_pin_retires_a_key_whose_revocation_the_liar_does_not_seal() {
     assert!(stage.status(0).await.sealed_height < height);
     is_not_convicted((stage, key)).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revocation_undoes_a_thiefs_vote_that_the_peer_has_taken_for_its_own() {
+    let mut stage = Stage::set("all").await;
+    let key = stage.peer_identity(VICTIM, one_day());
+    tell(&stage, HONEST[0], &key, &endorsement(&stage, &key, 1000, 7).vote).await;
+    stage.liar.say_log_ends_at(stage.liar.beginning.entry);
+    // The first start learns the vote. The second must not sign it again with the good key.
+    for _ in 0..2 {
+        stage.network.stop_peer(VICTIM);
+        stage.network.start_peer(VICTIM);
+        stage.liar.others_vote().await;
+    }
+    assert!(
+        stage
+            .network
+            .peer_log(VICTIM)
+            .contains("signature for height 1000")
+    );
+    let heard = stage.liar.heard_from(VICTIM);
+    assert!(heard.is_none_or(|heard| heard.votes.is_empty()));
+    until_sealed(&stage, decide(&stage, revocation(&key), &HONEST).await.height).await;
+}

@@ -151,6 +151,13 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
         }
     ));
     match record.outcome {
+        ProposalStatus::Open if stance == Stance::Reject => {
+            session.note(&format!(
+                "the proposal is STILL OPEN, and any admin of your actor can replace this rejection. To close it, ask {} to reject it",
+                record.proposer.actor
+            ));
+            Ok(())
+        }
         ProposalStatus::Open if stance == Stance::Propose => {
             session.note(&format!(
                 "the others read it with `e2l proposal show {}`, which prints the command to approve it",

@@ -169,7 +169,8 @@ impl Peering for PeeringApi {
     type FetchBlocksStream = BoxStream<'static, Result<GetBlockReply, Status>>;
 
     async fn raft(&self, request: Request<RaftRequest>) -> Result<Response<RaftReply>, Status> {
-        let authenticated = current_peer(&self.node, &caller(&request)?)?;
+        let caller = caller(&request)?;
+        let authenticated = current_peer(&self.node, &caller)?;
         let RaftRequest {
             sender,
             target,
@@ -207,7 +208,9 @@ impl Peering for PeeringApi {
                     false => Status::failed_precondition(error.to_string()),
                 }
             })?;
-        self.node.standing.hear(authenticated, &standing);
+        self.node
+            .standing
+            .hear(authenticated, &standing, Some(caller.digest()));
         let mut reply = RaftReply {
             body,
             standing: self.node.raft_standing(),

@@ -191,16 +191,23 @@ impl Node {
     }
 
     /// Says again what was signed last, so that the others hear it after a restart.
+    /// A vote that only others have shown must match the ledger. Otherwise a new key could sign what a thief has made up.
     fn repeat_votes(&self) -> Result<(), StoreError> {
-        let signed = self.store.signed();
-        if let Some((height, proposal)) = signed.ack {
+        let (last, itself) = (self.store.signed(), self.store.signed_itself()?);
+        let ack = last
+            .ack
+            .filter(|(at, digest)| self.own_at(*at).is_some_and(|own| own.proposal == *digest));
+        let endorsement = last
+            .endorsement
+            .filter(|(at, digest)| self.own_at(*at).is_some_and(|own| own.header == *digest));
+        if let Some((height, proposal)) = ack.or(itself.ack) {
             self.cast(Vote::Acknowledgement(Acknowledgement {
                 network: self.network,
                 height,
                 proposal,
             }));
         }
-        if let Some((height, header)) = signed.endorsement {
+        if let Some((height, header)) = endorsement.or(itself.endorsement) {
             self.cast(Vote::Endorsement(Endorsement {
                 network: self.network,
                 height,
