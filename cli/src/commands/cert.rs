@@ -193,9 +193,11 @@ fn network(settings: &Settings) -> CliResult<&NetworkDir> {
 fn make_authority(args: &AuthorityArgs, settings: &Settings) -> CliResult<()> {
     let actor = network(settings)?.actor(settings.actor.as_deref())?;
     let validity = Validity::days(OffsetDateTime::now_utc(), args.days);
-    Authority::create(actor, validity)
-        .and_then(|authority| authority.save(&args.out))
-        .map_err(|error| refuse(error, &args.out))?;
+    let refused = |error| refuse(error, &args.out);
+    let authority = Authority::create(actor, validity).map_err(refused)?;
+    authority.save(&args.out).map_err(refused)?;
+    let digest = super::proposal::authority_digest(authority.certificate_der());
+    crate::say!("the other actors compare this digest before they approve it:\n{digest}");
     let mut table = MadeTable::default();
     table.push(
         format!("{actor} authority"),

@@ -75,6 +75,12 @@ pub(crate) async fn approve(
     absent
         .check(session, proposal.changes.iter().map(|proposed| &proposed.change))
         .await?;
+    if proposal.revokes(&session.signer().certificate().key_digest()) {
+        session.note(
+            "this proposal revokes the key that you sign with. Once it is in force, peers refuse that key, even for this command's \
+             answer: get a new one with `e2l cert renew`",
+        );
+    }
     conclude(session, id, decision(function::APPROVE, id), stance).await
 }
 
@@ -114,6 +120,9 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
             match code {
                 ValidationCode::DuplicateTxid => {
                     format!("see `e2l proposal show {id}`; if it is closed, repeat this command")
+                }
+                ValidationCode::ProposalClosed => {
+                    "`e2l proposal show` says who decided it. If that was a thief, see docs/operations/stolen-keys.md".to_owned()
                 }
                 _ => code.remedy().to_owned(),
             },

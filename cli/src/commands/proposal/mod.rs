@@ -43,7 +43,7 @@ pub enum ProposalCommand {
     ///
     /// What is signed is the digest of all that the proposal says: look at it first with `e2l proposal show`. Exit code 1
     /// if its validation code is not VALID, if this release could not execute what would come into force, or if the proposal
-    /// has several changes (other than removals of actors) or could let somebody else sign in an actor's name.
+    /// has several changes (other than those of `e2l peer remove`) or could let somebody else sign in an actor's name.
     Approve(ApproveArgs),
     /// Reject a proposal in the name of the actor, signed by its admin
     ///
