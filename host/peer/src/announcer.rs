@@ -33,7 +33,6 @@ const FIRST_VOTES: usize = 16;
 #[derive(Default)]
 struct Told {
     votes: u64,
-    evidence: usize,
     /// Height that it has executed, by its own word.
     applied: u64,
     /// When the chains were last compared, and the newest height that both peers had then.
@@ -43,7 +42,7 @@ struct Told {
 /// Runs until the process ends.
 pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Receiver<Leadership>) {
     let mut newest = node.votes.watch();
-    let mut told = Told::default();
+    let (mut told, mut queue) = (Told::default(), node.evidence.queue());
     let (mut line, mut most_votes) = (None, FIRST_VOTES);
     let mut connection = link.connection();
     loop {
@@ -53,8 +52,7 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
             line = None;
         }
         let news = node.votes.since(told.votes, most_votes);
-        let evidence = Vec::from_iter(node.evidence.after(told.evidence));
-        let passed_on = evidence.len();
+        let (passed_on, evidence) = node.evidence.due(&queue, Instant::now()).unzip();
         let mut request = AnnounceRequest {
             certificate: match news.votes.is_empty() {
                 true => Bytes::new(),
@@ -63,7 +61,7 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
             votes: news.votes,
             applied_height: node.newest().header.height,
             final_height: node.finalized().map_or(0, |finalized| finalized.at.header.height),
-            evidence,
+            evidence: Vec::from_iter(evidence),
             outlook: Some(outlook(&node, &leadership.borrow())),
             ..AnnounceRequest::default()
         };
@@ -75,11 +73,13 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
                     .on_answer(&link.actor, reply.clock_nano, asked, Instant::now());
                 told.votes = news.last;
                 most_votes = KEPT.min(2 * most_votes);
-                told.evidence += passed_on;
+                if let Some(index) = passed_on {
+                    queue.sent(index, asked.elapsed(), Instant::now());
+                }
                 told.applied = reply.applied_height;
                 hear(&node, &link, &reply);
                 // New votes and further evidence go out at once.
-                if node.votes.since(told.votes, 1).votes.is_empty() && passed_on == 0 {
+                if node.votes.since(told.votes, 1).votes.is_empty() && passed_on.is_none() {
                     let _ = tokio::time::timeout(IDLE, newest.changed()).await;
                 }
             }

@@ -6,8 +6,8 @@ use crate::backdating::report_backdated;
 use crate::catch_up::ordered_at;
 use crate::evidence::check_ledger_batch;
 use crate::node::{Executed, HeadError, Node};
-use crate::retired_keys::forget_retired_votes;
 use crate::rotation::needs_new_key;
+use crate::signed_ahead::{forget_retired_votes, report_signed_ahead};
 use crate::signed_tip::sign_receipt;
 use e2l_consensus::{Committed, OrderedAt};
 use e2l_execution::{
@@ -30,8 +30,6 @@ const QUICK: Duration = Duration::from_millis(5);
 
 /// Cause of the alarm that this peer has signed something else than its ledger has.
 const SIGNED_OTHERWISE: &str = "signed otherwise";
-/// Cause of the alarm that this peer's key has endorsed a height above its ledger.
-const SIGNED_AHEAD: &str = "signed ahead";
 
 /// Why the chain cannot go on. All but [`ChainError::Foreign`] stop the peer.
 #[derive(Debug, thiserror::Error)]
@@ -286,7 +284,7 @@ impl Chain {
         self.signs_not(Statement::Acknowledgement, height, signed);
     }
 
-    /// Tells the operator why this peer does not sign a `statement`. Its last one is either a different one for this height, or is for a later height.
+    /// Raises an alarm if this peer has signed a different `statement` for this height. [`report_signed_ahead`] covers later heights.
     fn signs_not(&self, statement: Statement, height: u64, (last, digest): (u64, Digest)) {
         if last == height {
             self.node.alarms.tell_first(
@@ -294,14 +292,6 @@ impl Chain {
                 format!(
                     "this peer's {statement} of height {height} was of {digest}, and its ledger has something else there \
                      now: it signs nothing at this height; compare its ledger with the others' (`e2l audit`)"
-                ),
-            );
-        } else if statement == Statement::Endorsement {
-            self.node.alarms.tell(
-                SIGNED_AHEAD,
-                format!(
-                    "this peer's key has endorsed height {last}: it signs nothing again until it is above. If it has lost no files, \
-                     the key is stolen: give the peer a new one, and revoke the old one"
                 ),
             );
         }
@@ -342,6 +332,7 @@ impl Chain {
         if let Some(next) = &next_config {
             forget_retired_votes(&self.node, height, (&self.config, next))?;
         }
+        report_signed_ahead(&self.node, height, &self.config)?;
         let vote = self.endorse(height, header)?;
         let mut write = BlockWrite {
             block: &block,
@@ -393,16 +384,13 @@ impl Chain {
     /// Signs the header, unless this peer has signed another one at this height or above, or what it computes is not
     /// what the others do.
     fn endorse(&self, height: u64, header: Digest) -> Result<Option<ActorVote>, ChainError> {
-        let signed = self.node.store.signed().endorsement;
-        if signed.is_none_or(|(last, _)| last <= height) {
-            self.node.alarms.end(SIGNED_AHEAD);
-        }
         if !self.node.me.votes_under(&self.config) {
             return Ok(None);
         }
         if self.node.with_finality(|finality| finality.outvoted()).is_some() {
             return Ok(None);
         }
+        let signed = self.node.store.signed().endorsement;
         let in_the_way =
             |(last, digest): &(u64, Digest)| *last > height || (*last == height && *digest != header);
         if let Some(signed) = signed.filter(in_the_way) {

@@ -1,11 +1,14 @@
 //! The evidence that a peer keeps, in memory: what it has, for how much more of whom there is room, and what it has still
 //! to pass on.
 
+use crate::evidence_queue::EvidenceQueue;
 use bytes::Bytes;
 use e2l_ledger::proof::{Anchor, Evidence};
 use e2l_ledger::{Canonical, Domain, Member, Role};
 use e2l_store::{LedgerStore, StoreError};
 use parking_lot::Mutex;
+use std::collections::BTreeSet;
+use std::time::Instant;
 
 /// Pieces kept about one member: one is enough to act on, and a liar must not fill the disk.
 const MAX_PER_MEMBER: usize = 16;
@@ -142,10 +145,22 @@ impl EvidenceBook {
         }
     }
 
-    /// The piece to pass on after the first `told`. A message has only one, because votes travel with it, and a liar can make each piece
+    /// The queue for a new link. It defers all but the first piece against each actor and role.
+    pub fn queue(&self) -> EvidenceQueue {
+        let (pieces, mut seen) = (self.pieces.lock(), BTreeSet::new());
+        let further = pieces
+            .iter()
+            .enumerate()
+            .filter(|(_, piece)| !seen.insert((piece.guilty.actor.clone(), piece.guilty.role)));
+        EvidenceQueue::deferring(further.map(|(index, _)| index).collect())
+    }
+
+    /// The piece to pass on now, and its index. A message has only one, because votes travel with it, and a liar can make each piece
     /// against itself large and slow to verify.
-    pub fn after(&self, told: usize) -> Option<Bytes> {
-        self.pieces.lock().get(told).map(|piece| piece.bytes.clone())
+    pub fn due(&self, queue: &EvidenceQueue, now: Instant) -> Option<(usize, Bytes)> {
+        let pieces = self.pieces.lock();
+        let index = queue.due(pieces.len(), now)?;
+        Some((index, pieces.get(index)?.bytes.clone()))
     }
 
     /// Heights that pieces found since the start are about: there peers may have been told different things.
@@ -158,6 +173,15 @@ impl EvidenceBook {
 mod tests {
     use super::*;
     use e2l_ledger::Role;
+
+    fn sent_at_once(book: &EvidenceBook, mut queue: EvidenceQueue) -> Vec<Bytes> {
+        let (now, mut sent) = (Instant::now(), Vec::new());
+        while let Some((index, bytes)) = book.due(&queue, now) {
+            queue.sent(index, std::time::Duration::from_secs(1), now);
+            sent.push(bytes);
+        }
+        sent
+    }
 
     fn piece(actor: &str, name: &str, number: u64) -> Piece {
         let guilty = Member {
@@ -197,7 +221,9 @@ mod tests {
         assert_eq!(book.pieces.lock().len(), MAX_PER_ACTOR);
         assert!(kept(&book, piece("other", "one", 1)));
         assert!(!kept(&book, piece("other", "one", 1)), "it is kept already");
-        assert!(book.has(&book.after(MAX_PER_ACTOR).unwrap()) && !book.has(b"another"));
+        let first = sent_at_once(&book, book.queue());
+        assert_eq!(first.len(), 3, "one against each actor, and one deferred piece");
+        assert!(book.has(&first[1]) && !book.has(b"another"));
         assert!(book.heights().len() <= MAX_HEIGHTS);
         assert_eq!(book.against("other"), "it lies");
         let all = book.against("liar");
@@ -237,7 +263,7 @@ mod tests {
                 }
             ));
         }
-        assert!((0..).map_while(|told| book.after(told)).eq(pieces));
+        assert_eq!(sent_at_once(&book, EvidenceQueue::default()), pieces);
     }
 
     #[test]
@@ -245,6 +271,6 @@ mod tests {
         let book = EvidenceBook::default();
         let failed = book.admit(piece("liar", "one", 1), |_| Err(StoreError::missing_block(1)));
         assert!(failed.is_err());
-        assert!(book.after(0).is_none());
+        assert!(sent_at_once(&book, book.queue()).is_empty());
     }
 }

@@ -10,8 +10,7 @@ use crate::off_workers::off_workers;
 use crate::pinned_blocks::pinned_height;
 use crate::standing::Standing;
 use crate::votes_in::AHEAD;
-use e2l_ledger::{Certificate, Digest, Header, InForce, Signer};
-use e2l_store::StoreError;
+use e2l_ledger::{Certificate, Digest, Header, Signer};
 use futures::future::join_all;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -76,22 +75,6 @@ pub async fn drop_retired(node: &Node, links: &Links, answers: &mut [Standing]) 
             !(is_in_use(certificate) || is_trusted(certificate) || last_used.contains(&certificate.digest()))
         });
     }
-}
-
-/// Forgets the votes for later heights that others have shown under a key that the block at `height` retires. A thief may have signed them.
-/// Call it before this peer endorses that block, which may not become final otherwise.
-///
-/// # Errors
-/// The store cannot be read or written.
-pub fn forget_retired_votes(
-    node: &Node,
-    height: u64,
-    (before, next): (&InForce, &InForce),
-) -> Result<(), StoreError> {
-    node.store.forget_shown(height, |der| {
-        Certificate::parse(der)
-            .is_ok_and(|key| key.check_trusted(before).is_ok() && key.check_trusted(next).is_err())
-    })
 }
 
 /// Ends when no change was learned for [`PROOF_TIMEOUT`]. Another actor chooses how many changes there are.

@@ -366,14 +366,27 @@ impl LedgerStore {
         Ok(())
     }
 
+    /// The certificates (DER) of the [shown](Self::remember_signed) votes above `height`.
+    ///
+    /// # Errors
+    /// A record is corrupt or cannot be read.
+    pub fn shown_certificates(&self, height: u64) -> Result<Vec<Vec<u8>>, StoreError> {
+        let mut shown = self.0.endorsed.basis(&self.0.database)?.shown;
+        shown.extend(self.0.acknowledged.basis(&self.0.database)?.shown);
+        Ok(shown
+            .into_iter()
+            .filter_map(|((at, _), der)| (at > height).then_some(der))
+            .collect())
+    }
+
     /// Like [`signed`](Self::signed), but without the votes that only others have shown.
     ///
     /// # Errors
     /// A record is corrupt or cannot be read.
     pub fn signed_itself(&self) -> Result<SignRecord, StoreError> {
         Ok(SignRecord {
-            ack: self.0.acknowledged.own(&self.0.database)?,
-            endorsement: self.0.endorsed.own(&self.0.database)?,
+            ack: self.0.acknowledged.basis(&self.0.database)?.own,
+            endorsement: self.0.endorsed.basis(&self.0.database)?.own,
         })
     }
 

@@ -46,7 +46,7 @@ impl SignOnce {
     }
 
     /// The stored basis is outdated once this peer has signed above it.
-    fn basis(&self, database: &Database, last: Option<Signed>) -> Result<Basis, StoreError> {
+    fn read_basis(&self, database: &Database, last: Option<Signed>) -> Result<Basis, StoreError> {
         let name = self.basis_record();
         let stored = database
             .get_named(META, &name)?
@@ -61,10 +61,10 @@ impl SignOnce {
         }))
     }
 
-    /// The last statement that this peer knows to have signed itself.
-    pub(crate) fn own(&self, database: &Database) -> Result<Option<Signed>, StoreError> {
+    /// What the record rests on now.
+    pub(crate) fn basis(&self, database: &Database) -> Result<Basis, StoreError> {
         let last = self.last.lock();
-        Ok(self.basis(database, *last)?.own)
+        self.read_basis(database, *last)
     }
 
     /// Changes the shown votes, and the sign-once record with them. Durable on return.
@@ -75,7 +75,7 @@ impl SignOnce {
     ) -> Result<(), StoreError> {
         database.check_writable()?;
         let mut last = self.last.lock();
-        let mut basis = self.basis(database, *last)?;
+        let mut basis = self.read_basis(database, *last)?;
         let before = basis.shown.clone();
         change(&mut basis);
         if basis.shown == before {
