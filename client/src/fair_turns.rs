@@ -1,7 +1,7 @@
 //! Shares processor time between the sources of handshakes.
 //!
 //! A replayed ClientHello costs its sender nothing, and costs the server a key exchange and a signature. Without turns, a flood puts
-//! a thousand such steps in front of every other task. With them, handshakes use at most one core, and each source waits behind its own.
+//! a thousand such steps in front of every other task. With them, one step runs at a time, and each source waits behind its own.
 
 use crate::handshakes::Source;
 use std::collections::HashMap;
