@@ -19,7 +19,7 @@ pub struct EvidenceQueue {
 }
 
 impl EvidenceQueue {
-    /// A queue that sends these pieces last and slowly.
+    /// A queue that sends these pieces last and slowly. Their indexes must ascend.
     pub fn deferring(deferred: VecDeque<usize>) -> Self {
         Self {
             deferred,
@@ -29,7 +29,7 @@ impl EvidenceQueue {
 
     /// The piece to send now, if the book has `count` pieces.
     pub fn due(&self, count: usize, now: Instant) -> Option<usize> {
-        let urgent = (self.next..count).find(|index| !self.deferred.contains(index));
+        let urgent = (self.next..count).find(|index| self.deferred.binary_search(index).is_err());
         urgent.or(self
             .deferred
             .front()

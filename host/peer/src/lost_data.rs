@@ -105,9 +105,7 @@ fn must_wait(witnesses: &Witnesses, height: u64, needed_height: u64, advice: &st
 /// Whether the ledger has this peer's last endorsed block again. The record of that block comes from damaged files, and may be an old one.
 /// So the ledger must also reach the last proposal of the Raft log.
 fn has_all_again(node: &Node, log: &LogStanding) -> Result<bool> {
-    let (newest, signed) = (node.newest(), node.store.signed().endorsement);
-    let has_signed_block =
-        signed.is_some_and(|(height, header)| node.own_at(height).is_some_and(|own| own.header == header));
+    let (newest, has_signed_block) = (node.newest(), node.last_endorsed_block().is_some());
     let proposal = newest.view.proposal_statement(newest.header.height)?;
     let reaches_log = proposal.is_some_and(|proposal| proposal.header.raft_index >= log.last_proposal);
     Ok(has_signed_block && reaches_log && newest.header.height >= log.height.max(log.executed))

@@ -41,7 +41,7 @@ async fn executed_config(session: &Session, client: &LedgerClient, actor: &str) 
 }
 
 /// Bases a peer's replacement on its last move, which may need the new peer to become final.
-/// All answering peers must agree on that move, so that one liar cannot get a replacement refused.
+/// All answering peers must agree on that move, so one liar cannot make one up. It can still hide one.
 async fn follow_unfinal_move(session: &Session, replacement: &mut ProposedChange) -> CliResult<()> {
     let client = session.current_client().await?;
     let asked = client

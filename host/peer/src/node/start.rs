@@ -139,10 +139,14 @@ impl Node {
         self.count_stored(|vote| matches!(vote, Vote::Endorsement(_)));
     }
 
+    /// Height and header digest of this peer's last endorsement, if its ledger has that block.
+    pub fn last_endorsed_block(&self) -> Option<(u64, e2l_ledger::Digest)> {
+        let (height, header) = self.store.signed().endorsement?;
+        (self.own_at(height)?.header == header).then_some((height, header))
+    }
+
     fn count_stored(&self, wanted: impl Fn(&Vote) -> bool) {
-        if let Some((height, header)) = self.store.signed().endorsement
-            && self.own_at(height).is_some_and(|own| own.header == header)
-        {
+        if let Some((height, _)) = self.last_endorsed_block() {
             self.finality.lock().endorsed(height);
         }
         for (actor, vote) in self.store.newest_votes() {
@@ -197,9 +201,6 @@ impl Node {
         let ack = last
             .ack
             .filter(|(at, digest)| self.own_at(*at).is_some_and(|own| own.proposal == *digest));
-        let endorsement = last
-            .endorsement
-            .filter(|(at, digest)| self.own_at(*at).is_some_and(|own| own.header == *digest));
         if let Some((height, proposal)) = ack.or(itself.ack) {
             self.cast(Vote::Acknowledgement(Acknowledgement {
                 network: self.network,
@@ -207,7 +208,7 @@ impl Node {
                 proposal,
             }));
         }
-        if let Some((height, header)) = endorsement.or(itself.endorsement) {
+        if let Some((height, header)) = self.last_endorsed_block().or(itself.endorsement) {
             self.cast(Vote::Endorsement(Endorsement {
                 network: self.network,
                 height,
