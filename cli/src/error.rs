@@ -160,6 +160,10 @@ impl From<ClientError> for CliError {
                 Exit::Usage,
                 "`e2l peer status --all` shows which peers answer, and whether the ledger moves; start those that do not run (the demo's: `e2l demo`). If all have moved, set `joined` in your profile.toml",
             ),
+            ClientError::CertificateRefused { .. } => (
+                Exit::Usage,
+                "`e2l cert renew FILE` makes a new key and certificate; --profile names another identity",
+            ),
             ClientError::Timeout { .. } | ClientError::Disconnected { .. } => (
                 Exit::Usage,
                 "run it again; `e2l peer status --all` shows whether the peers agree on a leader",

@@ -34,6 +34,14 @@ pub enum ClientError {
         /// The last failure of each.
         attempts: String,
     },
+    /// No peer answered, and most refuse the caller's certificate for the same reason. An earlier attempt may have been accepted.
+    #[error("the peers of {actors} refuse this certificate: {why}")]
+    CertificateRefused {
+        /// Their actors, separated by commas.
+        actors: String,
+        /// What they say, and what to do about it.
+        why: &'static str,
+    },
     /// The peer is reachable and silent.
     #[error(
         "no answer to {call} from {address} within {} s: whether it was done is unknown; send the same again \
@@ -115,6 +123,7 @@ impl ClientError {
         match self {
             Self::Unreachable { .. }
             | Self::NoPeer { .. }
+            | Self::CertificateRefused { .. }
             | Self::Timeout { .. }
             | Self::Disconnected { .. } => true,
             Self::Refused { reason, .. } => matches!(reason, Reason::Busy | Reason::Unavailable),

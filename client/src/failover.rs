@@ -130,7 +130,7 @@ impl Failover {
             let asked = failures.iter().map(ClientError::retry_after).min().flatten();
             let pause = pauses.fail().max(asked.unwrap_or_default());
             if Instant::now() + pause > deadline {
-                return Err(summary(failures));
+                return Err(summary(failures, &self.roster.links()));
             }
             sleep(pause).await;
         }
@@ -192,8 +192,8 @@ impl Failover {
     }
 }
 
-/// One failure as it is. Of several, a refusal says most: somebody was reachable. Else all of them.
-fn summary(mut failures: Vec<ClientError>) -> ClientError {
+/// Sums up the failures of one round. Refusals say most, because they show that somebody was reachable.
+fn summary(mut failures: Vec<ClientError>, links: &[Arc<Link>]) -> ClientError {
     let refused = |error: &ClientError| matches!(error, ClientError::Refused { .. });
     if let Some(at) = failures.iter().position(refused) {
         return failures.swap_remove(at);
@@ -201,12 +201,25 @@ fn summary(mut failures: Vec<ClientError>) -> ClientError {
     if failures.len() == 1 {
         return failures.swap_remove(0);
     }
-    ClientError::NoPeer {
+    common_refusal(links).unwrap_or_else(|| ClientError::NoPeer {
         tried: failures.len(),
         attempts: failures
             .iter()
             .map(ToString::to_string)
             .collect::<Vec<_>>()
             .join("; "),
-    }
+    })
+}
+
+/// The refusal of this side's certificate, if most peers give the same one. One peer alone may lie, or lag behind.
+fn common_refusal(links: &[Arc<Link>]) -> Option<ClientError> {
+    links.iter().find_map(|link| {
+        let why = link.target().refusal()?;
+        let agreeing = links.iter().filter(|other| other.target().refusal() == Some(why));
+        let actors = Vec::from_iter(agreeing.map(|link| link.peer.actor.as_str()));
+        (2 * actors.len() > links.len()).then(|| ClientError::CertificateRefused {
+            actors: actors.join(", "),
+            why,
+        })
+    })
 }

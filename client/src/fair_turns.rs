@@ -14,21 +14,29 @@ use tokio::sync::Mutex;
 #[derive(Default)]
 pub(crate) struct FairTurns {
     shared: Arc<Mutex<()>>,
-    by_source: HashMap<Source, Arc<Mutex<()>>>,
+    by_site: Queues,
+    by_source: Queues,
 }
 
-/// Where one source's handshakes wait. Only the first of them waits in the shared queue.
+type Queues = HashMap<Source, Arc<Mutex<()>>>;
+
+/// Where one source's handshakes wait. Only the first of a source waits in its site's queue, and only the first of a site in the shared one.
 pub(crate) struct Queue {
     own: Arc<Mutex<()>>,
+    site: Arc<Mutex<()>>,
     shared: Arc<Mutex<()>>,
 }
 
 impl FairTurns {
     /// The queue of a source. Forgets the queues that nobody holds.
     pub(crate) fn queue(&mut self, source: Source) -> Queue {
-        self.by_source.retain(|_, queue| Arc::strong_count(queue) > 1);
+        let find = |queues: &mut Queues, key| {
+            queues.retain(|_, queue| Arc::strong_count(queue) > 1);
+            queues.entry(key).or_default().clone()
+        };
         Queue {
-            own: self.by_source.entry(source).or_default().clone(),
+            own: find(&mut self.by_source, source),
+            site: find(&mut self.by_site, source.site()),
             shared: self.shared.clone(),
         }
     }
@@ -39,7 +47,11 @@ impl Queue {
     pub(crate) async fn run<T>(self, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         loop {
-            let turn = (self.own.lock().await, self.shared.lock().await);
+            let turn = (
+                self.own.lock().await,
+                self.site.lock().await,
+                self.shared.lock().await,
+            );
             // Other tasks run first, and other handshakes get into their queues.
             tokio::task::yield_now().await;
             if let Poll::Ready(done) = futures::poll!(&mut work) {
@@ -62,16 +74,29 @@ mod tests {
         IpAddr::from([192, 0, 2, number]).into()
     }
 
-    #[tokio::test]
-    async fn a_source_does_not_wait_for_the_backlog_of_another() {
+    /// How many steps of an earlier flood run before that of an honest caller.
+    async fn steps_before(honest: Source, flood: [Source; 200]) -> usize {
         let (mut turns, served) = (FairTurns::default(), Arc::new(AtomicUsize::new(0)));
-        let mut start = |number| {
+        let mut start = |source| {
             let served = served.clone();
             let step = async move { served.fetch_add(1, Ordering::Relaxed) };
-            tokio::spawn(turns.queue(source(number)).run(step))
+            tokio::spawn(turns.queue(source).run(step))
         };
-        let _flood = [1; 200].map(&mut start);
-        assert!(start(2).await.unwrap() < 10);
+        let _flood = flood.map(&mut start);
+        start(honest).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_source_does_not_wait_for_the_backlog_of_another() {
+        assert!(steps_before(source(2), [source(1); 200]).await < 10);
+    }
+
+    #[tokio::test]
+    async fn many_sources_of_one_site_share_one_turn() {
+        let of = |site, subnet| Source::from(IpAddr::from([0x2001, 0xdb8, site, subnet, 0, 0, 0, 1]));
+        let flood = std::array::from_fn(|subnet| of(1, subnet.try_into().unwrap()));
+        assert!(steps_before(of(2, 0), flood).await < 10);
+        assert!(steps_before(of(1, 0), [of(1, 1); 200]).await < 10);
     }
 
     #[tokio::test]

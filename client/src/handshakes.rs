@@ -22,6 +22,26 @@ impl From<IpAddr> for Source {
     }
 }
 
+impl Source {
+    /// The /48 of an IPv6 source. One customer usually gets a whole /48, which has 65,536 sources. An IPv4 source is its own site.
+    pub(crate) fn site(self) -> Self {
+        match self.0 {
+            IpAddr::V6(address) => Self(Ipv6Addr::from(address.to_bits() & (u128::MAX << 80)).into()),
+            IpAddr::V4(_) => self,
+        }
+    }
+}
+
+/// The most frequent source. Of several, the one that comes first.
+fn most_frequent(mut sources: impl Iterator<Item = Source> + Clone) -> Option<Source> {
+    let mut counts: HashMap<Source, usize> = HashMap::new();
+    for source in sources.clone() {
+        *counts.entry(source).or_default() += 1;
+    }
+    let most = counts.values().max();
+    sources.find(|source| counts.get(source) == most)
+}
+
 /// Handshakes under way, bounded in all and for each source. When there are too many, the oldest one of the busiest source is ended. An
 /// honest handshake is short, so the oldest of many is probably held open on purpose. A source that opens thousands a second ends its own
 /// handshakes this way, and not those of others on slow lines.
@@ -70,17 +90,12 @@ impl Handshakes {
         true
     }
 
-    /// Ends the oldest of the busiest source, and frees its descriptor.
+    /// Ends the oldest handshake of the busiest source in the busiest site, and frees its descriptor.
     pub(crate) fn drop_of_busiest(&mut self) {
         self.forget_finished();
-        let mut counts: HashMap<Source, usize> = HashMap::new();
-        for (source, _) in &self.by_age {
-            *counts.entry(*source).or_default() += 1;
-        }
-        let most = counts.values().max().copied();
-        // Of several that are as busy, the one whose handshake is the oldest.
-        let mut sources = self.by_age.iter().map(|(source, _)| *source);
-        if let Some(busiest) = sources.find(|source| counts.get(source).copied() == most) {
+        let sources = self.by_age.iter().map(|(source, _)| *source);
+        let site = most_frequent(sources.clone().map(Source::site));
+        if let Some(busiest) = most_frequent(sources.filter(|source| Some(source.site()) == site)) {
             self.drop_oldest_of(busiest);
         }
     }
@@ -126,6 +141,17 @@ mod tests {
             });
             assert!(std::sync::Arc::strong_count(&sockets) <= 11);
         }
+    }
+
+    #[tokio::test]
+    async fn many_sources_of_one_site_drop_only_their_own_handshakes() {
+        let (mut handshakes, honest) = (Handshakes::new(8, 4), source("2001:db8:1::1"));
+        let flood = (0..100).map(|subnet| source(&format!("2001:db8:2:{subnet}::1")));
+        for source in [honest; 2].into_iter().chain(flood) {
+            handshakes.start(source, std::future::pending());
+        }
+        let kept = handshakes.by_age.iter().filter(|(source, _)| *source == honest);
+        assert_eq!(kept.count(), 2);
     }
 
     #[tokio::test]

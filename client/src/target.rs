@@ -162,6 +162,11 @@ impl Target {
         self.trouble.is_unreachable()
     }
 
+    /// Why the peer has last refused this side's certificate, until it accepts one or cannot be reached. This is only the peer's word.
+    pub fn refusal(&self) -> Option<&'static str> {
+        self.trouble.refusal()
+    }
+
     /// What the connection noticed last.
     pub(crate) fn trouble(&self) -> Trouble {
         self.trouble.clone()

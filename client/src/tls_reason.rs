@@ -51,33 +51,47 @@ fn io_reason(error: &io::Error) -> String {
     }
 }
 
+/// Why the other side refuses this side's certificate. `None` if the error says something else.
+pub(crate) fn certificate_refusal(error: &io::Error) -> Option<&'static str> {
+    match error.get_ref()?.downcast_ref()? {
+        Error::AlertReceived(alert) => refusal_reason(*alert),
+        _ => None,
+    }
+}
+
 /// What the other side says about us.
 fn alert_reason(alert: AlertDescription) -> String {
-    let why = match alert {
+    let why = refusal_reason(alert).unwrap_or(match alert {
+        AlertDescription::ProtocolVersion => "it does not speak TLS 1.3: check that the port is a peer's",
+        _ => "it ended TLS: its log says why",
+    });
+    format!("{why} (alert {alert:?})")
+}
+
+fn refusal_reason(alert: AlertDescription) -> Option<&'static str> {
+    Some(match alert {
         AlertDescription::CertificateRequired => {
             "it demands a certificate: use an identity that the actor's authority issued"
         }
         AlertDescription::CertificateExpired => {
-            "it says that our certificate is expired or not valid yet: get a new one from the actor's authority; \
+            "our certificate is reported as expired or not valid yet: get a new one from the actor's authority; \
              if it is new, compare the clocks of both machines"
         }
         AlertDescription::CertificateRevoked => {
-            "it says that our key is revoked: get a certificate with a new key from the actor's authority"
+            "our key is reported as revoked: get a certificate with a new key from the actor's authority"
         }
         AlertDescription::UnknownCA => {
-            "it does not know the authority that issued our certificate: use an identity of this network"
+            "the authority of our certificate is not known there: use an identity of this network"
         }
         AlertDescription::BadCertificate
         | AlertDescription::CertificateUnknown
         | AlertDescription::UnsupportedCertificate
         | AlertDescription::DecryptError
         | AlertDescription::AccessDenied => {
-            "it refuses our certificate: use an identity of this network; its log says what is wrong"
+            "our certificate is not accepted: use an identity of this network; the log of the other side says what is wrong"
         }
-        AlertDescription::ProtocolVersion => "it does not speak TLS 1.3: check that the port is a peer's",
-        _ => "it ended TLS: its log says why",
-    };
-    format!("{why} (alert {alert:?})")
+        _ => return None,
+    })
 }
 
 /// What we say about the other side.

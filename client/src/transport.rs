@@ -2,7 +2,7 @@
 
 use crate::hearing::{Hearing, Taking};
 use crate::http2::FrameRules;
-use crate::tls_reason::tls_reason;
+use crate::tls_reason::{certificate_refusal, tls_reason};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use std::io;
@@ -25,6 +25,7 @@ struct Noted {
     untrusted: bool,
     is_down: bool,
     is_unreachable: bool,
+    refusal: Option<&'static str>,
 }
 
 impl Trouble {
@@ -58,15 +59,24 @@ impl Trouble {
     /// Notes why an attempt to connect has failed.
     pub(crate) fn set_unreachable(&self, why: String) {
         let mut noted = self.noted();
-        (noted.why, noted.is_unreachable) = (Some(why), true);
+        (noted.why, noted.is_unreachable, noted.refusal) = (Some(why), true, None);
     }
 
     pub(crate) fn is_unreachable(&self) -> bool {
         self.noted().is_unreachable
     }
 
+    pub(crate) fn refusal(&self) -> Option<&'static str> {
+        self.noted().refusal
+    }
+
+    /// Notes a successful handshake. A refusal stays until data arrives, because TLS 1.3 sends refusals after the handshake.
     pub(crate) fn clear(&self) {
-        *self.noted() = Noted::default();
+        let mut noted = self.noted();
+        *noted = Noted {
+            refusal: noted.refusal,
+            ..Noted::default()
+        };
     }
 
     pub(crate) fn get(&self) -> Option<String> {
@@ -86,6 +96,8 @@ pub(crate) struct WatchedStream {
     /// Ends when the peer is no longer trusted.
     distrust: BoxFuture<'static, ()>,
     lost_trust: bool,
+    /// Whether data has arrived, which shows that the peer accepts this side's certificate.
+    is_accepted: bool,
     /// A write has failed with this, and what there is to read is being read.
     cut: Option<io::Error>,
 }
@@ -107,15 +119,16 @@ impl WatchedStream {
             rules: FrameRules::for_callee(),
             distrust,
             lost_trust: false,
+            is_accepted: false,
             cut: None,
         }
     }
 
     fn note<T>(&self, poll: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
-        if let Poll::Ready(Err(error)) = &poll
-            && self.trouble.get().is_none()
-        {
-            self.trouble.set(tls_reason(error));
+        if let Poll::Ready(Err(error)) = &poll {
+            let mut noted = self.trouble.noted();
+            noted.why.get_or_insert_with(|| tls_reason(error));
+            noted.refusal = certificate_refusal(error).or(noted.refusal);
         }
         poll
     }
@@ -173,6 +186,9 @@ impl AsyncRead for WatchedStream {
         let before = buffer.filled().len();
         let poll = Pin::new(&mut self.inner).poll_read(cx, buffer);
         let read = buffer.filled().len().saturating_sub(before);
+        if read > 0 && !std::mem::replace(&mut self.is_accepted, true) {
+            self.trouble.noted().refusal = None;
+        }
         self.received.fetch_add(read as u64, Ordering::Relaxed);
         let poll = match self.rules.check(buffer, before) {
             Ok(()) => self.hearing.watch(cx, poll),

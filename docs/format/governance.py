@@ -19,6 +19,7 @@ CLEAR, PREPARE, UNDO = range(3)
 PHASES = ("clear", "prepare", "undo")
 KEYS_PER_CLEARING, MAX_VERSION = 256, 64
 MAX_CHANGES, MAX_NOTE, MAX_OPEN, MAX_OPEN_OF_ACTOR, KEPT_CLOSED, MAX_BYTES = 64, 1024, 64, 8, 64, 65_536
+CALLS_PER_BLOCK = 8
 LEAST_LIFETIME = 1_000_000
 MAX_OWN_CHANGES, OWN_CHANGES_NANO, MAX_ENGINES = 8, 24 * 3600 * 10 ** 9, 8
 NEVER_LOWERED = ("batch_max_transactions", "batch_max_bytes", "argument_max_bytes")
@@ -150,8 +151,8 @@ def remove_actor(config, change):
     config["actors"] = [known for known in config["actors"] if known["name"] != change["name"]]
     voters = sum(known["suffrage"] == "voter" for known in config["actors"])
     for policy in ("finality", "lifecycle"):
-        if isinstance(config[policy], dict):
-            config[policy] = dict(at_least=min(config[policy]["at_least"], max(voters, 1)))
+        if isinstance(config[policy], dict) and config[policy]["at_least"] > voters:
+            config[policy] = "all"
 
 
 def peer_part(config, change):
@@ -259,9 +260,10 @@ class Proposal:
         return [change for _, variant, change in self.changes if variant is kind]
 
     def removed_alone(self):
-        """Actors that leave by it, if it does nothing else."""
+        """Actors that leave by it, if it does nothing else. Its last change may be a revocation."""
+        revocations = sum(variant is REVOKES for _, variant, _ in self.changes[-1:])
         leaving = {change["name"] for change in self.of(LEAVES)}
-        return leaving if len(self.of(LEAVES)) == len(self.changes) else set()
+        return leaving if len(self.of(LEAVES)) + revocations == len(self.changes) else set()
 
     def consenting(self):
         """Actors that it gives other authorities."""
@@ -315,12 +317,17 @@ class Record:
         signed = caller.member_bytes + caller.certificate + caller.transaction + struct.pack("<Q", caller.height)
         self.votes[caller.actor] = signed, approves, caller.certificate
         verdict = self.verdict(epoch, alone)
+        if not approves and caller.actor == self.proposer.actor and not self.is_preparing():
+            verdict = False
         if verdict and not approves:
             verdict = None
         require(not (earlier and earlier[1] and approves) or verdict is not None, ALREADY_DECIDED)
         return verdict
 
     def said(self, actors, approves):
+        """How many of these actors have decided so. Rejecting one's own new authorities does not count, if they are the only change."""
+        if not approves and len(self.proposal.changes) == 1:
+            actors = set(actors) - self.proposal.consenting()
         return sum(actor in self.votes and self.votes[actor][1] is approves for actor in actors)
 
     def verdict(self, epoch, alone):
@@ -414,6 +421,11 @@ class Caller:
         self.expires = expires
 
 
+def peers(config):
+    """The name and the Raft id of each peer."""
+    return {(f"{actor['name']}/peer/{actor['peer']['name']}", actor["peer"]["raft_id"]) for actor in config["actors"] if actor["peer"]}
+
+
 class Governance:
     """What the state holds of proposals. `put` writes a value of the state, which holds `certificates` by digest."""
 
@@ -421,6 +433,8 @@ class Governance:
         self.put, self.certificates = put, certificates
         # Actors that have left, and the digests of the authorities that they had.
         self.former = {}
+        # Names of the peers that were replaced or removed.
+        self.former_peers = set()
         # Engines that peers could execute with, and when actors' last changes of their own peers were approved.
         self.engines, self.own_changes = {}, {}
         # The number of each peer's last `can_execute`.
@@ -507,6 +521,8 @@ class Governance:
         for change in proposal.of(JOINS):
             authorities = authorities_digest(change["authorities"])
             require(self.former.get(change["name"], authorities) == authorities, BAD_CONFIGURATION)
+        used = self.former_peers | {name for name, _ in peers(config)}
+        require(all(name not in used for name, _ in peers(epoch.config) - peers(config)), BAD_CONFIGURATION)
         return epoch
 
     def check_components(self, proposal, components):
@@ -526,6 +542,7 @@ class Governance:
             raise Refused(BAD_PAYLOAD) from error
         require(key in self.records, UNKNOWN)
         record = copy.copy(self.records[key])
+        require(key not in self.approved, CLOSED)
         own = self.certificates[caller.certificate].key_digest.hex()
         require(approves or not any(own in keys for keys in record.proposal.of(REVOKES)), ROLE)
         record.votes = {actor: vote for actor, vote in record.votes.items() if self.stands(vote, epoch.config)}
@@ -666,12 +683,15 @@ class Governance:
         return after
 
     def note_former(self, proposal, config, height):
-        """Notes which authorities the actors had that leave by a proposal; returns the configuration after it."""
+        """Records the actors and peers that leave by a proposal; returns the configuration after it."""
         after = proposal.apply(config, height + 1).config
         for actor in config["actors"]:
             if not named(after["actors"], actor["name"]):
                 self.former[actor["name"]] = authorities_digest(actor["authorities"])
                 self.put(state_key(0, b"former", actor["name"].encode()), self.former[actor["name"]])
+        for name, raft_id in peers(config) - peers(after):
+            self.former_peers.add(name)
+            self.put(state_key(0, b"former-peer", name.encode()), struct.pack(">Q", raft_id))
         return after
 
     def put_in_force(self, became, config, height, approvers):
@@ -692,15 +712,17 @@ class Governance:
                 self.put_record(record)
         self.approved, self.ready = [], []
 
-    def close_revived(self, before, after, height):
-        """Closes the superseded proposals that would fit the next configuration again. Returns whether there were any."""
-        records = [self.records[key] for key in sorted(self.open)]
-        revived = [record for record in records if record.is_open(height + 1)
-                   and record.proposal.is_superseded_in(before) and not record.proposal.is_superseded_in(after)]
-        for record in revived:
-            record.outcome = b"\3"
-            self.close(record.proposal.id)
-        return bool(revived)
+    def close_obsolete(self, before, after, height):
+        """Closes the proposals of former voters, and the superseded ones that would fit the next epoch again. Returns whether there were any."""
+        def is_obsolete(record):
+            revived = record.proposal.is_superseded_in(before.config) and not record.proposal.is_superseded_in(after.config)
+            return record.is_open(height + 1) and (revived or record.proposer.actor not in after.voters)
+
+        obsolete = [key for key in sorted(self.open) if is_obsolete(self.records[key])]
+        for key in obsolete:
+            self.records[key].outcome = b"\3"
+            self.close(key)
+        return bool(obsolete)
 
     def count_step(self, written, limits):
         """Adds the keys and values of a step to the totals of the running preparation; returns whether they are within the limits."""

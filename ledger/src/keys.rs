@@ -1,7 +1,7 @@
 //! Keys of the world state. The bytes of a key are what the state map hashes and what the store sorts by.
 
 use crate::hash::{Digest, Domain};
-use crate::member::Member;
+use crate::member::{Member, Role};
 
 /// Which part of the state a key belongs to: its first byte.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -120,6 +120,11 @@ impl StateKey {
         Self::scoped(KeyPrefix::System, "former", actor.as_bytes())
     }
 
+    /// Marks a peer that was replaced or removed. No later peer may have its name.
+    pub fn former_peer(peer: &Member) -> Self {
+        Self::scoped(KeyPrefix::System, "former-peer", peer.to_string().as_bytes())
+    }
+
     /// When an actor's last changes of its own peer were approved.
     pub fn own_changes(actor: &str) -> Self {
         Self::scoped(KeyPrefix::System, "moved", actor.as_bytes())
@@ -127,8 +132,12 @@ impl StateKey {
 
     /// What the members of an actor that have one role have used of their quota.
     pub fn quota(sender: &Member) -> Self {
-        let whose = format!("{}/{}", sender.actor, sender.role);
-        Self::scoped(KeyPrefix::System, "quota", whose.as_bytes())
+        Self::quota_of(&sender.actor, sender.role)
+    }
+
+    /// Like [`quota`](Self::quota), without naming a member.
+    pub fn quota_of(actor: &str, role: Role) -> Self {
+        Self::scoped(KeyPrefix::System, "quota", format!("{actor}/{role}").as_bytes())
     }
 
     /// The engines that a peer has said it could execute with, besides its own.

@@ -9,6 +9,7 @@ links, every proposal and decision about the network with the configuration that
 the state root of every height, with all log heads, made anew from the calls. Exit 0 when all of it holds, 1 with the
 first height that does not, 2 when there is nothing to audit.
 """
+import collections
 import datetime
 import itertools
 import pathlib
@@ -99,6 +100,8 @@ class Audit:
     def __init__(self, anchor, created, components):
         self.anchor, self.epoch = anchor, anchor.at(0)
         self.certificates, self.heads, self.requests, self.quotas = {}, {}, set(), {}
+        # The member that has last signed with a key, by the key's digest and the actor.
+        self.holders = {}
         self.state, self.headers = StateMap(), Log()
         self.governance = governance.Governance(self.state.put, self.certificates)
         # Components by digest, those of the genesis; others come with proposals. What contracts have, and what runs, by name.
@@ -200,11 +203,12 @@ class Audit:
         self.governance.put_in_force(became, before.config, self.height, approver)
         self.go_on_preparing(config, [key for key, what in became if what == "prepared"])
         if after:
-            if self.governance.close_revived(before.config, after.config, self.height):
+            if self.governance.close_obsolete(before, after, self.height):
                 self.unknown("the words with which a proposal failed")
             known = len(before.config.get("revoked", ()))
             for number, key in enumerate(after.config.get("revoked", ())[known:], known):
                 self.state.put(state_key(0, b"revoked", bytes.fromhex(key)), struct.pack(">Q", number))
+            self.reset_quotas(before.config, after.config)
             encoding = b"\1" + after.encoding
             self.state.put(state_key(0, b"configs", struct.pack(">Q", after.start)), encoding)
             self.state.put(state_key(0, b"config", b""), encoding)
@@ -212,6 +216,19 @@ class Audit:
             self.changes += 1
             self.epoch = after
             self.look_at_contracts()
+
+    def reset_quotas(self, before, after):
+        """Resets the quotas of revoked keys' holders, and of actors that lose an authority."""
+        revoked = {bytes.fromhex(key) for key in {*after.get("revoked", ())} - {*before.get("revoked", ())}}
+        had = {actor["name"]: actor["authorities"] for actor in before["actors"]}
+        for actor in after["actors"]:
+            name = actor["name"]
+            members = [self.holders[key, name] for key in revoked if (key, name) in self.holders]
+            if any(authority not in actor["authorities"] for authority in had.get(name, ())):
+                members += [(name, formats.ROLES.index(role), "") for role in ("peer", "collector", "admin")]
+            for key, _ in map(self.quota_use, members):
+                if self.quotas.pop(key, None):
+                    self.state.put(key, None)
 
     def prepared_by(self, proposal):
         """The contracts of a proposal that prepare themselves; None where nothing here can tell."""
@@ -407,14 +424,19 @@ class Audit:
                 continue
             self.certificates[certificate.digest] = certificate
             self.state.put(state_key(0, b"certificate", certificate.digest), der)
-            self.state.put(state_key(0, b"holder", certificate.key_digest + certificate.member[0].encode()), certificate.digest)
             self.count_use(certificate.member, len(der) + 256)
             if formats.ROLES[certificate.member[1]] in ("client", "auditor"):
                 refused += len(der) + 256
         return refused
 
+    def note_holder(self, certificate):
+        """Notes who holds a key that has just signed."""
+        actor = certificate.member[0]
+        self.holders[certificate.key_digest, actor] = certificate.member
+        self.state.put(state_key(0, b"holder", certificate.key_digest + actor.encode()), certificate.digest)
+
     def leader(self, proposal):
-        (ordered, encoded), _, _, signature = proposal
+        (ordered, encoded), brought, _, signature = proposal
         certificate = self.certificates.get(signature[0])
         hold(certificate, "its leader's certificate is not on the ledger")
         actor, role, name = certificate.member
@@ -422,6 +444,8 @@ class Audit:
              "its signer may not propose it")
         certificate.check_good(self.config, self.time)
         certificate.check_signature(signature, digest("proposal", b"\1" + encoded))
+        if any(digest("certificate", der) == certificate.digest for der in brought):
+            self.note_holder(certificate)
 
     def judge(self, kind, content, signed):
         """The code of an envelope as a whole; README, "How a block is executed"."""
@@ -447,6 +471,7 @@ class Audit:
             certificate.check_signature(signature, signed)
         except Failure:
             return BAD_SIGNATURE
+        self.note_holder(certificate)
         judged = self.judge_request(statement) if kind else self.judge_batch(statement, signed)
         if judged != VALID:
             return judged
@@ -552,7 +577,7 @@ class Audit:
     def execute(self, envelopes, results):
         """Returns the bytes that count of refused envelopes."""
         index = refused_bytes = 0
-        self.output_used = {}
+        self.output_used, self.admin_calls = {}, collections.Counter()
         for kind, content, signed, envelope in envelopes:
             hold(index < len(results), f"transaction {index}: it has no result")
             code, refused = self.judge(kind, content, signed), results[index][0] == envelope
@@ -584,12 +609,17 @@ class Audit:
     def call(self, call, sender, result, index, certificate, expires):
         identity, code, _, output = result
         name, function, argument = call
+        actor, role, _ = sender[0]
+        if role == ADMIN:
+            self.admin_calls[actor] += 1
+            if self.admin_calls[actor] > governance.CALLS_PER_BLOCK:
+                return hold(code == REJECTED, f"transaction {index}: the block executes too many calls of {actor}'s admins")
         if name == governance.NAME:
             return self.govern(function, argument, (sender, certificate, expires), result, index)
         definition = governance.named(self.config["chaincodes"], name)
         hold((code == NOT_ACTIVE) == (definition is None),
              f"transaction {index}: whether chaincode {name} is active is another matter")
-        room = self.take_output(sender[0][0], len(output) if definition else 0)
+        room = self.take_output(actor, len(output) if definition else 0)
         contract = definition and self.contract(definition)
         if not contract:
             return

@@ -6,6 +6,7 @@ mod engines;
 mod limits;
 mod policies;
 mod provable;
+mod random_decisions;
 mod refusals;
 mod revocation;
 mod steps;

@@ -283,11 +283,11 @@ fn print(network: &NetworkDir, format: Format) -> CliResult<()> {
     };
     listing.print(format)?;
     say!(
-        "\nnetwork {}, genesis {}",
+        "\nnetwork {}\ngenesis {}",
         config.network,
         network.genesis().genesis.digest()
     );
-    say!("Give each actor its directory (ca.key stays offline). Each starts its own processes:");
+    say!("Give each actor its directory (ca.key stays offline).\nEach starts its own processes:");
     say!("  e2l-peer --config DIRECTORY/peer/peer.toml");
     say!("  e2l-collector --config DIRECTORY/collector-1/collector.toml");
     say!("and reads with: e2l events --profile DIRECTORY/client/profile.toml");

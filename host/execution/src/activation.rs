@@ -2,12 +2,12 @@
 
 use crate::block_run::{BlockRun, code_of, context};
 use crate::error::ExecutionError;
+use crate::former_members;
 use crate::governance::{apply, cannot_apply};
 use crate::host::CallHost;
 use crate::overlay::SharedArgument;
 use e2l_ledger::governance::{
-    CannotApply, GovernanceProposal, ProposalIndex, ProposalRecord, ProposalStatus, authorities_digest,
-    may_decide,
+    CannotApply, GovernanceProposal, ProposalIndex, ProposalRecord, ProposalStatus, may_decide,
 };
 use e2l_ledger::{
     ActorConfig, Canonical, ChaincodeDefinition, Digest, InForce, Limits, Provenance, Refused, StateKey,
@@ -57,6 +57,7 @@ impl BlockRun<'_> {
                 let number = number.to_be_bytes().to_vec();
                 self.overlay().put_system(StateKey::revoked(key), number);
             }
+            self.reset_quotas(next)?;
             self.close_obsolete(next)?;
             let from = self.height + 1;
             self.overlay().put_config(from, next.config())?;
@@ -166,22 +167,9 @@ impl BlockRun<'_> {
             return Ok(Err(refused));
         }
         self.migrated = self.overlay().written_by_call().plus(self.migrated);
-        self.note_former_actors(before, &next);
+        former_members::note(self.overlay(), before, &next);
         self.overlay().keep_call(&approved.caller);
         Ok(Ok(next))
-    }
-
-    /// Notes which authorities the actors had that leave.
-    fn note_former_actors(&mut self, before: &InForce, next: &InForce) {
-        for actor in before
-            .actors
-            .iter()
-            .filter(|actor| next.actor(&actor.name).is_none())
-        {
-            let authorities = authorities_digest(&actor.authorities).as_bytes().to_vec();
-            let key = StateKey::former_actor(&actor.name);
-            self.overlay().set(key, Some(authorities));
-        }
     }
 
     /// Runs a contract's migration, if it has one. What it writes is kept with the whole proposal's.

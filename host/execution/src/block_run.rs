@@ -151,6 +151,21 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
+    /// The member of `actor` that has last signed with this key.
+    pub(crate) fn holder(&mut self, key: &Digest, actor: &str) -> Result<Option<Member>, ExecutionError> {
+        let name = StateKey::holder(key, actor);
+        // Most actors do not hold a given key, and `has` reads nothing from disk.
+        if !self.overlay().has(&name) {
+            return Ok(None);
+        }
+        let Some(Ok(digest)) = self.overlay().get(&name)?.map(<[u8; 32]>::try_from) else {
+            return Ok(None);
+        };
+        Ok(self
+            .certificate(&Digest(digest))?
+            .map(|found| found.member().clone()))
+    }
+
     fn certificate(&mut self, digest: &Digest) -> Result<Option<Certificate>, ExecutionError> {
         let der = self.overlay().get(&StateKey::certificate(digest))?;
         Ok(der.and_then(|der| Certificate::parse(&der).ok()))

@@ -2,12 +2,12 @@
 
 use crate::chaincodes::Chaincodes;
 use crate::error::ExecutionError;
+use crate::former_members::name_conflict;
 use crate::host::static_limits;
 use crate::overlay::Overlay;
 use e2l_ledger::governance::{
     CannotApply, Decision, Engines, GovernanceProposal, GovernanceVote, OpenProposal, OwnChanges,
-    ProposalIndex, ProposalRecord, ProposalStatus, Proposing, Verdict, authorities_digest, function,
-    may_decide,
+    ProposalIndex, ProposalRecord, ProposalStatus, Proposing, Verdict, function, may_decide,
 };
 use e2l_ledger::{
     Call, Canonical, Certificate, Digest, Domain, EngineProfile, Envelope, InForce, Member, Policy,
@@ -204,7 +204,7 @@ impl Governance<'_> {
         if !approves && self.is_revoked_by(&record.proposal)? {
             return refused(
                 ValidationCode::RoleNotAllowed,
-                "whoever has stolen a key could keep it for ever: reject the revocation of a key with another one",
+                "a key cannot reject its own revocation: sign with another admin's key",
             );
         }
         self.leave_out_void_votes(&mut record)?;
@@ -460,27 +460,16 @@ impl Governance<'_> {
 }
 
 /// What is in force with a proposal's changes. Two rules depend on the state. A new engine comes into force only if enough peers can execute
-/// with it. An actor that has left may return under its name only with the authorities that it had: histories are named after their
-/// actors, so somebody else could continue them.
+/// with it. New actors and peers must not [reuse names](name_conflict).
 pub(crate) fn apply(overlay: &Overlay, before: &InForce, proposal: &GovernanceProposal) -> Judged<InForce> {
     let next = judge!(proposal.apply(before).map_err(cannot_apply));
     if next.engine != before.engine {
         judge!(check_engine(overlay, before, &next.engine)?);
     }
-    for newcomer in proposal.newcomers() {
-        let former = overlay.get(&StateKey::former_actor(&newcomer.name))?;
-        if former.is_some_and(|former| former != authorities_digest(&newcomer.authorities).as_bytes()) {
-            return refused(
-                ValidationCode::BadConfiguration,
-                format!(
-                    "`{}` was an actor with other certificate authorities, and what is on the ledger under that name is its own: \
-                     choose another name",
-                    newcomer.name
-                ),
-            );
-        }
+    match name_conflict(overlay, proposal, before, &next)? {
+        Some(why) => refused(ValidationCode::BadConfiguration, why),
+        None => Ok(Ok(next)),
     }
-    Ok(Ok(next))
 }
 
 /// Whether most of the voting peers have said that they could execute with an engine. The others would stop, and with too few peers left

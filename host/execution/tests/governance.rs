@@ -5,6 +5,7 @@ mod contracts;
 mod deciding;
 mod limits;
 mod senders;
+mod stolen_keys;
 
 use crate::common::stage::Stage;
 use e2l_ledger::ValidationCode;

@@ -212,9 +212,13 @@ fn check_quota(node: &Node, pooled: &Pooled) -> Result<(), Refusal> {
         return Ok(());
     }
     let refused = over_quota(sender, quota);
+    let why = format!(
+        "{}. That quota refills evenly over a day, and the actors can raise `actor_daily_bytes`",
+        refused.reason
+    );
     Err(Refusal {
         retry_after_ms: QUOTA_RETRY_MS,
-        ..refusal(reason_of(refused.code), refused.reason)
+        ..refusal(reason_of(refused.code), why)
     })
 }
 

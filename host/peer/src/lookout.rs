@@ -1,6 +1,7 @@
 //! Looks all the time how the network stands, and raises an alarm when somebody is away, clocks differ or the ledger stands still.
 
 use crate::block_time::{check_ledger_time, compare_clocks};
+use crate::links::Links;
 use crate::node::Node;
 use crate::outlook::named_by_others;
 use crate::reach;
@@ -17,13 +18,13 @@ const LOOK: Duration = Duration::from_millis(500);
 const STANDSTILL: &str = "standstill";
 
 /// Runs until the peer stops.
-pub async fn look_out(node: Arc<Node>, raft: Arc<RaftNode>) {
+pub async fn look_out(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>) {
     let mut stopping = node.stopping.begun();
     let mut told = BTreeSet::new();
     loop {
         let now = Instant::now();
         node.situation.lock().see(sight(&node, &raft, now), now);
-        tell(&node, &mut told, now);
+        tell(&node, &links, &mut told, now);
         compare_clocks(&node);
         check_ledger_time(&node);
         tokio::select! {
@@ -94,7 +95,7 @@ fn as_others_say(node: &Node, away: &BTreeSet<String>, now: Instant) -> Leaderle
 }
 
 /// Raises and ends the alarms; `told` has the actors that have one for being away.
-fn tell(node: &Node, told: &mut BTreeSet<String>, now: Instant) {
+fn tell(node: &Node, links: &Links, told: &mut BTreeSet<String>, now: Instant) {
     let situation = node.situation.lock().clone();
     // A leader that cannot call this peer is told of there.
     let uncalled = situation
@@ -121,12 +122,24 @@ fn tell(node: &Node, told: &mut BTreeSet<String>, now: Instant) {
     let config = node.config();
     let is_away = |actor: &ActorConfig| away.contains(actor.name.as_str());
     for (actor, peer) in config.voters().filter(|(actor, _)| is_away(actor)) {
-        let alarm = format!(
-            "the peer of {} is away: nobody answers at {}; see whether it runs, and what is between it and this peer",
-            actor.name, peer.address
-        );
+        let why = why_away(links, &actor.name, &peer.address);
+        let alarm = format!("the peer of {} is away: {why}", actor.name);
         node.alarms.tell(&cause(&actor.name), alarm);
         told.insert(actor.name.clone());
+    }
+}
+
+/// Why this peer has no link to an actor's peer, and what to do.
+fn why_away(links: &Links, actor: &str, address: &str) -> String {
+    let link = links.of_actor(actor);
+    if let Some(why) = link.as_ref().and_then(|link| link.target().refusal()) {
+        format!("it refuses this peer, and {why}")
+    } else if link.is_some_and(|link| link.is_untrusted()) {
+        format!(
+            "the certificate shown at {address} is not trusted; if it is revoked or has expired, {actor} must renew it"
+        )
+    } else {
+        format!("nobody answers at {address}; see whether it runs, and what is between it and this peer")
     }
 }
 

@@ -334,7 +334,7 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(leave_when_removed(node.clone(), links.clone()));
     node.run(report_divergence(node.clone(), links.clone()));
     node.run(end_lone_disputes(node.clone(), links.clone()));
-    node.run(look_out(node.clone(), raft.clone()));
+    node.run(look_out(node.clone(), raft.clone(), links.clone()));
     node.run(drop_expired(node.clone(), raft.leadership()));
     node.run(tell_expiry(node.clone()));
     node.run(watch_silence(node.clone()));

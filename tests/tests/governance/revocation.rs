@@ -76,4 +76,34 @@ async fn a_stolen_admin_key_that_has_used_up_the_quota_is_revoked() {
     network.approve(&["provider", "user"], &id);
     let shown = network.json("user", &["proposal", "show", &id]);
     assert!(shown["outcome"]["from_height"].is_u64(), "{shown}");
+    // The revocation has given the quota back.
+    network.run("user", &["proposal", "create", "limits", "block_timeout_ms=77"]);
+}
+
+#[test]
+fn the_holder_of_a_revoked_key_is_told_the_cause() {
+    let network = Network::start(1);
+    let revoke = |certificate: &str| {
+        let id = network.run("provider", &["cert", "revoke", certificate]);
+        network.approve(&["user", "developer"], &id);
+        id
+    };
+    let home = network.root().join("actors/user");
+    let admin = home.join("admin/admin.pem");
+    let id = revoke(text(&admin));
+    network.wait_for_agreement(3);
+    let refused = said(&network.e2l("user", &["proposal", "reject", &id]));
+    assert!(refused.contains("refuse this certificate"), "{refused}");
+    assert_eq!(refused.matches("revoked").count(), 1, "{refused}");
+    network.run("user", &["cert", "renew", text(&admin)]);
+
+    revoke(text(&home.join("peer/peer.pem")));
+    for (actor, alarm) in [
+        ("user", "it refuses this peer, and our key is reported as revoked"),
+        ("provider", "user must renew it"),
+    ] {
+        e2l_tests::wait_until(alarm, std::time::Duration::from_secs(60), || {
+            network.peer_log(actor).contains(alarm).then_some(())
+        });
+    }
 }

@@ -30,7 +30,7 @@ async fn a_network_of_the_same_names_is_another_network() {
     let mut stage = Stage::set().await;
     let network = stage.members.config().network.clone();
     let authority = Authority::create("provider", valid()).unwrap();
-    let says = "it does not know the authority that issued our certificate";
+    let says = "the authority of our certificate is not known there";
     let members = [
         (Role::Peer, "peer"),
         (Role::Admin, "admin"),
@@ -66,7 +66,7 @@ async fn certificates_of_this_network_that_do_not_hold_now_are_refused() {
         not_after: now + Duration::hours(to),
     };
     let out_of_time = "expired or not valid yet: get a new one";
-    let unknown = "it does not know the authority";
+    let unknown = "the authority of our certificate is not known";
     let home = stage.members.home("provider", "ca");
     let authority = Authority::load("provider", &home).unwrap();
     let client = member("provider", Role::Client, "client");

@@ -8,7 +8,7 @@ use crate::error::{CliError, CliResult, Exit};
 use crate::request::postdated_request;
 use crate::session::Session;
 use e2l_ledger::governance::{Decision, GOVERNANCE, ProposalRecord, ProposalStatus, function};
-use e2l_ledger::{Call, Canonical, Digest, ValidationCode};
+use e2l_ledger::{Call, Canonical, Digest, TransactionResult, ValidationCode};
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -113,21 +113,7 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
         _ => error,
     })?;
     let code = done.result.code;
-    let why = String::from_utf8_lossy(&done.result.output);
-    let refused = || {
-        CliError::refused(
-            format!("the ledger refuses, {code}: {}", crate::output::sanitise(&why)),
-            match code {
-                ValidationCode::DuplicateTxid => {
-                    format!("see `e2l proposal show {id}`; if it is closed, repeat this command")
-                }
-                ValidationCode::ProposalClosed => {
-                    "`e2l proposal show` says who decided it. If that was a thief, see docs/operations/stolen-keys.md".to_owned()
-                }
-                _ => code.remedy().to_owned(),
-            },
-        )
-    };
+    let refused = || refusal(id, &done.result);
     let said_before = match code {
         ValidationCode::Valid => false,
         ValidationCode::AlreadyDecided | ValidationCode::ProposalClosed => true,
@@ -159,6 +145,31 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
             " (one peer's word: blocks above wait to be final)"
         }
     ));
+    advise(session, id, record, stance)
+}
+
+/// The error for a call about proposal `id` that the ledger has refused.
+fn refusal(id: &Digest, result: &TransactionResult) -> CliError {
+    let (code, why) = (result.code, String::from_utf8_lossy(&result.output));
+    let next = match code {
+        ValidationCode::DuplicateTxid => {
+            format!("see `e2l proposal show {id}`; if it is closed, repeat this command")
+        }
+        ValidationCode::ProposalClosed => {
+            "`e2l proposal show` says who decided it. If that was a thief, see docs/operations/stolen-keys.md"
+                .to_owned()
+        }
+        ValidationCode::RoleNotAllowed => "name another admin with --profile or --actor".to_owned(),
+        _ => code.remedy().to_owned(),
+    };
+    CliError::refused(
+        format!("the ledger refuses, {code}: {}", crate::output::sanitise(&why)),
+        next,
+    )
+}
+
+/// Says what to do after a call that the ledger has accepted. Fails if the proposal could not be put in force.
+fn advise(session: &Session, id: &Digest, record: ProposalRecord, stance: Stance) -> CliResult<()> {
     match record.outcome {
         ProposalStatus::Open if stance == Stance::Reject => {
             session.note(&format!(

@@ -82,7 +82,7 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     for proposed in &record.proposal.changes {
         writeln!(out, "change        {}", indented(&proposed.change.to_string()))?;
         for line in lines_of(session, &proposed.change, before.as_deref()).await? {
-            writeln!(out, "              {}", sanitise(&line))?;
+            writeln!(out, "              {}", indented(&line))?;
         }
     }
     for (actor, vote) in &record.votes {
@@ -188,14 +188,14 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
         lines.push(format!("key {key}"));
         lines.extend(holders.iter().map(|certificate| {
             format!(
-                "  of {}, certificate {} up to {} UTC",
+                "of {}, certificate {} up to {} UTC",
                 certificate.member(),
                 certificate.digest().short(),
                 stamp(certificate.not_after().saturating_mul(1_000_000_000))
             )
         }));
         if holders.is_empty() {
-            lines.push("  not on the ledger: only the proposer says whose it is".to_owned());
+            lines.push("not on the ledger: only the proposer says whose it is".to_owned());
         }
     }
     Ok(lines)

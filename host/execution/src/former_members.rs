@@ -1,0 +1,56 @@
+//! Remembers the actors and peers that have left, so that nobody else takes their names.
+
+use crate::error::ExecutionError;
+use crate::overlay::Overlay;
+use e2l_ledger::governance::{GovernanceProposal, authorities_digest};
+use e2l_ledger::{Member, NetworkConfig, StateKey};
+
+/// Records who is in `before` and not in `next`. Writes within the overlay's current call.
+pub(crate) fn note(overlay: &mut Overlay, before: &NetworkConfig, next: &NetworkConfig) {
+    for actor in before
+        .actors
+        .iter()
+        .filter(|actor| next.actor(&actor.name).is_none())
+    {
+        let authorities = authorities_digest(&actor.authorities).as_bytes().to_vec();
+        overlay.set(StateKey::former_actor(&actor.name), Some(authorities));
+    }
+    for (peer, raft_id) in peers_only_in(before, next) {
+        overlay.set(StateKey::former_peer(&peer), Some(raft_id.to_be_bytes().to_vec()));
+    }
+}
+
+/// Why a proposal that leads from `before` to `next` may not use one of its names.
+///
+/// - An actor may return only with the authorities that it had. Otherwise somebody else could continue its histories.
+/// - A peer's name never returns. A peer finds its Raft id by its name, so the new peer would take the former one's.
+pub(crate) fn name_conflict(
+    overlay: &Overlay,
+    proposal: &GovernanceProposal,
+    before: &NetworkConfig,
+    next: &NetworkConfig,
+) -> Result<Option<String>, ExecutionError> {
+    for newcomer in proposal.newcomers() {
+        let former = overlay.get(&StateKey::former_actor(&newcomer.name))?;
+        if former.is_some_and(|former| former != authorities_digest(&newcomer.authorities).as_bytes()) {
+            return Ok(Some(format!(
+                "`{}` was an actor with other certificate authorities, and what is on the ledger under that name is its own: \
+                 choose another name",
+                newcomer.name
+            )));
+        }
+    }
+    // Two replacements in one proposal can lead back to the present name.
+    let is_used = |peer: &Member| before.peer_of(peer).is_some() || overlay.has(&StateKey::former_peer(peer));
+    let reused = peers_only_in(next, before).find(|(peer, _)| is_used(peer));
+    Ok(reused.map(|(peer, _)| format!("an earlier peer was named {peer}: choose another name")))
+}
+
+/// The peers of `config` whose Raft ids `other` lacks, with those ids.
+fn peers_only_in(config: &NetworkConfig, other: &NetworkConfig) -> impl Iterator<Item = (Member, u64)> {
+    config.actors.iter().filter_map(|actor| {
+        let peer = actor.peer.as_ref()?;
+        let is_missing = other.actor_of_raft_id(peer.raft_id).is_none();
+        is_missing.then(|| (Member::peer(&actor.name, &peer.name), peer.raft_id))
+    })
+}

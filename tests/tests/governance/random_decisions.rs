@@ -1,0 +1,187 @@
+//! Admins propose, approve and reject at random. The Python auditor must compute the same ledger as the peers.
+//!
+//! If it lacks a rule, one member's call makes it reject the honest ledger for good. `E2L_SEED` chooses the calls.
+
+use super::steps::text;
+use super::thieves::stolen_admin;
+use e2l_identity::{Authority, Identity, Validity};
+use e2l_ledger::governance::{
+    Change, Decision, GOVERNANCE, GovernanceProposal, NewActor, ProposedChange, Proposing, function,
+};
+use e2l_ledger::{
+    Call, Canonical, Digest, Envelope, NetworkConfig, PeerPlace, Role, SignedRequest, StateKey,
+};
+use e2l_tests::{Members, Network, run_python};
+use fastrand::Rng;
+use futures::future::join_all;
+use std::sync::Arc;
+
+/// Proposals under each lifecycle policy.
+const PROPOSALS: usize = 25;
+
+/// The admins, and what they have proposed.
+struct Admins {
+    members: Members,
+    admins: [Arc<Identity>; 3],
+    proposals: Vec<Digest>,
+    random: Rng,
+}
+
+impl Admins {
+    /// Signs a call as of `height`. The future waits until it is final, with whatever code.
+    fn call(
+        &mut self,
+        admin: &Identity,
+        function: &str,
+        argument: Vec<u8>,
+        height: u64,
+    ) -> impl Future + use<> {
+        let call = Call {
+            chaincode: GOVERNANCE.to_owned(),
+            function: function.to_owned(),
+            argument,
+        };
+        let expiry = self.members.config().limits.request_expiry(height);
+        let nonce = self.random.u128(..).to_be_bytes();
+        let request = SignedRequest::sign(self.members.digest(), nonce, expiry, call, admin);
+        let client = self.members.only(admin, "provider").unwrap();
+        async move {
+            client
+                .submit(Envelope::Request(request).encode().into())
+                .await
+                .unwrap()
+        }
+    }
+
+    fn any_admin(&mut self) -> Arc<Identity> {
+        self.random.choice(&self.admins).unwrap().clone()
+    }
+
+    /// Makes a proposal, and decides on it and on the one before.
+    async fn round(&mut self) {
+        let reader = self.members.reader("provider").unwrap();
+        let height = async || reader.status().await.unwrap().applied_height;
+        let (stored, _) = reader.newest_state_value(&StateKey::config()).await.unwrap();
+        let config = NetworkConfig::decode(&stored.unwrap()).unwrap();
+        let count = self.random.choice([1, 1, 2]).unwrap();
+        let changes = (0..count).map(|_| ProposedChange::of(&config, change(&mut self.random, &config)));
+        let proposal = GovernanceProposal {
+            changes: changes.collect(),
+            expires_at: height().await + self.random.u64(3..20),
+            note: String::new(),
+        };
+        self.proposals.push(proposal.id());
+        let (admin, components) = (self.any_admin(), Vec::new());
+        let argument = Proposing { proposal, components }.encode();
+        self.call(&admin, function::PROPOSE, argument, height().await)
+            .await;
+        for age in [0, 0, 1] {
+            self.decide(age, height().await).await;
+        }
+    }
+
+    /// Sends several decisions about one proposal at once, so that some share a block.
+    async fn decide(&mut self, age: usize, height: u64) {
+        let proposal = self.proposals[self.proposals.len().saturating_sub(age + 1)];
+        let calls = (0..self.random.u8(1..=4)).map(|_| {
+            let function = [function::APPROVE, function::REJECT][usize::from(self.random.u8(..5) == 0)];
+            let admin = self.any_admin();
+            self.call(&admin, function, Decision { proposal }.encode(), height)
+        });
+        join_all(calls).await;
+    }
+}
+
+/// A change that leaves the voters working. Values are not repeated, because the auditor cannot compute the state after a revived proposal.
+fn change(random: &mut Rng, config: &NetworkConfig) -> Change {
+    let unique = format!("guest-{}", random.u64(..));
+    let guests = config.actors.iter().map(|actor| actor.name.clone());
+    let guest = random.choice(Vec::from_iter(guests.filter(|name| name.starts_with("guest"))));
+    let peer = PeerPlace {
+        name: format!("peer-{}", random.u8(..3)),
+        address: format!("{unique}.invalid:1"),
+    };
+    let validity = Validity::days(time::OffsetDateTime::now_utc(), 1);
+    let authority = Authority::create(&unique, validity)
+        .unwrap()
+        .certificate_der()
+        .to_vec();
+    let digest = Digest(std::array::from_fn(|_| random.u8(..)));
+    match (random.u8(..10), guest) {
+        (0, _) => Change::Revoke([digest].into()),
+        (1, _) => Change::Executables([digest].into()),
+        (2..=4, _) => {
+            let actor = config.actor(random.choice(Network::actors()).unwrap()).unwrap();
+            Change::Authorities {
+                actor: actor.name.clone(),
+                authorities: vec![actor.authorities[0].clone(), authority],
+            }
+        }
+        (5, Some(actor)) => Change::RemoveActor(actor),
+        (6, Some(actor)) => Change::MovePeer {
+            actor,
+            address: peer.address,
+        },
+        (_, Some(actor)) => Change::ReplacePeer { actor, peer },
+        (_, None) => Change::AddActor(NewActor {
+            name: unique,
+            authorities: vec![authority],
+            peer: Some(peer),
+            votes: false,
+        }),
+    }
+}
+
+/// What the Python auditor says of the provider's ledger, which it must accept.
+fn audit(network: &Network, name: &str) -> String {
+    let export = network.root().join(name);
+    network.run(
+        "provider",
+        &["audit", "--of", "provider", "--export", text(&export)],
+    );
+    let (code, said) = run_python("audit.py", &[&export]);
+    assert_eq!(code, Some(0), "{said}");
+    println!("{said}");
+    said
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_python_auditor_agrees_with_the_peers_on_random_decisions() {
+    let network = Network::start(1);
+    let members = Members::of(&network).unwrap();
+    let mut admins = Admins {
+        admins: Network::actors().map(|actor| members.identity(actor, Role::Admin, "admin").unwrap()),
+        members,
+        proposals: Vec::new(),
+        random: Rng::with_seed(std::env::var("E2L_SEED").map_or(1, |seed| seed.parse().unwrap())),
+    };
+    for (lifecycle, approvers) in [("majority", &["developer", "user"][..]), ("3", &["user"])] {
+        let id = network.run(
+            "provider",
+            &["proposal", "create", "policies", "--lifecycle", lifecycle],
+        );
+        network.approve(approvers, &id);
+        for _ in 0..PROPOSALS {
+            admins.round().await;
+        }
+    }
+    let (thief, certificate) = stolen_admin(&network);
+    admins.call(&thief, function::REJECT, Vec::new(), 0).await;
+    network.decide(&["cert", "revoke", text(&certificate)]);
+    assert!(audit(&network, "random").contains("the state made anew at each"));
+
+    // A voter leaves, together with a revocation. That lowers the policy, and closes its proposal.
+    let left = network.run(
+        "developer",
+        &["proposal", "create", "limits", "block_timeout_ms=77"],
+    );
+    let key = format!("key:{}", Digest([7; 32]));
+    let id = network.run("provider", &["peer", "remove", "developer", "--revoke", &key]);
+    network.approve(&["user"], &id);
+    let proposal = left.parse().unwrap();
+    let admin = admins.members.identity("user", Role::Admin, "admin").unwrap();
+    admins
+        .call(&admin, function::APPROVE, Decision { proposal }.encode(), 0)
+        .await;
+    audit(&network, "after-removal");
+}
