@@ -813,7 +813,7 @@ class Epoch:
             assert NAME.fullmatch(name), name
         for names in ([part["name"] for part in group] for group in (actors, chaincodes)):
             assert names == sorted(set(names)), "not in order"
-        assert all(actor["authorities"] for actor in actors)
+        assert all(1 <= len(actor["authorities"]) <= 8 for actor in actors)
         for der in (der for actor in actors for der in actor["authorities"]):
             try:
                 authority(bytes.fromhex(der))

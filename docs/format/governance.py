@@ -19,7 +19,7 @@ CLEAR, PREPARE, UNDO = range(3)
 PHASES = ("clear", "prepare", "undo")
 KEYS_PER_CLEARING, MAX_VERSION = 256, 64
 MAX_CHANGES, MAX_NOTE, MAX_OPEN, MAX_OPEN_OF_ACTOR, KEPT_CLOSED, MAX_BYTES = 64, 1024, 64, 8, 64, 65_536
-CALLS_PER_BLOCK = 8
+CALLS_PER_BLOCK, MAX_CONTRACTS = 8, 4
 LEAST_LIFETIME = 1_000_000
 MAX_OWN_CHANGES, OWN_CHANGES_NANO, MAX_ENGINES = 8, 24 * 3600 * 10 ** 9, 8
 NEVER_LOWERED = ("batch_max_transactions", "batch_max_bytes", "argument_max_bytes")
@@ -236,7 +236,7 @@ class Proposal:
 
     def check_form(self):
         require(1 <= len(self.changes) <= MAX_CHANGES and len(self.encoding) < MAX_BYTES, BAD_PAYLOAD)
-        require(len(self.note.encode()) <= MAX_NOTE, BAD_PAYLOAD)
+        require(len(self.note.encode()) <= MAX_NOTE and len(self.definitions()) <= MAX_CONTRACTS, BAD_PAYLOAD)
 
     def apply(self, config, start):
         """The epoch that begins at `start` when all its changes are made."""

@@ -7,13 +7,11 @@ Walks the blocks from the genesis on: encodings and roots, the chains of headers
 every sender's signature and certificate at the block's time, each envelope's judgement, each collector's sequence and
 links, every proposal and decision about the network with the configuration that comes of them, the finality policy, and
 the state root of every height, with all log heads, made anew from the calls. Exit 0 when all of it holds, 1 with the
-first height that does not, 2 when there is nothing to audit.
+first height that does not, 2 when there is nothing to audit, 3 when all else holds but some state roots could not be computed.
 """
 import collections
-import datetime
 import itertools
 import pathlib
-import re
 import struct
 import sys
 
@@ -24,6 +22,7 @@ import contracts  # noqa: E402
 import governance  # noqa: E402
 from check_vectors import Failure, decode, digest, merkle, state_key  # noqa: E402
 from contracts import Caller, Log, Rejected, Space  # noqa: E402
+from eventdb import DAY, Events  # noqa: E402
 
 VALID, BAD_PAYLOAD, BAD_SIGNATURE, DUPLICATE, NOT_ACTIVE, REJECTED, WITNESS = 0, 2, 4, 9, 17, 101, 109
 EXPIRED, REVOKED, ROLE, GAP, OTHER_NETWORK, OTHER_COMPONENT, OTHER_EXECUTABLE, OVER_QUOTA = 100, *range(110, 117)
@@ -32,8 +31,6 @@ ENGINE_FAILURES = range(102, 109)
 PROPOSAL_BYTES = 65_536
 # Every call may return FREE_OUTPUT bytes. The actors share SHARED_OUTPUT more in each block.
 FREE_OUTPUT, SHARED_OUTPUT = 128, 8 << 20
-# Nanoseconds of a day.
-DAY = 86_400_000_000_000
 PEER, COLLECTOR, ADMIN = (formats.ROLES.index(role) for role in ("peer", "collector", "admin"))
 
 
@@ -674,114 +671,6 @@ class Audit:
         hold(output == said and fuel == 0, f"transaction {index}: it is about proposal {said.decode(errors='replace')}")
 
 
-class Events:
-    """The contract that event.md describes."""
-
-    CONTAINER = re.compile("[0-9a-f]{64}|[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+")
-    SERVICE = re.compile("[0-9a-z]{25}")
-    # Whom events of each kind may be about.
-    ABOUT = (("container",), ("service",), ("container", "service", "collector"))
-
-    @staticmethod
-    def end_block():
-        """It keeps nothing between calls."""
-
-    @classmethod
-    def invoke(cls, space, function, argument):
-        caller = space.caller
-        event = cls.event(argument, caller) if function == "createEvent" else None
-        if not event:
-            raise Rejected(None, False)
-        of, subject = event["actor_id"], cls.subject(event["actor_id"], caller)
-        if event["kind"] == 1:
-            key = cls.occurrence(event, caller.actor)
-            first = space.get(key)
-            if first:
-                raise Rejected(f"transaction {first.hex()} has reported it first", True)
-            space.written[key] = caller.identity
-        by = f"{caller.actor}/{caller.name}"
-        if event["kind"] == 2 and event["action"] == "heartbeat" and subject == "collector":
-            space.written[f"heartbeat/{by}".encode()] = struct.pack(">q", caller.time) + argument
-        history = {"container": f"container/{by}/{of}", "service": f"service/{caller.actor}/{of}",
-                   "collector": f"collector/{by}"}[subject]
-        position = space.append(history.encode(), argument)
-        days = min(event["time_nano"] // DAY, caller.time // DAY + 1)
-        day = (datetime.date(1970, 1, 1) + datetime.timedelta(days)).isoformat()
-        if space.append(f"day/{day}".encode(), argument) == 0:
-            space.append(b"days", day.encode())
-        for log in cls.indexes(space, event, subject, position):
-            space.append(log, of.encode())
-        return b""
-
-    @classmethod
-    def indexes(cls, space, event, subject, position):
-        """The logs to which the id is appended."""
-        is_first = position == 0
-        caller, of, attributes = space.caller, event["actor_id"], event["attributes"]
-        if is_first and subject != "collector":
-            yield f"recorded/{of}".encode()
-            yield f"of/short/{caller.actor}/{of.split('/')[-1][:12]}".encode()
-        if is_first and subject == "container":
-            yield f"of/host/{caller.actor}/{caller.name}".encode()
-        known = [("name", "", "name"), ("image", "", "image"), ("service", "", "com.docker.swarm.service.name"),
-                 ("project", "", "com.docker.compose.project"), *(("label", f"{key}=", key) for key in space.label_keys)]
-        found = [f"of/{what}/{caller.actor}/{begin}".encode() + attributes[name].encode()[:256] for what, begin, name in known if name in attributes]
-        names = found[:1] if "name" in attributes else []
-        unfiled = f"unfiled/{caller.actor}/{caller.name}/{of}".encode()
-        if event["kind"] == 0:
-            was_unfiled = position.bit_count() == 1 and space.get(unfiled) is not None
-            if is_first and "image" not in attributes:
-                space.written[unfiled] = b""
-            elif was_unfiled and "image" in attributes:
-                space.written[unfiled] = None
-            if is_first or was_unfiled or cls.is_described_anew(event):
-                yield from found
-            elif event["action"] == "rename":
-                yield from names
-        elif event["kind"] == 1:
-            named = f"named/{caller.actor}/{of}".encode()
-            if names and space.get(named) is None:
-                space.written[named] = b""
-                yield from names
-        elif is_first and subject == "container":
-            space.written[unfiled] = b""
-
-    @staticmethod
-    def is_described_anew(event):
-        of_containerd, inferred = "/" in event["actor_id"], event["observation"] == 1
-        return (event["action"] == "create" and (of_containerd or inferred)
-                or event["action"] == "start" and inferred or event["action"] == "update" and of_containerd)
-
-    @classmethod
-    def subject(cls, of, caller):
-        """What an id is one of; None where it is no whole one, or another collector's."""
-        if of == f"{caller.actor}/collector/{caller.name}":
-            return "collector"
-        return "container" if cls.CONTAINER.fullmatch(of) else "service" if cls.SERVICE.fullmatch(of) else None
-
-    @staticmethod
-    def occurrence(event, actor):
-        time = 0 if event["action"] == "remove" else event["time_nano"]
-        return f"once/{actor}/{event['actor_id']}/".encode() + struct.pack(">q", time) + event["action"].encode()
-
-    @classmethod
-    def event(cls, argument, caller):
-        """The event that `createEvent` takes; None if it rejects the call."""
-        try:
-            event = decode(argument, "event")
-        except (AssertionError, ValueError):
-            return None
-        plain = lambda text, most: 0 < len(text.encode()) <= most and not any(
-            ord(c) < 32 or 127 <= ord(c) < 160 for c in text)
-        holds = (caller.role == "collector" and plain(event["action"], 1024)
-                 and plain(event["actor_id"], 256) and event["kind"] < 3 and event["observation"] < 3
-                 and event["sequence"] > 0 and event["time_nano"] > 0 and event["received"] > 0
-                 and (event["facts"] or {}).get("oom_killed") in (None, 0, 1)
-                 and cls.subject(event["actor_id"], caller) in cls.ABOUT[event["kind"]]
-                 and (event["kind"] != 1 or len(event["action"].encode()) <= 256))
-        return event if holds else None
-
-
 def audit(directory):
     import json
     file = json.loads((directory / "genesis.json").read_text())
@@ -816,9 +705,9 @@ def main():
         return 1
     unknown = found.unknown_from
     state = f"the state NOT made anew {unknown}, which is not known here" if unknown else "the state made anew at each"
-    print(f"valid: {found.tip['height']} blocks, {found.transactions} transactions, {found.changes} changes of the "
+    print(f"{'undecided' if unknown else 'valid'}: {found.tip['height']} blocks, {found.transactions} transactions, {found.changes} changes of the "
           f"configuration, {sum(len(space.logs) for space in found.spaces.values())} logs; {state}")
-    return 0
+    return 3 if unknown else 0
 
 
 if __name__ == "__main__":

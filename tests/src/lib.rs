@@ -63,7 +63,7 @@ pub use newcomer::Newcomer;
 pub use podman_engine::PodmanEngine;
 pub use private_engine::PrivateEngine;
 pub use probe::{Latency, Probe, percentile};
-pub use python::run_python;
+pub use python::{assert_python_audit, run_python};
 pub use recording::Recording;
 pub use refusing_peer::RefusingPeer;
 pub use relay::{Line, Relay};
@@ -74,3 +74,11 @@ pub use swarm::Swarm;
 pub use test_engine::{ContainerState, TestEngine};
 pub use tls_engine::TlsEngine;
 pub use workload_api::{AgentAuthority, Svid, WorkloadAgent};
+
+/// The seed for random tests: `E2L_SEED`, or 1.
+///
+/// # Panics
+/// The variable is not a number.
+pub fn seed() -> u64 {
+    std::env::var("E2L_SEED").map_or(1, |text| text.parse().expect("E2L_SEED is a number"))
+}

@@ -1,5 +1,7 @@
 //! Audits of live peers and of a stopped peer's files, with and without executing everything again.
 
+mod random_events;
+
 use e2l_event::Event;
 use e2l_identity::Identity;
 use e2l_ledger::proof::FinalHeaderProof;

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 
 #[test]
 fn no_fault_loses_a_transition_silently() {
-    let (rounds, seed) = (setting("E2L_ROUNDS", 8), setting("E2L_SEED", 1));
+    let (rounds, seed) = (setting("E2L_ROUNDS", 8), e2l_tests::seed());
     let Some(mut stage) = Stage::set("no_fault_loses_a_transition_silently", seed) else {
         return;
     };
@@ -65,7 +65,7 @@ fn setting(name: &str, default: u64) -> u64 {
 fn the_usage_of_300_containers_is_what_inspection_says() {
     let Some(mut stage) = Stage::set(
         "the_usage_of_300_containers_is_what_inspection_says",
-        setting("E2L_SEED", 1),
+        e2l_tests::seed(),
     ) else {
         return;
     };

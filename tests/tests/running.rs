@@ -207,7 +207,7 @@ fn damage(file: &Path, like_it: &[PathBuf], older: &Path, kind: &str, random: &m
 
 #[test]
 fn files_that_are_edited_under_a_running_peer_make_it_serve_no_lie() {
-    let seed = std::env::var("E2L_SEED").map_or(1, |text| text.parse().expect("a number"));
+    let seed = e2l_tests::seed();
     let mut random = Rng::with_seed(seed);
     let mut stage = Stage::set();
     let older = stage.network.root().join("older");

@@ -29,7 +29,7 @@ use stage::Stage;
 
 #[test]
 fn no_edit_of_a_peers_files_is_served() {
-    let (edits, seed) = (setting("E2L_TAMPER_EDITS", 200), setting("E2L_SEED", 1));
+    let (edits, seed) = (setting("E2L_TAMPER_EDITS", 200), e2l_tests::seed());
     let mut random = fastrand::Rng::with_seed(seed);
     let mut kinds = Kinds::default();
     let stage = Stage::set();

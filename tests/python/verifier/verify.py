@@ -730,7 +730,7 @@ def why_unusable(c):
         if any(a["name"] >= b["name"] for a, b in zip(some, some[1:])):
             return "names are not ascending"
     for a in actors:
-        if not a["authorities"] or not all(map(authority, a["authorities"])):
+        if not 1 <= len(a["authorities"]) <= 8 or not all(map(authority, a["authorities"])):
             return "an authority is none"
         if a["suffrage"][0] != 0 and not a["peer"]:
             return "a voter without peer"

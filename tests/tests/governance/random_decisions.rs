@@ -11,7 +11,7 @@ use e2l_ledger::governance::{
 use e2l_ledger::{
     Call, Canonical, Digest, Envelope, NetworkConfig, PeerPlace, Role, SignedRequest, StateKey,
 };
-use e2l_tests::{Members, Network, run_python};
+use e2l_tests::{Members, Network, assert_python_audit};
 use fastrand::Rng;
 use futures::future::join_all;
 use std::sync::Arc;
@@ -58,13 +58,13 @@ impl Admins {
     }
 
     /// Makes a proposal, and decides on it and on the one before.
-    async fn round(&mut self) {
+    async fn round(&mut self, choose: impl FnOnce(&mut Rng, &NetworkConfig) -> Vec<Change>) {
         let reader = self.members.reader("provider").unwrap();
         let height = async || reader.status().await.unwrap().applied_height;
         let (stored, _) = reader.newest_state_value(&StateKey::config()).await.unwrap();
         let config = NetworkConfig::decode(&stored.unwrap()).unwrap();
-        let count = self.random.choice([1, 1, 2]).unwrap();
-        let changes = (0..count).map(|_| ProposedChange::of(&config, change(&mut self.random, &config)));
+        let changes = choose(&mut self.random, &config).into_iter();
+        let changes = changes.map(|change| ProposedChange::of(&config, change));
         let proposal = GovernanceProposal {
             changes: changes.collect(),
             expires_at: height().await + self.random.u64(3..20),
@@ -90,6 +90,18 @@ impl Admins {
         });
         join_all(calls).await;
     }
+}
+
+fn too_many_authorities(config: &NetworkConfig) -> Change {
+    Change::Authorities {
+        actor: config.actors[0].name.clone(),
+        authorities: vec![config.actors[0].authorities[0].clone(); 9],
+    }
+}
+
+fn some_changes(random: &mut Rng, config: &NetworkConfig) -> Vec<Change> {
+    let count = random.choice([1, 1, 2]).unwrap();
+    (0..count).map(|_| change(random, config)).collect()
 }
 
 /// A change that leaves the voters working. Values are not repeated, because the auditor cannot compute the state after a revived proposal.
@@ -132,19 +144,6 @@ fn change(random: &mut Rng, config: &NetworkConfig) -> Change {
     }
 }
 
-/// What the Python auditor says of the provider's ledger, which it must accept.
-fn audit(network: &Network, name: &str) -> String {
-    let export = network.root().join(name);
-    network.run(
-        "provider",
-        &["audit", "--of", "provider", "--export", text(&export)],
-    );
-    let (code, said) = run_python("audit.py", &[&export]);
-    assert_eq!(code, Some(0), "{said}");
-    println!("{said}");
-    said
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn the_python_auditor_agrees_with_the_peers_on_random_decisions() {
     let network = Network::start(1);
@@ -153,7 +152,7 @@ async fn the_python_auditor_agrees_with_the_peers_on_random_decisions() {
         admins: Network::actors().map(|actor| members.identity(actor, Role::Admin, "admin").unwrap()),
         members,
         proposals: Vec::new(),
-        random: Rng::with_seed(std::env::var("E2L_SEED").map_or(1, |seed| seed.parse().unwrap())),
+        random: Rng::with_seed(e2l_tests::seed()),
     };
     for (lifecycle, approvers) in [("majority", &["developer", "user"][..]), ("3", &["user"])] {
         let id = network.run(
@@ -162,13 +161,17 @@ async fn the_python_auditor_agrees_with_the_peers_on_random_decisions() {
         );
         network.approve(approvers, &id);
         for _ in 0..PROPOSALS {
-            admins.round().await;
+            admins.round(some_changes).await;
         }
     }
+    admins
+        .round(|_, config| vec![Change::Chaincode(config.chaincodes[0].clone()); 5])
+        .await;
+    admins.round(|_, config| vec![too_many_authorities(config)]).await;
     let (thief, certificate) = stolen_admin(&network);
     admins.call(&thief, function::REJECT, Vec::new(), 0).await;
     network.decide(&["cert", "revoke", text(&certificate)]);
-    assert!(audit(&network, "random").contains("the state made anew at each"));
+    assert_python_audit(&network, 0);
 
     // A voter leaves, together with a revocation. That lowers the policy, and closes its proposal.
     let left = network.run(
@@ -183,5 +186,6 @@ async fn the_python_auditor_agrees_with_the_peers_on_random_decisions() {
     admins
         .call(&admin, function::APPROVE, Decision { proposal }.encode(), 0)
         .await;
-    audit(&network, "after-removal");
+    // The auditor checks the codes and the configuration, but cannot compute the state after a failed proposal.
+    assert_python_audit(&network, 3);
 }

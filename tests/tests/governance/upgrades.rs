@@ -2,8 +2,8 @@
 
 use super::steps::{EVENTS, is_complete, record, recorded, start_collector_of, text, wait_until_active};
 use e2l_tests::{
-    Latency, Network, PATIENCE, Probe, component, endless_component, next_component, percentile, run_python,
-    said, wait_until,
+    Latency, Network, PATIENCE, Probe, assert_python_audit, component, endless_component, next_component,
+    percentile, said, wait_until,
 };
 use serde_json::Value;
 use std::time::{Duration, Instant};
@@ -156,12 +156,6 @@ fn an_endless_preparation_is_rejected_and_both_auditors_follow_it() {
     let next = network.run("developer", &["chaincode", "propose", text(next_component())]);
     network.approve(&["provider", "user"], &next);
     wait_until_active(&network, &next);
-    let export = network.root().join("export");
     network.run("user", &["audit", "--of", "user", "--replay"]);
-    network.run("user", &["audit", "--of", "user", "--export", text(&export)]);
-    let (code, said) = run_python("audit.py", &[&export]);
-    assert!(
-        code == Some(0) && said.contains("the state made anew at each"),
-        "{said}"
-    );
+    assert_python_audit(&network, 0);
 }
