@@ -162,7 +162,7 @@ impl From<ClientError> for CliError {
             ),
             ClientError::CertificateRefused { .. } => (
                 Exit::Usage,
-                "`e2l cert renew FILE` makes a new key and certificate; --profile names another identity",
+                "run `e2l cert renew FILE`, with --authority DIR if your actor has changed its authority, or name another identity with --profile",
             ),
             ClientError::Timeout { .. } | ClientError::Disconnected { .. } => (
                 Exit::Usage,

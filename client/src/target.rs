@@ -5,7 +5,7 @@ use crate::error::ClientError;
 use crate::http2::PING_PAUSE;
 use crate::remedy::tcp_reason;
 use crate::threads::Threads;
-use crate::tls_reason::{tls_kind, tls_reason};
+use crate::tls_reason::{certificate_refusal, tls_kind, tls_reason};
 use crate::transport::{Trouble, WatchedStream};
 use e2l_identity::{Trust, URGENT_ALPN};
 use e2l_ledger::{Certificate, Member};
@@ -215,7 +215,11 @@ impl Target {
                 if tls_kind(&error) == "certificate" {
                     self.trouble.set_untrusted();
                 }
-                tls_reason(&error)
+                // This side has not shown its certificate yet, and anybody can send such an alert.
+                match certificate_refusal(&error) {
+                    Some(_) => "it ended TLS without showing who it is: check that the port is a peer's".to_owned(),
+                    None => tls_reason(&error),
+                }
             })?;
         let shown = tls.get_ref().1.peer_certificates().and_then(<[_]>::first);
         let certificate = shown

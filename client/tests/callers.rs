@@ -109,3 +109,22 @@ async fn what_is_no_peer_is_told_apart() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_stranger_cannot_say_that_a_key_is_revoked() {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    const REVOKED_ALERT: [u8; 7] = [21, 3, 3, 0, 2, 2, 44];
+    let (network, peer) = one();
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let stranger = PeerAddress {
+        address: listener.local_addr().unwrap().to_string(),
+        ..peer.address()
+    };
+    tokio::spawn(async move {
+        let (mut tcp, _) = listener.accept().await?;
+        tcp.write_all(&REVOKED_ALERT).await?;
+        tcp.read_to_end(&mut Vec::new()).await
+    });
+    let text = refused(stranger, &network.client("provider", "client", "cli")).await;
+    assert!(text.contains("without showing who it is"), "{text}");
+}

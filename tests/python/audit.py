@@ -137,6 +137,7 @@ class Audit:
         below = self.tip
         self.height, self.time, self.raft_index = header["height"], header["time"], header["raft_index"]
         self.epoch = self.anchor.at(self.height)
+        self.governance.is_profile_15 = self.config["engine"]["configuration"] in governance.PROFILE_15
         hold(header["network"] == self.anchor.network and header["config_root"] == self.epoch.root,
              "it is of another network, or of another configuration than the blocks below have made")
         hold(header["height"] == below["height"] + 1 and header["previous"] == below["digest"],
@@ -205,7 +206,8 @@ class Audit:
             known = len(before.config.get("revoked", ()))
             for number, key in enumerate(after.config.get("revoked", ())[known:], known):
                 self.state.put(state_key(0, b"revoked", bytes.fromhex(key)), struct.pack(">Q", number))
-            self.reset_quotas(before.config, after.config)
+            if not self.governance.is_profile_15:
+                self.reset_quotas(before.config, after.config)
             encoding = b"\1" + after.encoding
             self.state.put(state_key(0, b"configs", struct.pack(">Q", after.start)), encoding)
             self.state.put(state_key(0, b"config", b""), encoding)

@@ -6,6 +6,7 @@ use crate::former_members;
 use crate::governance::{apply, cannot_apply};
 use crate::host::CallHost;
 use crate::overlay::SharedArgument;
+use crate::rules::Rules;
 use e2l_ledger::governance::{
     CannotApply, GovernanceProposal, ProposalIndex, ProposalRecord, ProposalStatus, may_decide,
 };
@@ -57,7 +58,9 @@ impl BlockRun<'_> {
                 let number = number.to_be_bytes().to_vec();
                 self.overlay().put_system(StateKey::revoked(key), number);
             }
-            self.reset_quotas(next)?;
+            if Rules::of(self.config) == Rules::Current {
+                self.reset_quotas(next)?;
+            }
             self.close_obsolete(next)?;
             let from = self.height + 1;
             self.overlay().put_config(from, next.config())?;
@@ -146,7 +149,8 @@ impl BlockRun<'_> {
         approved: &Approved,
         proposal: &GovernanceProposal,
     ) -> Result<Result<InForce, Refused>, ExecutionError> {
-        let next = match apply(self.overlay(), before, proposal)? {
+        let rules = Rules::of(self.config);
+        let next = match apply(self.overlay(), rules, before, proposal)? {
             Ok(next) => next,
             Err(refused) => return Ok(Err(refused)),
         };
@@ -167,7 +171,7 @@ impl BlockRun<'_> {
             return Ok(Err(refused));
         }
         self.migrated = self.overlay().written_by_call().plus(self.migrated);
-        former_members::note(self.overlay(), before, &next);
+        former_members::note(self.overlay(), rules, before, &next);
         self.overlay().keep_call(&approved.caller);
         Ok(Ok(next))
     }

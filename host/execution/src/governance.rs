@@ -5,6 +5,7 @@ use crate::error::ExecutionError;
 use crate::former_members::name_conflict;
 use crate::host::static_limits;
 use crate::overlay::Overlay;
+use crate::rules::Rules;
 use e2l_ledger::governance::{
     CannotApply, Decision, Engines, GovernanceProposal, GovernanceVote, OpenProposal, OwnChanges,
     ProposalIndex, ProposalRecord, ProposalStatus, Proposing, Verdict, function, may_decide,
@@ -151,7 +152,12 @@ impl Governance<'_> {
             judge!(Proposing::decode(argument).map_err(|error| bad(error.to_string())));
         judge!(proposal.check_form().map_err(bad));
         judge!(self.check_lifetime(&proposal));
-        let next = judge!(apply(self.overlay, self.config, &proposal)?);
+        let next = judge!(apply(
+            self.overlay,
+            Rules::of(self.config),
+            self.config,
+            &proposal
+        )?);
         judge!(self.check_own_authorities(&proposal, &next)?);
         let id = proposal.id();
         let mut index = self.index()?;
@@ -204,7 +210,7 @@ impl Governance<'_> {
         if !approves && self.is_revoked_by(&record.proposal)? {
             return refused(
                 ValidationCode::RoleNotAllowed,
-                "a key cannot reject its own revocation: sign with another admin's key",
+                "whoever has stolen a key could keep it for ever: reject the revocation of a key with another one",
             );
         }
         self.leave_out_void_votes(&mut record)?;
@@ -215,7 +221,12 @@ impl Governance<'_> {
         let verdict = judge!(record.vote(self.vote(approves), self.config, alone));
         // Nobody should approve what can no longer be made.
         if approves {
-            let next = judge!(apply(self.overlay, self.config, &record.proposal)?);
+            let next = judge!(apply(
+                self.overlay,
+                Rules::of(self.config),
+                self.config,
+                &record.proposal
+            )?);
             judge!(self.check_own_authorities(&record.proposal, &next)?);
         }
         self.take_down(id, record, verdict)
@@ -461,12 +472,17 @@ impl Governance<'_> {
 
 /// What is in force with a proposal's changes. Two rules depend on the state. A new engine comes into force only if enough peers can execute
 /// with it. New actors and peers must not [reuse names](name_conflict).
-pub(crate) fn apply(overlay: &Overlay, before: &InForce, proposal: &GovernanceProposal) -> Judged<InForce> {
+pub(crate) fn apply(
+    overlay: &Overlay,
+    rules: Rules,
+    before: &InForce,
+    proposal: &GovernanceProposal,
+) -> Judged<InForce> {
     let next = judge!(proposal.apply(before).map_err(cannot_apply));
     if next.engine != before.engine {
         judge!(check_engine(overlay, before, &next.engine)?);
     }
-    match name_conflict(overlay, proposal, before, &next)? {
+    match name_conflict(overlay, rules, proposal, before, &next)? {
         Some(why) => refused(ValidationCode::BadConfiguration, why),
         None => Ok(Ok(next)),
     }

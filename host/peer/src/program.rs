@@ -144,7 +144,7 @@ pub fn program(engine: Engine) -> Result<()> {
         accept_time_nano: arguments.accept_time,
     };
     let served = serve(&options, arguments.exit_with_parent, decisions);
-    let Some(demanded) = engine.demanded() else {
+    let Some(demanded) = engine.demanded().filter(|_| served.is_err()) else {
         return served;
     };
     tracing::warn!(%demanded, "the network executes with another engine: the release that has it takes over, if it is installed");

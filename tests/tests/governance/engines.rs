@@ -3,6 +3,15 @@
 use super::steps::refused;
 use e2l_tests::{Load, Members, Network, PATIENCE, binary, copy_dir, free_addresses, said, wait_until};
 
+/// Repeats a command until the peers have declared the engine, and returns the proposal's id.
+fn once_declared(network: &Network, actor: &str, arguments: &[&str]) -> String {
+    wait_until("the peers have declared the engine", 4 * PATIENCE, || {
+        let output = network.e2l(actor, arguments);
+        let id = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+        output.status.success().then_some(id)
+    })
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn another_release_takes_over_where_its_engine_comes_into_force() {
     let next = binary("e2l-next-peer");
@@ -18,16 +27,7 @@ async fn another_release_takes_over_where_its_engine_comes_into_force() {
     let mut load = Load::start(members.collector(1, "provider").unwrap(), 10, usize::MAX);
     load.progress(10).await.unwrap();
 
-    let propose = ["proposal", "create", "engine", program];
-    let id = wait_until(
-        "most peers have said that they have the engine",
-        4 * PATIENCE,
-        || {
-            let proposed = network.e2l("provider", &propose);
-            let id = String::from_utf8_lossy(&proposed.stdout).trim().to_owned();
-            proposed.status.success().then_some(id)
-        },
-    );
+    let id = once_declared(&network, "provider", &["proposal", "create", "engine", program]);
     let why = refused(&network, "user", &["proposal", "approve", &id]);
     assert!(why.contains("the peer of `user` could not execute with"), "{why}");
     network.approve(&["developer"], &id);
@@ -36,10 +36,7 @@ async fn another_release_takes_over_where_its_engine_comes_into_force() {
     copy_dir(&network.root().join("actors/user/peer/data"), &backup);
     install(&network, "user");
     network.start_peer("user");
-    wait_until("the third peer has said it, too", 4 * PATIENCE, || {
-        let approved = network.e2l("user", &["proposal", "approve", &id]);
-        approved.status.success().then_some(())
-    });
+    once_declared(&network, "user", &["proposal", "approve", &id]);
     load.progress(200).await.unwrap();
     for actor in Network::actors() {
         wait_until("the next release has taken over", PATIENCE, || {
@@ -69,5 +66,29 @@ async fn another_release_takes_over_where_its_engine_comes_into_force() {
     network.start_peer("user");
     wait_until("it has recovered", PATIENCE, || {
         (!data.join("accepting-loss").exists()).then_some(())
+    });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_is_told_to_stop_does_not_hand_over() {
+    let next = binary("e2l-next-peer");
+    let mut network = Network::start_with(1, &format!("releases = [{next:?}]\n"));
+    let id = once_declared(
+        &network,
+        "user",
+        &["proposal", "create", "engine", next.to_str().unwrap()],
+    );
+    // The others wait for this peer before they hand over.
+    network.stop_peer("user");
+    for actor in ["developer", "provider"] {
+        once_declared(&network, actor, &["proposal", "approve", &id]);
+    }
+    let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
+    let batch = collector.submit(vec![e2l_tests::event("web", "start")]);
+    let _ = tokio::time::timeout(std::time::Duration::from_secs(3), batch).await;
+    let process = nix::unistd::Pid::from_raw(network.peer_process("provider").cast_signed());
+    nix::sys::signal::kill(process, nix::sys::signal::SIGTERM).unwrap();
+    wait_until("the peer has ended", PATIENCE, || {
+        (!network.is_running("provider")).then_some(())
     });
 }

@@ -83,21 +83,23 @@ async fn a_stolen_admin_key_that_has_used_up_the_quota_is_revoked() {
 #[test]
 fn the_holder_of_a_revoked_key_is_told_the_cause() {
     let network = Network::start(1);
-    let revoke = |certificate: &str| {
-        let id = network.run("provider", &["cert", "revoke", certificate]);
-        network.approve(&["user", "developer"], &id);
-        id
-    };
     let home = network.root().join("actors/user");
     let admin = home.join("admin/admin.pem");
-    let id = revoke(text(&admin));
+    let id = network.run("provider", &["cert", "revoke", text(&admin)]);
+    network.approve(&["user", "developer"], &id);
     network.wait_for_agreement(3);
     let refused = said(&network.e2l("user", &["proposal", "reject", &id]));
     assert!(refused.contains("refuse this certificate"), "{refused}");
     assert_eq!(refused.matches("revoked").count(), 1, "{refused}");
     network.run("user", &["cert", "renew", text(&admin)]);
 
-    revoke(text(&home.join("peer/peer.pem")));
+    let peer = home.join("peer/peer.pem");
+    let id = network.run("provider", &["cert", "revoke", text(&peer)]);
+    e2l_tests::wait_until("approvers are warned", e2l_tests::PATIENCE, || {
+        let shown = network.run("user", &["proposal", "show", &id]);
+        shown.contains("has endorsed a recent block").then_some(())
+    });
+    network.approve(&["user", "developer"], &id);
     for (actor, alarm) in [
         ("user", "it refuses this peer, and our key is reported as revoked"),
         ("provider", "user must renew it"),

@@ -6,7 +6,7 @@ use crate::output::Style;
 use crate::session::say_wrapped;
 use crate::settings::Settings;
 use e2l_identity::{Issued, Validity, addresses_in, read_certificate};
-use e2l_ledger::{Certificate, Member};
+use e2l_ledger::{Certificate, Digest, Member};
 use std::path::{Path, PathBuf};
 use time::OffsetDateTime;
 
@@ -32,6 +32,7 @@ const NEW_ISSUER: &str = "the new certificates are from another authority than t
 struct Renewal<'a> {
     path: &'a Path,
     member: Member,
+    old_key: Digest,
     days: i64,
     issued: Issued,
     changes_issuer: bool,
@@ -57,6 +58,9 @@ pub(super) fn run(args: &RenewArgs, settings: &Settings) -> CliResult<()> {
         table.push(&renewal.member, path.to_owned(), key, renewal.days);
     }
     table.print(settings.format)?;
+    if let [only] = renewals.as_slice() {
+        crate::say!("this does not revoke the old key, which is\nkey:{}", only.old_key);
+    }
     if renewals.iter().any(|renewal| renewal.changes_issuer) {
         say_wrapped(Style::Warn, NEW_ISSUER);
     }
@@ -88,6 +92,7 @@ fn issue<'a>(path: &'a Path, args: &RenewArgs, settings: &Settings) -> CliResult
     Ok(Renewal {
         path,
         member,
+        old_key: old.key_digest(),
         days,
         issued,
         changes_issuer: !old.is_issued_by(authority.certificate_der()),

@@ -324,6 +324,6 @@ fn judge(answers: &[Answer], session: &Session) -> CliResult<()> {
     }
     Err(CliError::usage(
         silent.join("\n       "),
-        "start the peer that does not answer, and see its log; if it is gone for good, see docs/operations/recovery.md",
+        "if a certificate is refused, its holder runs `e2l cert renew`. Otherwise start that peer, and see its log. If it is gone for good, see docs/operations/recovery.md",
     ))
 }

@@ -53,7 +53,9 @@ pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForc
 pub(super) fn note_changes(session: &Session, actor: &str, authorities: &[Vec<u8>], config: &InForce) {
     let known = config.actor(actor).map_or(&[][..], |actor| &actor.authorities);
     for der in authorities.iter().filter(|der| !known.contains(der)) {
-        session.note("tell the other actors this digest of the new authority, for comparison:");
+        session.note(&format!(
+            "{actor} itself must tell the other actors this digest of its new authority:"
+        ));
         session.note(&authority_digest(der).to_string());
     }
     if known.iter().any(|der| !authorities.contains(der)) {

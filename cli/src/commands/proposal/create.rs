@@ -316,6 +316,9 @@ async fn revocation(session: &Session, named: &[String], life: &Lifetime) -> Cli
         if let Some(certificate) = &certificate {
             check_holder(session, &holders, text, certificate).await?;
         }
+        if let Some(warning) = holders.warning(&key) {
+            session.note(&warning);
+        }
         keys.insert(key);
         let note = certificate.map(|known| {
             format!(
@@ -343,7 +346,7 @@ async fn check_holder(
     // A revocation is urgent. It goes ahead even if no peer can prove the key's holder now.
     let Ok(holders) = holders.of(&certificate.key_digest()).await else {
         session.note(&format!(
-            "no peer proves now whose key is in {text}: only that certificate says so"
+            "{text} names {named}. That could not be checked against the ledger"
         ));
         return Ok(());
     };

@@ -43,6 +43,18 @@ impl<'a> Holders<'a> {
         Ok(found)
     }
 
+    /// A warning if a peer seems to use this key.
+    pub(super) fn warning(&self, key: &Digest) -> Option<String> {
+        let peer = self
+            .endorsers
+            .iter()
+            .find(|known| known.key_digest() == *key)?
+            .member();
+        Some(format!(
+            "{peer} has endorsed a recent block with this key. Unless it has a new key by now (`e2l cert renew`), the revocation cuts it off"
+        ))
+    }
+
     async fn in_state(&self, key: &Digest, actor: &str) -> CliResult<Option<Certificate>> {
         let verifier = self.session.verifier()?;
         let (named, _) = verifier.state_value(&StateKey::holder(key, actor)).await?;

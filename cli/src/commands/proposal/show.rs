@@ -184,9 +184,9 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
     let holders = Holders::read(session).await;
     let found = futures::stream::iter(keys).map(|key| holders.of(key));
     let found: Vec<_> = found.buffered(KEYS_AT_ONCE).try_collect().await?;
-    for (key, holders) in keys.iter().zip(found) {
+    for (key, certificates) in keys.iter().zip(found) {
         lines.push(format!("key {key}"));
-        lines.extend(holders.iter().map(|certificate| {
+        lines.extend(certificates.iter().map(|certificate| {
             format!(
                 "of {}, certificate {} up to {} UTC",
                 certificate.member(),
@@ -194,7 +194,8 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
                 stamp(certificate.not_after().saturating_mul(1_000_000_000))
             )
         }));
-        if holders.is_empty() {
+        lines.extend(holders.warning(key));
+        if certificates.is_empty() {
             lines.push("not on the ledger: only the proposer says whose it is".to_owned());
         }
     }

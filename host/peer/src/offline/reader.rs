@@ -27,7 +27,8 @@ pub enum OfflineError {
     },
     /// A block gives other results here, and was executed by another engine.
     #[error(
-        "block {height} and those above were not replayed: it needs the engine {engine}. Use the release that has it, or leave out --replay"
+        "block {height} and those above were not replayed: it needs the engine {engine}. Use the release that has it, or leave out --replay. \
+         To execute a ledger of several engines, let a peer join that has all `releases`"
     )]
     OtherEngine {
         /// Height of the block.
