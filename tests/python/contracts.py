@@ -145,7 +145,7 @@ FAILURES = (AssertionError, *((wasmtime.WasmtimeError, wasmtime.Trap) if wasmtim
 
 
 class Contract:
-    """A component, in one instance for the calls of a block."""
+    """A component, in one instance for the consecutive calls of an actor in a block."""
 
     engine = None
 
@@ -160,13 +160,15 @@ class Contract:
         self.component = components.Component(self.engine, wasm)
         self.migrates, self.prepares = (
             self.component.get_export_index(name) is not None for name in ("migrate", "prepare"))
-        self.instance, self.used = None, False
+        self.instance, self.used, self.actor = None, False, None
 
     def end_block(self):
         self.instance = None
 
     def invoke(self, space, function, argument):
         """The output; raises Rejected, and another error where it traps."""
+        if self.actor != space.caller.actor:
+            self.instance, self.actor = None, space.caller.actor
         # What a call before has left in memory must not fail this one: that is tried again in a new instance.
         again, caller = self.instance is not None and self.used, space.caller
         try:

@@ -564,9 +564,6 @@ fn the_second_implementation_closes_a_revived_proposal_too() {
     let refused = e2l_tests::said(&network.e2l("provider", &["proposal", "reject", &stale]));
     assert!(refused.contains("PROPOSAL_CLOSED"), "{refused}");
     network.wait_for_agreement(network.view("provider").unwrap().transactions);
-    let export = network.root().join("export");
-    let (code, said) = audit(&network, &["--of", "user", "--export", export.to_str().unwrap()]);
-    assert_eq!(code, Some(0), "{said}");
-    let (code, said) = audit_in_python(&export);
-    assert_eq!(code, Some(0), "{said}");
+    // It checks the codes, but cannot compute the state after a failed proposal.
+    e2l_tests::assert_python_audit(&network, 3);
 }

@@ -3,7 +3,6 @@
 use crate::chaincodes::Chaincodes;
 use crate::error::ExecutionError;
 use crate::former_members::name_conflict;
-use crate::host::static_limits;
 use crate::overlay::Overlay;
 use crate::rules::Rules;
 use e2l_ledger::governance::{
@@ -399,7 +398,8 @@ impl Governance<'_> {
                 );
             }
             // Also what is on the ledger already: the limits may be others now.
-            if let Err(error) = check_contract(&bytes, &static_limits(&self.config.limits)) {
+            let limits = Rules::of(self.config).component_limits(&self.config.limits);
+            if let Err(error) = check_contract(&bytes, &limits) {
                 return refused(code_of(&error), error.for_the_ledger());
             }
             let key = StateKey::component(&digest);

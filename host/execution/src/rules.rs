@@ -2,7 +2,9 @@
 //!
 //! A peer executes only blocks of its own engine profile. `e2l audit --replay` also executes those from before an upgrade.
 
-use e2l_ledger::NetworkConfig;
+use crate::host::static_limits;
+use e2l_ledger::{Limits, NetworkConfig};
+use e2l_runtime::StaticLimits;
 
 /// The configuration digests of engine profile 15, for x86_64 and aarch64 (docs/format/governance.md, "Another engine").
 const PROFILE_15: [&str; 2] = [
@@ -13,7 +15,7 @@ const PROFILE_15: [&str; 2] = [
 /// A version of the rules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rules {
-    /// Resets no quota, and lets a peer take a former peer's name.
+    /// Resets no quota, lets a peer take a former peer's name, and lacks two limits on components.
     Profile15,
     /// The rules of this release.
     Current,
@@ -25,6 +27,18 @@ impl Rules {
         match PROFILE_15.contains(&config.engine.configuration.to_string().as_str()) {
             true => Self::Profile15,
             false => Self::Current,
+        }
+    }
+
+    /// The limits on a component that a proposal brings.
+    pub(crate) fn component_limits(self, limits: &Limits) -> StaticLimits {
+        match self {
+            Self::Profile15 => StaticLimits {
+                imported_functions: u32::MAX,
+                late_lowerings: u32::MAX,
+                ..static_limits(limits)
+            },
+            Self::Current => static_limits(limits),
         }
     }
 }

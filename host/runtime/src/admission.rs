@@ -6,8 +6,8 @@ use crate::wiring::Wiring;
 use crate::work::Work;
 use crate::world;
 use wasmparser::{
-    ComponentTypeRef, Encoding, Instance, Parser, Payload, TypeBounds, TypeRef, ValidPayload, Validator,
-    WasmFeatures,
+    CanonicalFunction, ComponentCanonicalSectionReader, ComponentTypeRef, Encoding, Instance, Parser,
+    Payload, TypeBounds, TypeRef, ValidPayload, Validator, WasmFeatures,
 };
 
 /// Interfaces a contract may import. The last one holds types only.
@@ -90,6 +90,9 @@ struct Counts {
     modules: u64,
     instances: u64,
     functions: u64,
+    imported_functions: u64,
+    has_lifted: bool,
+    late_lowerings: u64,
     tables: u64,
     globals: u64,
     code_bytes: u64,
@@ -153,6 +156,7 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
                     }
                 }
             }
+            Payload::ComponentCanonicalSection(section) => count_lowerings(section, &mut counts, limits)?,
             other => count(other, &mut counts, limits)?,
         }
         if let ValidPayload::Func(function, body) = validator.payload(&payload).map_err(invalid)? {
@@ -190,6 +194,26 @@ fn count_work(work: &Work, counts: &mut Counts, limits: &StaticLimits) -> Result
     limit("weighted instructions", counts.weight, limits.weight)
 }
 
+/// A contract lowers its imports first, and lifts its exports afterwards. The validator reports malformed entries.
+fn count_lowerings(
+    section: &ComponentCanonicalSectionReader<'_>,
+    counts: &mut Counts,
+    limits: &StaticLimits,
+) -> Result<(), AdmissionError> {
+    for function in section.clone().into_iter().map_while(Result::ok) {
+        match function {
+            CanonicalFunction::Lift { .. } => counts.has_lifted = true,
+            CanonicalFunction::Lower { .. } if counts.has_lifted => counts.late_lowerings += 1,
+            _ => {}
+        }
+    }
+    limit(
+        "functions that are lowered after one is lifted",
+        counts.late_lowerings,
+        u64::from(limits.late_lowerings),
+    )
+}
+
 fn count(payload: &Payload<'_>, counts: &mut Counts, limits: &StaticLimits) -> Result<(), AdmissionError> {
     match payload {
         Payload::InstanceSection(section) => {
@@ -214,7 +238,7 @@ fn count(payload: &Payload<'_>, counts: &mut Counts, limits: &StaticLimits) -> R
         Payload::ImportSection(section) => {
             for import in section.clone().into_imports() {
                 match import.map_err(invalid)?.ty {
-                    TypeRef::Func(_) => counts.functions += 1,
+                    TypeRef::Func(_) => counts.imported_functions += 1,
                     TypeRef::Table(_) => counts.tables += 1,
                     TypeRef::Global(_) => counts.globals += 1,
                     _ => {}
@@ -244,7 +268,16 @@ fn count(payload: &Payload<'_>, counts: &mut Counts, limits: &StaticLimits) -> R
         _ => {}
     }
     limit("instances", counts.instances, u64::from(limits.instances))?;
-    limit("functions", counts.functions, u64::from(limits.functions))?;
+    limit(
+        "functions",
+        counts.functions + counts.imported_functions,
+        u64::from(limits.functions),
+    )?;
+    limit(
+        "imported functions",
+        counts.imported_functions,
+        u64::from(limits.imported_functions),
+    )?;
     limit("tables", counts.tables, u64::from(limits.tables))?;
     limit("globals", counts.globals, u64::from(limits.globals))
 }

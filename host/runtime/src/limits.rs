@@ -38,6 +38,10 @@ pub struct StaticLimits {
     pub globals: u32,
     /// Globals that one function sets. Compiling takes cubic time in their number. Rust sets only the stack pointer.
     pub set_globals: u32,
+    /// Functions that all modules import. A loop that calls them takes quadratic time to compile.
+    pub imported_functions: u32,
+    /// Functions that are lowered after the first one is lifted. Lowering a lifted function needs an adapter, on which the compiler can panic.
+    pub late_lowerings: u32,
 }
 
 impl Default for StaticLimits {
@@ -60,6 +64,8 @@ impl Default for StaticLimits {
             table_elements: 100_000,
             globals: 1_000,
             set_globals: 16,
+            imported_functions: 256,
+            late_lowerings: 0,
         }
     }
 }
@@ -69,6 +75,8 @@ impl StaticLimits {
     pub fn of_accepted() -> Self {
         Self {
             set_globals: u32::MAX,
+            imported_functions: u32::MAX,
+            late_lowerings: u32::MAX,
             ..Self::of_any_size()
         }
     }

@@ -99,7 +99,7 @@ impl Trial {
         let errors = String::from_utf8_lossy(&errors);
         // The kernel kills a process without a word when its processor time is used up.
         let hint = format!("it may take {} s of processor time", self.cpu_seconds);
-        let why = errors.lines().next().unwrap_or(&hint);
+        let why = errors.lines().find(|line| !line.is_empty()).unwrap_or(&hint);
         Err(failed(format!("ended with {status}: {why}")))
     }
 

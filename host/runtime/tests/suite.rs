@@ -7,5 +7,6 @@ mod cached;
 mod common;
 mod crafted_contracts;
 mod hostile_contracts;
+mod imports;
 mod migration;
 mod preparation;

@@ -76,7 +76,7 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
         "status        open",
         "note          another",
         "change        chaincode second becomes version",
-        format!("digest {}", digest_of_events_contract()).as_str(),
+        format!("digest\n              {}", digest_of_events_contract()).as_str(),
         "approved      provider, signed by provider/admin/admin at height",
         "waits for     developer, user",
     ] {
