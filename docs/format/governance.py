@@ -700,8 +700,8 @@ class Governance:
         return after
 
     def put_in_force(self, became, config, height, approvers):
-        """Notes what came of this block's proposals. Of one that failed the state holds the reason in words too, which no
-        document gives. `approvers` gives member and transaction of the call that met a proposal's policy."""
+        """Notes what came of this block's proposals. `put_failed` stores those that have failed.
+        `approvers` gives member and transaction of the call that met a proposal's policy."""
         for key, what in became:
             record = self.records[key]
             if what == "active":
@@ -711,23 +711,37 @@ class Governance:
                 record.outcome, record.since = preparing(height, 0), height
                 self.queue.append(Preparation(key, *approvers(key)))
                 self.put_queue()
-            elif what == "failed":
-                record.outcome = b"\3"
             if what in ("active", "preparing"):
                 self.put_record(record)
         self.approved, self.ready = [], []
 
     def close_obsolete(self, before, after, height):
-        """Closes the proposals of former voters, and the superseded ones that would fit the next epoch again. Returns whether there were any."""
+        """Closes the proposals of former voters, and the superseded ones that would fit the next epoch again. Returns their ids."""
         def is_obsolete(record):
             revived = record.proposal.is_superseded_in(before.config) and not record.proposal.is_superseded_in(after.config)
             return record.is_open(height + 1) and (revived or record.proposer.actor not in after.voters)
 
         obsolete = [key for key in sorted(self.open) if is_obsolete(self.records[key])]
         for key in obsolete:
-            self.records[key].outcome = b"\3"
             self.close(key)
-        return bool(obsolete)
+            self.put_index()
+        return obsolete
+
+    def can_apply(self, key, config, height):
+        """Whether the rules let a proposal come into force after this height. Its contracts are not tried."""
+        try:
+            self.apply(self.records[key].proposal, config, height + 1)
+            return True
+        except Refused:
+            return False
+
+    def put_failed(self, key, height, exported):
+        """Stores a failed proposal. Only the code and the message are taken from its `exported` record."""
+        record = self.records[key]
+        record.outcome = b"\3" + struct.pack("<Q", height)
+        reason = exported[len(record.encode()):]
+        record.outcome += reason[:1] + text_(reason[5:].decode())
+        self.put_record(record)
 
     def count_step(self, written, limits):
         """Adds the keys and values of a step to the totals of the running preparation; returns whether they are within the limits."""

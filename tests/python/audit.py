@@ -94,8 +94,8 @@ class StateMap:
 
 
 class Audit:
-    def __init__(self, anchor, created, components):
-        self.anchor, self.epoch = anchor, anchor.at(0)
+    def __init__(self, anchor, created, components, directory):
+        self.anchor, self.epoch, self.directory = anchor, anchor.at(0), directory
         self.certificates, self.heads, self.requests, self.quotas = {}, {}, set(), {}
         # The member that has last signed with a key, by the key's digest and the actor.
         self.holders = {}
@@ -196,13 +196,15 @@ class Audit:
             if what == "active":
                 config = self.migrate(key, config, self.callers[key])
             elif what == "failed":
-                self.unknown("the words with which a proposal failed")
+                if self.governance.can_apply(key, config, self.height):
+                    self.unknown("why a contract made an approved proposal fail")
+                self.put_failed(key)
         approver = lambda key: (self.callers[key].member, self.callers[key].identity)
         self.governance.put_in_force(became, before.config, self.height, approver)
         self.go_on_preparing(config, [key for key, what in became if what == "prepared"])
         if after:
-            if self.governance.close_obsolete(before, after, self.height):
-                self.unknown("the words with which a proposal failed")
+            for key in self.governance.close_obsolete(before, after, self.height):
+                self.put_failed(key)
             known = len(before.config.get("revoked", ()))
             for number, key in enumerate(after.config.get("revoked", ())[known:], known):
                 self.state.put(state_key(0, b"revoked", bytes.fromhex(key)), struct.pack(">Q", number))
@@ -215,6 +217,13 @@ class Audit:
             self.changes += 1
             self.epoch = after
             self.look_at_contracts()
+
+    def put_failed(self, key):
+        """Stores a failed proposal with the message from the export. The block's state root shows whether that message is true."""
+        path = self.directory / f"{key.hex()}.failed"
+        if not path.exists():
+            self.unknown(f"the message of a failed proposal (the export lacks {path.name})")
+        self.governance.put_failed(key, self.height, path.read_bytes() if path.exists() else b"")
 
     def reset_quotas(self, before, after):
         """Resets the quotas of revoked keys' holders, and of actors that lose an authority."""
@@ -679,7 +688,7 @@ def audit(directory):
     anchor = formats.Anchor(file)
     components = {digest("chaincode component", wasm): wasm
                   for wasm in (path.read_bytes() for path in directory.glob("*.wasm"))}
-    audit = Audit(anchor, file["genesis"]["created_nano"], components)
+    audit = Audit(anchor, file["genesis"]["created_nano"], components, directory)
     count = len(list(directory.glob("*.block")))
     for height in range(1, count + 1):
         try:

@@ -80,5 +80,15 @@ pub use workload_api::{AgentAuthority, Svid, WorkloadAgent};
 /// # Panics
 /// The variable is not a number.
 pub fn seed() -> u64 {
-    std::env::var("E2L_SEED").map_or(1, |text| text.parse().expect("E2L_SEED is a number"))
+    setting("E2L_SEED", 1)
+}
+
+/// The number in an environment variable, or `default` if it is not set.
+///
+/// # Panics
+/// The variable is not a number.
+pub fn setting(name: &str, default: u64) -> u64 {
+    std::env::var(name).map_or(default, |text| {
+        text.parse().unwrap_or_else(|_| panic!("{name} is not a number"))
+    })
 }

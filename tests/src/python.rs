@@ -30,14 +30,14 @@ pub fn run_python(script: &str, arguments: &[&Path]) -> (Option<i32>, String) {
     (output.status.code(), String::from_utf8_lossy(&said).into_owned())
 }
 
-/// Exports the provider's ledger, and runs the Python auditor on it. Exit code 0 means that it has checked every state root.
+/// Exports the provider's ledger, and runs the Python auditor on it.
 ///
 /// # Panics
-/// The auditor ends with another code.
-pub fn assert_python_audit(network: &crate::Network, exit_code: i32) {
+/// The auditor rejects the ledger, or skips a state root.
+pub fn assert_python_audit(network: &crate::Network) {
     let export = tempfile::tempdir().expect("a temporary directory");
     let path = export.path().to_string_lossy();
     network.run("provider", &["audit", "--of", "provider", "--export", &path]);
     let (code, said) = run_python("audit.py", &[export.path()]);
-    assert_eq!(code, Some(exit_code), "{said}");
+    assert_eq!(code, Some(0), "{said}");
 }

@@ -564,6 +564,23 @@ fn the_second_implementation_closes_a_revived_proposal_too() {
     let refused = e2l_tests::said(&network.e2l("provider", &["proposal", "reject", &stale]));
     assert!(refused.contains("PROPOSAL_CLOSED"), "{refused}");
     network.wait_for_agreement(network.view("provider").unwrap().transactions);
-    // It checks the codes, but cannot compute the state after a failed proposal.
-    e2l_tests::assert_python_audit(&network, 3);
+    let export = network.root().join("export");
+    network.run(
+        "user",
+        &["audit", "--of", "user", "--export", export.to_str().unwrap()],
+    );
+    let assert_exit = |expected| {
+        let (code, said) = audit_in_python(&export);
+        assert_eq!(code, Some(expected), "{said}");
+    };
+    assert_exit(0);
+
+    // The state root covers the failure's message. Without the message, the root cannot be computed.
+    let file = export.join(format!("{stale}.failed"));
+    let mut record = std::fs::read(&file).unwrap();
+    *record.last_mut().unwrap() ^= 1;
+    std::fs::write(&file, record).unwrap();
+    assert_exit(1);
+    std::fs::remove_file(&file).unwrap();
+    assert_exit(3);
 }

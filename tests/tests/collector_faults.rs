@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 
 #[test]
 fn no_fault_loses_a_transition_silently() {
-    let (rounds, seed) = (setting("E2L_ROUNDS", 8), e2l_tests::seed());
+    let (rounds, seed) = (e2l_tests::setting("E2L_ROUNDS", 8), e2l_tests::seed());
     let Some(mut stage) = Stage::set("no_fault_loses_a_transition_silently", seed) else {
         return;
     };
@@ -54,10 +54,6 @@ fn a_start_right_after_a_gap_hides_no_run_within_it() {
     run(&mut stage, &["start", &known, &new]);
     stage.start_collector();
     stage.check("after the gap");
-}
-
-fn setting(name: &str, default: u64) -> u64 {
-    std::env::var(name).map_or(default, |text| text.parse().expect("a number"))
 }
 
 #[test]

@@ -157,5 +157,5 @@ fn containers_handled_by_hand_are_on_every_ledger() {
     }
     collector.kill().unwrap();
     collector.wait().unwrap();
-    e2l_tests::assert_python_audit(&network, 0);
+    e2l_tests::assert_python_audit(&network);
 }

@@ -29,7 +29,7 @@ use stage::Stage;
 
 #[test]
 fn no_edit_of_a_peers_files_is_served() {
-    let (edits, seed) = (setting("E2L_TAMPER_EDITS", 200), e2l_tests::seed());
+    let (edits, seed) = (e2l_tests::setting("E2L_TAMPER_EDITS", 200), e2l_tests::seed());
     let mut random = fastrand::Rng::with_seed(seed);
     let mut kinds = Kinds::default();
     let stage = Stage::set();
@@ -49,8 +49,4 @@ fn no_edit_of_a_peers_files_is_served() {
     if edits >= 2000 {
         kinds.assert_all();
     }
-}
-
-fn setting(name: &str, default: u64) -> u64 {
-    std::env::var(name).map_or(default, |text| text.parse().expect("a number"))
 }

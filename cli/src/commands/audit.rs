@@ -16,8 +16,8 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-/// Blocks fetched at once.
-const AT_ONCE: usize = 8;
+/// Requests that are sent at once.
+pub(super) const AT_ONCE: usize = 8;
 
 /// Whose ledgers.
 #[derive(Debug, Clone, clap::Args)]
@@ -116,7 +116,7 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
         let mut audited = Audited::of(actor);
         let mut auditor = Auditor::new(anchor, session.genesis_header());
         let passing = Passing(replayer, export.clone());
-        let walked = walk(&mut auditor, (&client, anchor), passing, &mut audited).await;
+        let walked = walk(&mut auditor, (&client, session), passing, &mut audited).await;
         audited.finding = walked.err();
         audited.take(&auditor);
         audited.contains(known);
@@ -171,8 +171,8 @@ impl Passing {
         if let Some(replayer) = &mut self.0 {
             replayer.execute(encoded)?;
         }
-        if let Some(export) = &self.1 {
-            export.write(height, encoded, proof)?;
+        if let Some(export) = &mut self.1 {
+            export.write_block(&block, encoded, proof)?;
         }
         audited.headers.push(block.header.digest());
         audited.newest = Some(decoded);
@@ -256,10 +256,11 @@ impl Audited {
 
 async fn walk(
     auditor: &mut Auditor<'_>,
-    (client, anchor): (&LedgerClient, &Anchor),
+    (client, session): (&LedgerClient, &Session),
     mut passing: Passing,
     audited: &mut Audited,
 ) -> Result<(), Finding> {
+    let anchor = session.anchor();
     let unreachable = |error: ClientError| Finding::Unreachable(error.to_string());
     let tip = client.status().await.map_err(unreachable)?.final_height;
     learn_changes(client, anchor).await.map_err(|error| match error {
@@ -275,6 +276,11 @@ async fn walk(
         taken
             .map_err(|finding| waits_for_change(anchor, &reply.block, &reply.finality).unwrap_or(finding))?;
         progress.show(auditor.height());
+    }
+    if let Some(export) = &passing.1 {
+        export
+            .write_failed_proposals(&session.verifier_of(client))
+            .await?;
     }
     Ok(())
 }

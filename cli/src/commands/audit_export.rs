@@ -1,16 +1,20 @@
 //! A ledger as files, for a verifier that shares no code with this one.
 
-use super::audit::Finding;
+use super::audit::{AT_ONCE, Finding};
 use crate::error::{CliError, CliResult};
-use e2l_ledger::GenesisFile;
+use e2l_client::Verifier;
+use e2l_ledger::governance::{ProposalRecord, ProposalStatus, decided_by};
+use e2l_ledger::{Block, Canonical, Digest, Envelope, GenesisFile, StateKey, ValidationCode};
+use futures::TryStreamExt;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Writes `genesis.json`, the components that it names as far as they are on this machine (`DIGEST.wasm`; all others are on the
-/// ledger), and for each height `NNNNNNNNNN.block` (canonical encoding of the block) and
-/// `NNNNNNNNNN.final` (of the proof that its header is final): docs/format/proofs.md, "Exports".
+/// Writes the files that docs/format/proofs.md lists under "Exports".
 #[derive(Debug, Clone)]
 pub struct Export {
     directory: PathBuf,
+    /// Ids of the governance proposals in the blocks so far.
+    proposals: BTreeSet<Digest>,
 }
 
 impl Export {
@@ -40,20 +44,60 @@ impl Export {
         }
         Ok(Self {
             directory: directory.to_owned(),
+            proposals: BTreeSet::new(),
         })
     }
 
-    /// Writes a block.
+    /// Writes a block, whose encoding is `encoded`, and the proof that it is final.
     ///
     /// # Errors
-    /// It cannot be written.
-    pub fn write(&self, height: u64, block: &[u8], proof: &[u8]) -> Result<(), Finding> {
-        for (kind, bytes) in [("block", block), ("final", proof)] {
-            let path = self.directory.join(format!("{height:010}.{kind}"));
-            std::fs::write(&path, bytes).map_err(|error| {
-                Finding::Unreachable(format!("{} cannot be written: {error}", path.display()))
-            })?;
+    /// A file cannot be written.
+    pub fn write_block(&mut self, block: &Block, encoded: &[u8], proof: &[u8]) -> Result<(), Finding> {
+        for outcome in block.outcomes() {
+            if let Envelope::Request(request) = outcome.envelope
+                && outcome
+                    .results
+                    .iter()
+                    .all(|result| result.code == ValidationCode::Valid)
+            {
+                self.proposals.extend(decided_by(&request.call).map(|(id, _)| id));
+            }
         }
-        Ok(())
+        let height = block.header.height;
+        self.write(&format!("{height:010}.block"), encoded)?;
+        self.write(&format!("{height:010}.final"), proof)
+    }
+
+    /// Writes the records of the proposals that have failed. A verifier needs their error messages to compute state roots, and no block
+    /// has them.
+    ///
+    /// # Errors
+    /// The peer does not prove a record, or a file cannot be written.
+    pub async fn write_failed_proposals(&self, verifier: &Verifier) -> Result<(), Finding> {
+        let has_failed = |bytes: &Vec<u8>| {
+            ProposalRecord::decode(bytes)
+                .is_ok_and(|record| matches!(record.outcome, ProposalStatus::Failed { .. }))
+        };
+        let ids = futures::stream::iter(self.proposals.iter().copied().map(Ok));
+        ids.try_for_each_concurrent(AT_ONCE, |id| async move {
+            let (record, _) = verifier
+                .state_value(&StateKey::proposal(&id))
+                .await
+                .map_err(|error| {
+                    Finding::Unreachable(format!(
+                        "all blocks are exported, but proposal {id} cannot be read: {error}"
+                    ))
+                })?;
+            record
+                .filter(has_failed)
+                .map_or(Ok(()), |bytes| self.write(&format!("{id}.failed"), &bytes))
+        })
+        .await
+    }
+
+    fn write(&self, name: &str, bytes: &[u8]) -> Result<(), Finding> {
+        let path = self.directory.join(name);
+        std::fs::write(&path, bytes)
+            .map_err(|error| Finding::Unreachable(format!("{} cannot be written: {error}", path.display())))
     }
 }

@@ -151,13 +151,7 @@ impl Governance<'_> {
             judge!(Proposing::decode(argument).map_err(|error| bad(error.to_string())));
         judge!(proposal.check_form().map_err(bad));
         judge!(self.check_lifetime(&proposal));
-        let next = judge!(apply(
-            self.overlay,
-            Rules::of(self.config),
-            self.config,
-            &proposal
-        )?);
-        judge!(self.check_own_authorities(&proposal, &next)?);
+        judge!(self.check_approvable(&proposal)?);
         let id = proposal.id();
         let mut index = self.index()?;
         if self.record(&id)?.is_some() {
@@ -220,13 +214,7 @@ impl Governance<'_> {
         let verdict = judge!(record.vote(self.vote(approves), self.config, alone));
         // Nobody should approve what can no longer be made.
         if approves {
-            let next = judge!(apply(
-                self.overlay,
-                Rules::of(self.config),
-                self.config,
-                &record.proposal
-            )?);
-            judge!(self.check_own_authorities(&record.proposal, &next)?);
+            judge!(self.check_approvable(&record.proposal)?);
         }
         self.take_down(id, record, verdict)
     }
@@ -252,12 +240,18 @@ impl Governance<'_> {
         ))
     }
 
-    /// An actor that gets other authorities must not lose its say by a mistake: they have issued the certificate, too, that it
-    /// approves them with.
-    fn check_own_authorities(&self, proposal: &GovernanceProposal, next: &InForce) -> Judged<()> {
+    /// Checks that a proposal can be applied now, and does not lock the caller's actor out. If that actor gets new authorities, one of
+    /// them must have issued the caller's certificate.
+    fn check_approvable(&self, proposal: &GovernanceProposal) -> Judged<()> {
+        let next = judge!(apply(
+            self.overlay,
+            Rules::of(self.config),
+            self.config,
+            proposal
+        )?);
         let own = self.own_certificate()?;
         let actor = &self.caller.sender.actor;
-        let issued = own.is_some_and(|own| own.check_issued(next).is_ok());
+        let issued = own.is_some_and(|own| own.check_issued(&next).is_ok());
         if issued || !proposal.needs_consent_of(actor) {
             return Ok(Ok(()));
         }

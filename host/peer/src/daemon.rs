@@ -6,27 +6,41 @@
 use crate::{Decisions, Peer, PeerOptions, wait_until_closed};
 use anyhow::Result;
 use e2l_client::{asked_to_stop, say_ready};
+use futures::FutureExt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 /// How long work under way may take when the peer stops, and after that the databases to close.
 pub const GRACE: Duration = Duration::from_secs(5);
 
-/// Runs a peer until the process is told to end: by a signal, or, with `exit_with_parent`, when standard input closes.
+/// How a peer has ended.
+pub(crate) struct Ended {
+    /// An error if the peer could not start, or had to stop because going on could lose or falsify something.
+    pub result: Result<()>,
+    /// Whether the process was told to end, possibly while the peer was stopping for another reason.
+    pub was_asked: bool,
+}
+
+/// Runs a peer until it fails, or the process is told to end: by a signal, or, with `exit_with_parent`, when standard input closes.
 ///
 /// # Errors
-/// The peer cannot start, or had to stop because going on could lose or falsify something.
-pub fn serve(options: &PeerOptions, exit_with_parent: bool, decisions: Decisions) -> Result<()> {
+/// The threads or the signal handlers cannot be set up.
+pub(crate) fn serve(options: &PeerOptions, exit_with_parent: bool, decisions: Decisions) -> Result<Ended> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .thread_name_fn(thread_names())
         .enable_all()
         .build()?;
-    let served = runtime.block_on(run(options, exit_with_parent, decisions));
+    let ended = runtime.block_on(async {
+        let stop = asked_to_stop(exit_with_parent)?.shared();
+        let result = run(options, decisions, stop.clone()).await;
+        let was_asked = stop.now_or_never().is_some();
+        Ok(Ended { result, was_asked })
+    });
     runtime.shutdown_timeout(GRACE);
     if !wait_until_closed(GRACE) {
         tracing::warn!("the databases are still in use at the end; nothing that was acknowledged is lost");
     }
-    served
+    ended
 }
 
 /// Names of the runtime's threads, by which their CPU can be told apart. The workers, one per core, are started first.
@@ -39,8 +53,11 @@ fn thread_names() -> impl Fn() -> String + Send + Sync + 'static {
     }
 }
 
-async fn run(options: &PeerOptions, exit_with_parent: bool, decisions: Decisions) -> Result<()> {
-    let mut stop = std::pin::pin!(asked_to_stop(exit_with_parent)?);
+async fn run(
+    options: &PeerOptions,
+    decisions: Decisions,
+    mut stop: impl Future<Output = ()> + Unpin,
+) -> Result<()> {
     // A peer that restores its ledger may take hours to start.
     let peer = tokio::select! {
         started = Peer::start(options, decisions) => started?,

@@ -125,7 +125,7 @@ mod votes_in;
 mod waiters;
 mod withheld;
 
-pub use daemon::{GRACE, serve};
+pub use daemon::GRACE;
 pub use e2l_store::wait_until_closed;
 pub use engine::Engine;
 pub use finality::{Disputed, Divergence, Finality, Own, SUSPECT_AFTER};

@@ -46,7 +46,12 @@ const RENEWAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest wait for the answer to a message of so many bytes. `sharing` peers may send such a message over the same line. If they
 /// gave up too early and sent it again, the line would stay full for ever.
 fn patience(bytes: usize, sharing: usize) -> Duration {
-    CALL_TIMEOUT + Duration::from_millis((bytes * sharing / (SLOWEST_LINE / 1000)) as u64)
+    CALL_TIMEOUT + transfer_time(bytes, sharing)
+}
+
+/// How long the slowest line takes for this many copies of a message.
+fn transfer_time(bytes: usize, copies: usize) -> Duration {
+    Duration::from_millis((bytes * copies / (SLOWEST_LINE / 1000)) as u64)
 }
 
 /// What [`Link::fetch`] asks for.
@@ -233,10 +238,16 @@ impl Link {
 
     /// Sends a message of one Raft node to another, and waits at most `limit` for its answer. The election is left out if
     /// the other peer already has it. A liar can pad its vote to 8 KB, which would otherwise go with every heartbeat.
+    /// If the election is sent, `limit` grows by the time that sending it to all `followers` can take.
     ///
     /// # Errors
     /// No link, or the other side refuses.
-    pub async fn raft(&self, mut request: RaftRequest, limit: Duration) -> Result<RaftReply, Status> {
+    pub async fn raft(
+        &self,
+        mut request: RaftRequest,
+        limit: Duration,
+        followers: usize,
+    ) -> Result<RaftReply, Status> {
         let mut stub = if request.body.len() <= SMALL_MESSAGE {
             self.quick()
         } else {
@@ -246,6 +257,7 @@ impl Link {
             request.election.clear();
         }
         let election = request.election.clone();
+        let limit = limit + transfer_time(election.iter().map(Bytes::len).sum(), followers);
         let answer = within(limit, stub.raft(request)).await;
         match &answer {
             Ok(_) if election.is_empty() => {}

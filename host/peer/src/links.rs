@@ -272,7 +272,7 @@ impl Transport for Links {
                     "no peer has Raft id {target}"
                 )));
             };
-            match link.raft(request, timeout).await {
+            match link.raft(request, timeout, self.count()).await {
                 Ok(reply) => {
                     self.node.standing.hear(target, &reply.standing, None);
                     if kind == MessageKind::Vote {

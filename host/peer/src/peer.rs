@@ -284,13 +284,13 @@ impl Peer {
             until_change_is_handed_on(&node, releases).await;
             failure
         };
-        let (mut out_of_role, mut was_asked) = (None, false);
+        let mut out_of_role = None;
         let served = serve(
             routes,
             incoming,
             async {
                 tokio::select! {
-                    () = stop => was_asked = true,
+                    () = stop => {}
                     failure = failed => out_of_role = failure,
                 }
                 node.stopping.begin();
@@ -302,11 +302,8 @@ impl Peer {
         let damage = node.stopping.reason().borrow().clone();
         // A restart of openraft may be waiting for entries that are not executed any more.
         let _ = tokio::time::timeout(GRACE, raft.shutdown()).await;
-        let stops_before_handover = was_asked && node.engine.demanded().is_some();
         drop(node);
         match (failure.or(out_of_role), damage) {
-            // The operator wants the process to end. After an error, the other release would take over.
-            _ if stops_before_handover => Ok(()),
             (_, Some(why)) => bail!(why),
             (Some(why), None) => bail!("ordering has stopped: {why}"),
             (None, None) => Ok(()),

@@ -1,8 +1,9 @@
 //! The command line of `e2l-peer`.
 
+use crate::daemon::{Ended, serve};
 use crate::offline::{read_ledger, replay};
 use crate::releases::take_over;
-use crate::{Decisions, Engine, GRACE, PeerOptions, serve, wait_until_closed};
+use crate::{Decisions, Engine, GRACE, PeerOptions, wait_until_closed};
 use anyhow::{Context, Result};
 use clap::Parser;
 use e2l_client::start_log;
@@ -143,9 +144,9 @@ pub fn program(engine: Engine) -> Result<()> {
         without: arguments.without.iter().cloned().collect(),
         accept_time_nano: arguments.accept_time,
     };
-    let served = serve(&options, arguments.exit_with_parent, decisions);
-    let Some(demanded) = engine.demanded().filter(|_| served.is_err()) else {
-        return served;
+    let Ended { result, was_asked } = serve(&options, arguments.exit_with_parent, decisions)?;
+    let Some(demanded) = engine.demanded().filter(|_| !was_asked) else {
+        return result;
     };
     tracing::warn!(%demanded, "the network executes with another engine: the release that has it takes over, if it is installed");
     drop(log);
@@ -153,6 +154,6 @@ pub fn program(engine: Engine) -> Result<()> {
     let again: Vec<&OsStr> = lasting.iter().map(OsString::as_os_str).collect();
     match take_over(&options.releases, demanded, &again) {
         Some(error) => Err(error).context("the release that has the network's engine cannot be started"),
-        None => served,
+        None => result,
     }
 }

@@ -8,8 +8,10 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Most bytes of what a leader shows of its election: those of about a hundred votes.
-const MAX_ELECTION: usize = 64 << 10;
+/// Most bytes of one vote. Its voter can pad the certificate in it to 8 KiB.
+const MAX_VOTE_BYTES: usize = 9 << 10;
+/// An election has room for this many more voters than this peer knows, because it may have missed changes.
+const UNKNOWN_VOTERS: usize = 7;
 /// Most votes that a leader may show.
 const MAX_VOTES: usize = 256;
 
@@ -116,10 +118,11 @@ impl ToldStanding {
         self.election.lock().supporters.values().cloned().collect()
     }
 
-    /// The peer of a Raft id shows who has voted for it. Nobody checks it before that is asked for.
-    pub fn show(&self, raft_id: u64, election: Vec<Bytes>) {
+    /// Keeps the votes that the peer of a Raft id shows for its election, unless they are too large for a network with this many `actors`.
+    /// The votes are not checked here.
+    pub fn show(&self, raft_id: u64, election: Vec<Bytes>, actors: usize) {
         let size: usize = election.iter().map(Bytes::len).sum();
-        if (1..=MAX_VOTES).contains(&election.len()) && size <= MAX_ELECTION {
+        if (1..=MAX_VOTES).contains(&election.len()) && size <= (actors + UNKNOWN_VOTERS) * MAX_VOTE_BYTES {
             // A slice would keep its whole message in memory.
             let copies = election.into_iter().map(|vote| Bytes::copy_from_slice(&vote));
             self.shown.lock().insert(raft_id, copies.collect());
@@ -197,18 +200,26 @@ mod tests {
     #[test]
     fn only_the_elections_of_former_peers_are_forgotten() {
         let standing = ToldStanding::default();
-        (1..=2).for_each(|peer| standing.show(peer, vec![Bytes::from_static(b"vote")]));
+        (1..=2).for_each(|peer| standing.show(peer, vec![Bytes::from_static(b"vote")], 3));
         standing.forget_elections(|peer| peer == 1);
         assert_eq!([1, 2].map(|peer| standing.shown(peer).len()), [0, 1]);
     }
 
     #[test]
+    fn an_election_is_kept_although_every_voter_pads_its_vote() {
+        let standing = ToldStanding::default();
+        standing.show(1, vec![Bytes::from(vec![7; 8400]); 18], 19);
+        assert_eq!(standing.shown(1).len(), 18);
+    }
+
+    #[test]
     fn shown_votes_keep_little_memory() {
         let standing = ToldStanding::default();
-        standing.show(1, vec![Bytes::new(); 100_000]);
+        standing.show(1, vec![Bytes::new(); 100_000], 3);
+        standing.show(1, vec![Bytes::from(vec![7; 1 << 20])], 3);
         assert!(standing.shown(1).is_empty());
         let message = Bytes::from(vec![7; 1 << 20]);
-        standing.show(1, vec![message.slice(..100)]);
+        standing.show(1, vec![message.slice(..100)], 3);
         assert_eq!(standing.shown(1).len(), 1);
         assert!(message.is_unique());
     }

@@ -64,5 +64,5 @@ async fn the_python_auditor_agrees_with_the_peers_on_random_events() {
         events.extend(vec![random_event(&mut random); random.usize(..80)]);
         collector.submit(events).await.unwrap();
     }
-    assert_python_audit(&network, 0);
+    assert_python_audit(&network);
 }

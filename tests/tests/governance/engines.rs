@@ -92,3 +92,28 @@ async fn a_peer_that_is_told_to_stop_does_not_hand_over() {
         (!network.is_running("provider")).then_some(())
     });
 }
+
+#[test]
+fn an_engine_is_not_approved_while_finality_needs_a_peer_that_lacks_it() {
+    let next = binary("e2l-next-peer");
+    let mut network = Network::laid_out(&free_addresses(), 0, &["--lifecycle", "majority"]);
+    for actor in ["provider", "developer"] {
+        network.configure_peer(actor, |settings| format!("releases = [{next:?}]\n{settings}"));
+    }
+    network.start_peers();
+    let propose = ["proposal", "create", "engine", next.to_str().unwrap()];
+    let id = once_declared(&network, "provider", &propose);
+    // A proposal is its proposer's approval.
+    let why = refused(&network, "user", &propose);
+    assert!(why.contains("the peer of `user` could not execute with"), "{why}");
+
+    let stricter = network.run(
+        "provider",
+        &["proposal", "create", "policies", "--finality", "all"],
+    );
+    network.approve(&["developer"], &stricter);
+    for command in [&["proposal", "approve", &id][..], &propose] {
+        let why = refused(&network, "developer", command);
+        assert!(why.contains("lack the engine: user"), "{why}");
+    }
+}

@@ -104,7 +104,7 @@ fn some_changes(random: &mut Rng, config: &NetworkConfig) -> Vec<Change> {
     (0..count).map(|_| change(random, config)).collect()
 }
 
-/// A change that leaves the voters working. Values are not repeated, because the auditor cannot compute the state after a revived proposal.
+/// A change that leaves the voters working. The executables repeat, so that superseded proposals fit again.
 fn change(random: &mut Rng, config: &NetworkConfig) -> Change {
     let unique = format!("guest-{}", random.u64(..));
     let guests = config.actors.iter().map(|actor| actor.name.clone());
@@ -121,7 +121,7 @@ fn change(random: &mut Rng, config: &NetworkConfig) -> Change {
     let digest = Digest(std::array::from_fn(|_| random.u8(..)));
     match (random.u8(..10), guest) {
         (0, _) => Change::Revoke([digest].into()),
-        (1, _) => Change::Executables([digest].into()),
+        (1, _) => Change::Executables([Digest([random.u8(..2); 32])].into()),
         (2..=4, _) => {
             let actor = config.actor(random.choice(Network::actors()).unwrap()).unwrap();
             Change::Authorities {
@@ -171,7 +171,6 @@ async fn the_python_auditor_agrees_with_the_peers_on_random_decisions() {
     let (thief, certificate) = stolen_admin(&network);
     admins.call(&thief, function::REJECT, Vec::new(), 0).await;
     network.decide(&["cert", "revoke", text(&certificate)]);
-    assert_python_audit(&network, 0);
 
     // A voter leaves, together with a revocation. That lowers the policy, and closes its proposal.
     let left = network.run(
@@ -186,6 +185,5 @@ async fn the_python_auditor_agrees_with_the_peers_on_random_decisions() {
     admins
         .call(&admin, function::APPROVE, Decision { proposal }.encode(), 0)
         .await;
-    // The auditor checks the codes and the configuration, but cannot compute the state after a failed proposal.
-    assert_python_audit(&network, 3);
+    assert_python_audit(&network);
 }

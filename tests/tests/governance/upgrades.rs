@@ -157,5 +157,5 @@ fn an_endless_preparation_is_rejected_and_both_auditors_follow_it() {
     network.approve(&["provider", "user"], &next);
     wait_until_active(&network, &next);
     network.run("user", &["audit", "--of", "user", "--replay"]);
-    assert_python_audit(&network, 0);
+    assert_python_audit(&network);
 }

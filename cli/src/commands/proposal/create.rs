@@ -280,6 +280,9 @@ async fn propose_changes(
         let change = sole_change(&proposal)?;
         check_newcomer(session, change).await?;
         check_cost(session, change).await?;
+        if let Change::Engine(engine) = change {
+            super::executable::check_engine(session, engine).await?;
+        }
     }
     for warning in super::policies::warnings(&config, &after) {
         session.note(&warning);

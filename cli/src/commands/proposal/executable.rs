@@ -1,5 +1,4 @@
-//! Before an actor approves a proposal: could its own peer execute the result? A peer stops if it lacks the engine or cannot compile a
-//! component.
+//! Checks before an approval that peers can execute the result. A peer stops if it lacks the engine or cannot compile a component.
 
 use super::LocalTrial;
 use super::read::arrived_component;
@@ -57,20 +56,36 @@ fn is_of_genesis(session: &Session, definition: &ChaincodeDefinition) -> bool {
         .any(|known| known.digest == definition.digest && known.name == definition.name)
 }
 
-/// Whether this actor's own peer could go on: it has said on the ledger which engines are installed beside it.
-async fn check_engine(session: &Session, proposed: &EngineProfile) -> CliResult<()> {
-    let (actor, config) = (&session.signer().certificate().member().actor, session.config());
-    let Some(peer) = config.actor(actor).and_then(|actor| actor.peer.as_ref()) else {
+/// Checks that this actor's peer has an engine, and so do enough voters to make blocks final. The ledger itself demands only a majority.
+///
+/// # Errors
+/// A needed peer has not declared the engine on the ledger.
+pub(super) async fn check_engine(session: &Session, proposed: &EngineProfile) -> CliResult<()> {
+    let config = session.current_config().await?;
+    let mut lacking = Vec::new();
+    for (actor, peer) in config.voters() {
+        let key = StateKey::engine(&Member::peer(&actor.name, &peer.name));
+        let (engines, _) = session.client().newest_state_value(&key).await?;
+        if !Engines::stored(engines.as_deref()).is_ok_and(|engines| engines.profiles().contains(proposed)) {
+            lacking.push(actor.name.as_str());
+        }
+    }
+    let own = session.signer().certificate().member().actor.as_str();
+    let voters = config.voters().count();
+    let why = if lacking.contains(&own) {
+        format!("the peer of `{own}` could not execute with {proposed}")
+    } else if !config.finality.is_met(voters - lacking.len(), voters) {
+        format!(
+            "the ledger would stop: finality needs {}, and the peers of these actors lack the engine: {}",
+            config.finality,
+            lacking.join(", ")
+        )
+    } else {
         return Ok(());
     };
-    let key = StateKey::engine(&Member::peer(actor, &peer.name));
-    let (engines, _) = session.client().newest_state_value(&key).await?;
-    if Engines::stored(engines.as_deref()).is_ok_and(|engines| engines.profiles().contains(proposed)) {
-        return Ok(());
-    }
     Err(CliError::refused(
-        format!("the peer of `{actor}` could not execute with {proposed}; nothing was approved"),
-        "install the release that has this engine beside the peer's, and name its `e2l-peer` under `releases` in peer.toml; if there is none, \
-         reject the proposal",
+        format!("{why}; nothing was sent"),
+        "install the release with this engine there, name its `e2l-peer` under `releases` in peer.toml, and restart that peer. If no \
+         release has it, reject the proposal",
     ))
 }

@@ -195,7 +195,8 @@ impl Peering for PeeringApi {
         }
         let kind = MessageKind::try_from(kind)
             .map_err(|error| Status::invalid_argument(format!("unknown Raft message: {error}")))?;
-        self.node.standing.show(authenticated, election);
+        let actors = self.node.config().actors.len();
+        self.node.standing.show(authenticated, election, actors);
         // A pointer makes this peer fetch blocks from others. Their answers must not use up the leader's quota.
         let body = outside_call(self.raft.handle(authenticated, sender, kind, body))
             .await
