@@ -23,6 +23,8 @@ pub struct Component {
     pub version: String,
     /// Its functions, as it says.
     pub functions: Vec<FunctionDescription>,
+    /// Whether it exports `prepare`.
+    pub prepares: bool,
 }
 
 impl Component {
@@ -46,7 +48,7 @@ impl Component {
     fn within(limits: &StaticLimits, bytes: Vec<u8>, place: &str) -> CliResult<Self> {
         let runtime = Runtime::with_test_cache(std::env::var_os(e2l_runtime::TEST_CACHE_VARIABLE))
             .map_err(|error| CliError::usage(error, "use a processor and system that wasmtime supports"))?;
-        let description = describe(&runtime, &bytes, limits).map_err(|why| {
+        let (description, prepares) = describe(&runtime, &bytes, limits).map_err(|why| {
             CliError::refused(
                 format!("{place} is not a contract that peers would run: {why}"),
                 "build one with `e2l chaincode build` or `make chaincode`",
@@ -58,6 +60,7 @@ impl Component {
             name: description.name,
             version: description.version,
             functions: description.functions,
+            prepares,
         })
     }
 
@@ -114,8 +117,8 @@ impl Component {
     }
 }
 
-/// Runs the contract's own description, on a thread with the stack that contracts may use up.
-fn describe(runtime: &Runtime, bytes: &[u8], limits: &StaticLimits) -> Result<Description, String> {
+/// Runs the contract's own description, on a thread with the stack that contracts may use up. Also returns whether it prepares itself.
+fn describe(runtime: &Runtime, bytes: &[u8], limits: &StaticLimits) -> Result<(Description, bool), String> {
     let run = || {
         // A trial compiles twice, and this release's own contracts are known to be harmless.
         let admitted = match is_built_in(bytes) {
@@ -123,7 +126,8 @@ fn describe(runtime: &Runtime, bytes: &[u8], limits: &StaticLimits) -> Result<De
             false => runtime.admit_on_trial(bytes, limits),
         };
         let admitted = admitted.map_err(|error| error.to_string())?;
-        admitted.describe().map_err(|error| error.to_string())
+        let description = admitted.describe().map_err(|error| error.to_string())?;
+        Ok((description, admitted.prepares()))
     };
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new()
@@ -186,6 +190,7 @@ mod tests {
             name: "large".to_owned(),
             version: "1".to_owned(),
             functions: Vec::new(),
+            prepares: false,
         };
         let mut limits = Limits::default();
         let refused = component.fits(&limits).unwrap_err().to_string();

@@ -131,12 +131,7 @@ impl Session {
     /// # Errors
     /// Not every actor has approved the genesis; the checkpoint is not there or not of this network.
     pub fn verifier(&self) -> CliResult<Verifier> {
-        self.since_checkpoint(self.verifier_of(&self.client))
-    }
-
-    /// Reads from the peers of `client`, proven against the genesis alone.
-    pub fn verifier_of(&self, client: &LedgerClient) -> Verifier {
-        Verifier::new(client.clone(), Arc::clone(&self.anchor))
+        self.since_checkpoint(Verifier::new(self.client.clone(), Arc::clone(&self.anchor)))
     }
 
     /// Makes a verifier refuse answers that are older than `--checkpoint`, or of another chain.
@@ -185,7 +180,7 @@ impl Session {
 
     /// Reads logs on the peer's word.
     pub fn believer(&self) -> Verifier {
-        self.verifier_of(&self.client).believing()
+        Verifier::new(self.client.clone(), Arc::clone(&self.anchor)).believing()
     }
 
     /// What is trusted: the genesis, and the changes of the configuration that were proven since.

@@ -150,6 +150,8 @@ impl Pipeline {
     /// The spool cannot be written.
     pub async fn run(mut self) -> Result<Drained, CollectorError> {
         block_in_place(|| self.say_that_disk_was_full())?;
+        // This ends a segment of the previous format, which cannot hold all kinds of records.
+        block_in_place(|| self.commit())?;
         let mut taken = Vec::with_capacity(ROUND);
         let mut open = true;
         loop {
@@ -237,6 +239,7 @@ impl Pipeline {
         }
         let goes_on = self.spool.has_signed(&head) && (!is_newest || self.spool.can_follow(&head));
         if goes_on && unsigned.is_none() {
+            self.standstill.awaits_refused |= head.failed > self.spool.failed();
             if self.signing == Signing::Waits {
                 self.signing = Signing::Begins;
             }

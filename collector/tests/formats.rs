@@ -1,4 +1,4 @@
-//! Spools of every format that a release has written are read by this one: `tests/data/spool-N` keeps one of each. After a change of
+//! This release reads spools of its own format and of the one before: `tests/data/spool-N` keeps one of each. After a change of
 //! the format `E2L_BLESS=1` writes that of the newest; those of released formats are never written again.
 
 use crate::support::{Collector, event};
@@ -32,9 +32,9 @@ fn write(collector: &Collector, dir: &Path) {
 #[test]
 fn spools_of_this_format_and_the_one_before_are_read() {
     if std::env::var("E2L_BLESS").is_ok() {
-        write(&Collector::new(), &kept(7));
+        write(&Collector::new(), &kept(8));
     }
-    for format in [6, 7] {
+    for format in [7, 8] {
         is_read(format);
     }
 }
@@ -63,5 +63,11 @@ fn is_read(format: u32) {
     spool.take(&mut event("next"), None, 2);
     spool.commit().unwrap();
     drop(spool);
+    let mut files = std::fs::read_dir(collector.spool_dir()).unwrap();
+    assert!(files.any(|file| {
+        std::fs::read(file.unwrap().path())
+            .unwrap()
+            .starts_with(b"E2Lspl08")
+    }));
     assert_eq!(collector.open().unwrap().unbatched(), 2);
 }

@@ -310,9 +310,10 @@ fn a_batch_holds_what_one_component_has_recorded() {
     );
 }
 
-/// The collector gives up three batches. A leader then orders the first batch, and later the second. The collector restarts after each.
-/// `failed` is the number of calls that fail in the first batch. Returns the events that the collector sends after each restart.
-fn sent_after_late_batches(failed: u64) -> [String; 2] {
+/// The collector signs three batches, and gives them up if `gives_up_first`. A leader then orders the first batch, and later the second.
+/// The collector begins a new incarnation after each.
+/// `failed` is the number of calls that fail in the first batch. Returns the events that the collector sends each time.
+fn sent_after_late_batches(gives_up_first: bool, failed: u64) -> [String; 2] {
     let collector = Collector::new();
     let mut spool = collector.begin();
     take(&mut spool, &["a", "left-out", "b", "c", "d", "e", "f"]);
@@ -331,7 +332,9 @@ fn sent_after_late_batches(failed: u64) -> [String; 2] {
         spool.reopen(&reopening, anew, |_, _| event("gap")).unwrap();
         ids(&all(&mut spool, &collector)).join(" ")
     };
-    reopen(SenderHead::default());
+    if gives_up_first {
+        reopen(SenderHead::default());
+    }
     [0, 1].map(|number| {
         reopen(SenderHead {
             failed,
@@ -342,14 +345,25 @@ fn sent_after_late_batches(failed: u64) -> [String; 2] {
 
 #[test]
 fn events_of_a_given_up_batch_that_is_ordered_later_are_not_recorded_again() {
-    assert_eq!(sent_after_late_batches(0), ["c d e f gap gap", "f gap gap gap"]);
+    assert_eq!(
+        sent_after_late_batches(true, 0),
+        ["c d e f gap gap", "f gap gap gap"]
+    );
 }
 
 #[test]
 fn no_event_is_lost_if_a_given_up_batch_is_ordered_later_and_a_call_fails() {
     assert_eq!(
-        sent_after_late_batches(1),
+        sent_after_late_batches(true, 1),
         ["a b c d e f gap gap", "a b c d e f gap gap gap"]
+    );
+}
+
+#[test]
+fn no_event_is_lost_if_a_call_has_failed_in_a_batch_without_an_answer() {
+    assert_eq!(
+        sent_after_late_batches(false, 1),
+        ["a b c d e f gap", "a b c d e f gap gap"]
     );
 }
 

@@ -4,6 +4,8 @@ use crate::support::{Collector, event};
 use e2l_collector::spool::{BatchLimits, Directory, Position, Spool, SpoolError};
 use e2l_ledger::event::{Event, EventKind, Observation};
 use e2l_ledger::{Canonical, Digest, Envelope, Limits, PackedEnvelope, Signer};
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
 use std::fs::OpenOptions;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
@@ -399,4 +401,50 @@ fn on_a_full_disk_no_batch_is_forgotten_whose_events_are_not_written_again() {
     drop(spool);
     let spool = collector.open().unwrap();
     assert_eq!((spool.in_flight(), spool.failed()), (1, 0));
+}
+
+/// Takes, signs, refuses and restarts at random. Large events make the spool begin and delete segments.
+#[test]
+fn requeued_events_keep_their_order_through_restarts_and_deleted_segments() {
+    const EVENTS: usize = 150;
+    let collector = Collector::new();
+    let mut spool = collector.begin();
+    let mut random = StdRng::seed_from_u64(1);
+    let (mut names, mut executed, mut signed) = (0..EVENTS, Vec::new(), 0);
+    while executed.len() < EVENTS {
+        for name in names.by_ref().take(random.random_range(0..12)) {
+            let mut event = event(&name.to_string());
+            event.attributes.insert("big".to_owned(), "x".repeat(100_000));
+            spool.record_by(Some(Digest([(name / 20) as u8; 32])));
+            spool.take(&mut event, None, 1);
+        }
+        let window = (0..3).filter_map(|_| spool.cut(&limits(), &collector.signer, 10).unwrap());
+        let window = Vec::from_iter(window);
+        spool.commit().unwrap();
+        let mut is_refused = false;
+        for batch in window {
+            is_refused |= random.random_bool(0.5);
+            for (index, event) in (0..).zip(events_of(&batch.packed)) {
+                signed += 1;
+                assert_eq!(event.sequence, signed);
+                match is_refused {
+                    true => {
+                        let mut returned = spool.signed_event(batch.sequence, index).unwrap().unwrap();
+                        spool.requeue(&mut returned.event, 1);
+                    }
+                    false => executed.push(event.actor_id.parse::<usize>().unwrap()),
+                }
+            }
+            spool.finalize(batch.sequence, 0);
+            spool.commit().unwrap();
+            if random.random_bool(0.5) {
+                drop(spool);
+                spool = collector.open().unwrap();
+                spool.unfinal_batches(&collector.signer).unwrap();
+            }
+        }
+    }
+    assert_eq!(executed, Vec::from_iter(0..EVENTS));
+    assert_eq!(spool.unfinal(), 0);
+    assert!(spool.bytes() < 10 << 20, "final segments are deleted");
 }

@@ -741,6 +741,7 @@ class Governance:
         record.outcome = b"\3" + struct.pack("<Q", height)
         reason = exported[len(record.encode()):]
         record.outcome += reason[:1] + text_(reason[5:].decode())
+        assert not exported or exported == record.encode(), f"{key.hex()}.failed is not the record of that proposal"
         self.put_record(record)
 
     def count_step(self, written, limits):

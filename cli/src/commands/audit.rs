@@ -116,7 +116,7 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
         let mut audited = Audited::of(actor);
         let mut auditor = Auditor::new(anchor, session.genesis_header());
         let passing = Passing(replayer, export.clone());
-        let walked = walk(&mut auditor, (&client, session), passing, &mut audited).await;
+        let walked = walk(&mut auditor, (&client, anchor), passing, &mut audited).await;
         audited.finding = walked.err();
         audited.take(&auditor);
         audited.contains(known);
@@ -256,11 +256,10 @@ impl Audited {
 
 async fn walk(
     auditor: &mut Auditor<'_>,
-    (client, session): (&LedgerClient, &Session),
+    (client, anchor): (&LedgerClient, &Anchor),
     mut passing: Passing,
     audited: &mut Audited,
 ) -> Result<(), Finding> {
-    let anchor = session.anchor();
     let unreachable = |error: ClientError| Finding::Unreachable(error.to_string());
     let tip = client.status().await.map_err(unreachable)?.final_height;
     learn_changes(client, anchor).await.map_err(|error| match error {
@@ -278,9 +277,7 @@ async fn walk(
         progress.show(auditor.height());
     }
     if let Some(export) = &passing.1 {
-        export
-            .write_failed_proposals(&session.verifier_of(client))
-            .await?;
+        export.write_failed_proposals(client).await?;
     }
     Ok(())
 }

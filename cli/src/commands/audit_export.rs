@@ -2,7 +2,7 @@
 
 use super::audit::{AT_ONCE, Finding};
 use crate::error::{CliError, CliResult};
-use e2l_client::Verifier;
+use e2l_client::LedgerClient;
 use e2l_ledger::governance::{ProposalRecord, ProposalStatus, decided_by};
 use e2l_ledger::{Block, Canonical, Digest, Envelope, GenesisFile, StateKey, ValidationCode};
 use futures::TryStreamExt;
@@ -69,19 +69,19 @@ impl Export {
     }
 
     /// Writes the records of the proposals that have failed. A verifier needs their error messages to compute state roots, and no block
-    /// has them.
+    /// has them. Those roots check the records. They are read without proofs, which a peer lacks while a block waits for finality.
     ///
     /// # Errors
-    /// The peer does not prove a record, or a file cannot be written.
-    pub async fn write_failed_proposals(&self, verifier: &Verifier) -> Result<(), Finding> {
-        let has_failed = |bytes: &Vec<u8>| {
+    /// The peer does not answer, or a file cannot be written.
+    pub async fn write_failed_proposals(&self, peer: &LedgerClient) -> Result<(), Finding> {
+        let has_failed = |bytes: &[u8]| {
             ProposalRecord::decode(bytes)
                 .is_ok_and(|record| matches!(record.outcome, ProposalStatus::Failed { .. }))
         };
         let ids = futures::stream::iter(self.proposals.iter().copied().map(Ok));
         ids.try_for_each_concurrent(AT_ONCE, |id| async move {
-            let (record, _) = verifier
-                .state_value(&StateKey::proposal(&id))
+            let (record, _) = peer
+                .newest_state_value(&StateKey::proposal(&id))
                 .await
                 .map_err(|error| {
                     Finding::Unreachable(format!(
@@ -89,7 +89,7 @@ impl Export {
                     ))
                 })?;
             record
-                .filter(has_failed)
+                .filter(|bytes| has_failed(bytes))
                 .map_or(Ok(()), |bytes| self.write(&format!("{id}.failed"), &bytes))
         })
         .await

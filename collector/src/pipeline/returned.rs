@@ -37,6 +37,8 @@ pub struct Standstill {
     pause: Option<Pause>,
     /// There is no contract to execute anything.
     lacks_contract: bool,
+    /// Signed batches hold refused events. Another batch would overtake those.
+    pub(super) awaits_refused: bool,
     /// Events that were executed since the start.
     executed: u64,
     /// By an event's number: how often it was refused while others were executed, and how many were by then.
@@ -97,7 +99,7 @@ impl Standstill {
     /// Whether a batch may be signed, with so many under way.
     pub(super) fn may_cut(&self, in_flight: u64, now: Instant) -> bool {
         let rests = self.pause.is_some_and(|pause| now < pause.until || in_flight > 0);
-        !self.lacks_contract && !rests
+        !self.lacks_contract && !self.awaits_refused && !rests
     }
 
     /// Until something may be tried again; `None` where nothing stands still.
@@ -115,6 +117,7 @@ impl Pipeline {
     /// The ledger has not executed something.
     pub(super) fn stands_still(&mut self, why: String) {
         self.standstill.begin(self.anchor.newest_from(), Instant::now());
+        self.standstill.awaits_refused = true;
         self.stats.trouble_because(NOT_EXECUTED, Some(why));
     }
 
@@ -157,6 +160,7 @@ impl Pipeline {
             self.spool.finalize(last, head.failed);
             self.standstill.forget_before(self.spool.first_unfinal());
         }
+        self.standstill.awaits_refused &= self.spool.in_flight() > 0;
         Ok(())
     }
 
@@ -187,9 +191,15 @@ impl Pipeline {
         if !fit(&mut event, self.options.limits.event_bytes) {
             event = gap::too_large(&event, encoded_len(&event));
         }
-        self.spool.take_again(&mut event, since_nano);
-        if !gives_up {
-            self.standstill.keep(event.sequence, times);
+        if code == ValidationCode::ExpiredChaincode {
+            // The event is not at fault, and readers rely on the order of events.
+            self.spool.requeue(&mut event, since_nano);
+        } else {
+            // The event may be at fault, so it must not hold up the others.
+            self.spool.take_again(&mut event, since_nano);
+            if !gives_up {
+                self.standstill.keep(event.sequence, times);
+            }
         }
         self.stats.change(|stats| {
             stats.brought_again += 1;

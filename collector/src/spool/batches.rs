@@ -122,6 +122,7 @@ impl Spool {
         self.head.head_sequence = batch.header.sequence;
         self.head.head_digest = digest;
         self.head.next_unbatched = batch.first_event + u64::from(batch.header.count);
+        self.last_requeued = None;
         self.forget_recorded_by();
         if let Some(segment) = self.segments.back_mut() {
             segment.last_batch = batch.header.sequence;
@@ -204,7 +205,19 @@ impl Spool {
     fn calls(&self, first_event: u64, count: usize) -> Result<Vec<Call>, SpoolError> {
         let start = (first_event - self.first_stored) as usize;
         let events = self.events.range(start..start + count);
-        events.map(|event| Ok(call(self.bytes_of(event)?))).collect()
+        let numbered = events.zip(first_event..);
+        numbered
+            .map(|(stored, sequence)| self.encoding_at(stored, sequence).map(call))
+            .collect()
+    }
+
+    /// The encoding of a stored event, with this sequence number.
+    fn encoding_at(&self, stored: &StoredEvent, sequence: u64) -> Result<Vec<u8>, SpoolError> {
+        if stored.sequence == sequence {
+            return self.bytes_of(stored);
+        }
+        let event = self.event_of(stored)?;
+        Ok(Event { sequence, ..event }.encode())
     }
 
     /// A stored event.

@@ -12,9 +12,18 @@ impl Spool {
         self.find_given_up(head).is_some()
     }
 
-    /// How many of the first stored events the ledger has executed in given-up batches, up to `head`.
+    /// Whether calls have failed up to `head` that this spool has not heard of. It cannot tell which calls, so it sends all events
+    /// again: a duplicate is better than a loss.
+    pub(super) fn has_unknown_failures(&self, head: &SenderHead) -> bool {
+        head.failed > self.head.failed
+    }
+
+    /// How many of the first stored events the ledger has surely executed in given-up batches, up to `head`.
     pub(super) fn events_delivered_by(&self, head: &SenderHead) -> u64 {
-        self.find_given_up(head).map_or(0, |batch| batch.events)
+        let batch = self
+            .find_given_up(head)
+            .filter(|_| !self.has_unknown_failures(head));
+        batch.map_or(0, |batch| batch.events)
     }
 
     fn find_given_up(&self, head: &SenderHead) -> Option<&GivenUp> {
@@ -23,16 +32,13 @@ impl Spool {
             .find(|batch| batch.digest == head.digest)
     }
 
-    /// Forgets which events the given-up batches held, if calls of them have failed up to `head`. The spool cannot tell which calls,
-    /// so it sends all events again: a duplicate is better than a loss.
-    pub(super) fn doubt_delivery(&mut self, head: &SenderHead) {
-        if head.failed > self.head.failed {
-            self.given_up.iter_mut().for_each(|batch| batch.events = 0);
-        }
-    }
-
-    /// What the next incarnation has to remember. `kept` has the positions of the stored events that it takes over, in order and from 0.
-    pub(super) fn given_up_for(&self, kept: &[u64]) -> Vec<GivenUp> {
+    /// What the incarnation after `head` has to remember. `kept` has the positions of the stored events that it takes over, in order and from 0.
+    pub(super) fn given_up_for(&self, head: &SenderHead, kept: &[u64]) -> Vec<GivenUp> {
+        let kept = if self.has_unknown_failures(head) {
+            &[]
+        } else {
+            kept
+        };
         let signed = self.batches.iter().map(|batch| GivenUp {
             digest: batch.header.digest(),
             events: batch.first_event + u64::from(batch.header.count) - self.first_stored,

@@ -94,6 +94,8 @@ pub struct Spool {
     executable: Digest,
     /// What was final before events were taken again that are not durable yet.
     settled: Option<Settled>,
+    /// Sequence number of the last event that was requeued since a batch was cut.
+    last_requeued: Option<u64>,
 }
 
 /// How far a spool was final.
@@ -163,6 +165,7 @@ impl Spool {
             was_full,
             executable: Digest::ZERO,
             settled: None,
+            last_requeued: None,
             head,
         }
     }
@@ -301,7 +304,9 @@ impl Spool {
     fn put_event(&mut self, record: Record) -> Vec<u8> {
         self.put(&record);
         match record {
-            Record::Event { bytes, .. } | Record::Again { bytes, .. } => bytes,
+            Record::Event { bytes, .. } | Record::Again { bytes, .. } | Record::Requeued { bytes, .. } => {
+                bytes
+            }
             // The other kinds hold no event that is sent.
             _ => Vec::new(),
         }
@@ -326,6 +331,7 @@ impl Spool {
         self.cached_bytes += if room { bytes.len() } else { 0 };
         let bytes = room.then(|| Bytes::from(bytes));
         self.events.push_back(StoredEvent {
+            sequence: self.head.next_event,
             segment,
             offset,
             length,
@@ -399,7 +405,7 @@ impl Spool {
         if self
             .segments
             .back()
-            .is_some_and(|segment| segment.size >= SEGMENT_BYTES)
+            .is_some_and(|segment| segment.size >= SEGMENT_BYTES || segment.is_older)
         {
             match self.rotate() {
                 // The last one takes more until there is room for another.

@@ -67,6 +67,13 @@ pub enum Record {
     Limits(Limits),
     /// The batches that the collector gave up before this incarnation. Since format 7.
     GivenUp(Vec<GivenUp>),
+    /// Like `Again`, but inserted among the events that are in no batch. The events after it move up by one. Since format 8.
+    Requeued {
+        /// Position in the incarnation, from 1.
+        sequence: u64,
+        /// `Event::encode()`.
+        bytes: Vec<u8>,
+    },
 }
 
 /// A signed batch of an earlier incarnation that was not on the ledger when this one began.

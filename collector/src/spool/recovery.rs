@@ -252,6 +252,15 @@ fn apply(spool: &mut Spool, record: Record, group: u64, segment: u64, at: u64) -
             let event = next_event(spool, sequence, &bytes)?;
             spool.note_event((segment, at + EVENT_PREFIX), bytes, None, event.received_nano);
         }
+        Record::Requeued { sequence, bytes } => {
+            if !(spool.head.next_unbatched..=spool.head.next_event).contains(&sequence) {
+                return Err(format!(
+                    "event {sequence} is requeued outside of the waiting events"
+                ));
+            }
+            let event = Event::decode(&bytes).map_err(|error| error.to_string())?;
+            spool.note_requeued(sequence, (segment, at + EVENT_PREFIX), bytes, event.received_nano);
+        }
         Record::Position(position) => spool.head.position = Some(position),
         // Of a later segment it says what the events before it have said.
         Record::Known(known) if spool.segments.len() == 1 => spool.known = known,

@@ -52,8 +52,10 @@ impl Spool {
         mut anew: impl FnMut(&mut Event) -> bool,
         statement: impl FnOnce(u64, u64) -> Event,
     ) -> Result<(), SpoolError> {
-        self.doubt_delivery(reopening.head);
-        self.finalize(self.reached_by(reopening.head), reopening.head.failed);
+        // Only the batches still hold the refused events. A spool that forgets its containers finds their states by comparing.
+        if !self.has_unknown_failures(reopening.head) || reopening.forgets_before.is_some() {
+            self.finalize(self.reached_by(reopening.head), reopening.head.failed);
+        }
         self.commit()?;
         // The segments now say what is final. The reserve's batch number would be wrong for the new incarnation.
         if let Some(full) = self.was_full {
@@ -138,7 +140,7 @@ impl Spool {
         let mut said = statement(kept.len() as u64, left_out);
         let now_nano = said.received_nano;
         new.take(&mut said, None, now_nano);
-        new.put(&Record::GivenUp(self.given_up_for(&kept)));
+        new.put(&Record::GivenUp(self.given_up_for(reopening.head, &kept)));
         // An older copy also forgets the events above. Readers end each run that is not recorded again after the gap.
         let limits = known.limits().clone();
         new.put(&Record::Reopened(known));

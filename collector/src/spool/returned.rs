@@ -3,12 +3,13 @@
 use super::Spool;
 use super::error::SpoolError;
 use super::record::Record;
+use super::stored::StoredEvent;
 use e2l_ledger::event::Event;
 
 /// An event that the ledger has, and did not execute.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Returned {
-    /// As it was signed.
+    /// As it was stored. Its sequence number in the batch may be higher.
     pub event: Event,
     /// When its latency began, nanoseconds since the Unix epoch.
     pub since_nano: i64,
@@ -42,8 +43,7 @@ impl Spool {
         self.first_stored
     }
 
-    /// Takes an event again that the ledger did not execute; gives it its new sequence number. What it says of its container or
-    /// service is known already. Durable after the next commit.
+    /// Puts an event that the ledger did not execute behind all others, with a new sequence number. Durable after the next commit.
     pub fn take_again(&mut self, event: &mut Event, since_nano: i64) {
         // Until then the batch that held it must not be forgotten on disk.
         self.settled = Some(self.settled());
@@ -55,5 +55,62 @@ impl Spool {
         });
         self.dirty = true;
         self.note_event(place, bytes, None, since_nano);
+    }
+
+    /// Like [`take_again`](Self::take_again), but puts the event before those that wait for a batch. Events that are requeued
+    /// between two batches keep their order.
+    pub fn requeue(&mut self, event: &mut Event, since_nano: i64) {
+        self.settled = Some(self.settled());
+        event.sequence = self
+            .last_requeued
+            .map_or(self.head.next_unbatched, |last| last + 1);
+        let place = self.next_place();
+        let bytes = self.put_event(Record::Requeued {
+            sequence: event.sequence,
+            bytes: event.encode(),
+        });
+        self.dirty = true;
+        self.note_requeued(event.sequence, place, bytes, since_nano);
+    }
+
+    pub(super) fn note_requeued(
+        &mut self,
+        sequence: u64,
+        (segment, offset): (u64, u64),
+        bytes: Vec<u8>,
+        since_nano: i64,
+    ) {
+        self.free_sequence(sequence);
+        self.last_requeued = Some(sequence);
+        let Some(index) = sequence.checked_sub(self.first_stored) else {
+            // During recovery: it comes before events of deleted segments, so it is final too.
+            self.first_stored += 1;
+            return;
+        };
+        if let Some(newest) = self.segments.back_mut() {
+            newest.last_event = newest.last_event.max(sequence);
+        }
+        // It is kept in memory whatever the backlog, because it may be signed before it is on disk.
+        self.cached_bytes += bytes.len();
+        let stored = StoredEvent {
+            sequence,
+            segment,
+            offset,
+            length: u32::try_from(bytes.len()).unwrap_or(u32::MAX),
+            bytes: Some(bytes.into()),
+            since_nano,
+        };
+        self.events.insert(index as usize, stored);
+    }
+
+    /// Moves all events from this sequence number on up by one.
+    fn free_sequence(&mut self, sequence: u64) {
+        let ends = self.segments.iter_mut().map(|segment| &mut segment.last_event);
+        // The first component also covers what is inserted at the front.
+        let starts = self.head.recorded_by.iter_mut().skip(1).map(|(first, _)| first);
+        for number in ends.chain(starts).filter(|number| **number >= sequence) {
+            *number += 1;
+        }
+        self.head.next_event += 1;
     }
 }

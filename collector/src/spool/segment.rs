@@ -8,9 +8,9 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 /// Starts every segment. The last two digits are the format of what follows.
-const MAGIC: [u8; 8] = *b"E2Lspl07";
-/// The same of the release before. What is newer is written only to segments that are begun now.
-const OLDER: [u8; 8] = *b"E2Lspl06";
+const MAGIC: [u8; 8] = *b"E2Lspl08";
+/// Starts the segments of the previous release.
+const OLDER: [u8; 8] = *b"E2Lspl07";
 /// Bytes before the first frame.
 pub const HEADER: usize = 8 + 16;
 
@@ -29,6 +29,8 @@ pub struct Segment {
     pub last_event: u64,
     /// Last batch in it; 0 for none.
     pub last_batch: u64,
+    /// Whether it has the previous format. The next commit then begins a new segment.
+    pub is_older: bool,
     file: File,
 }
 
@@ -69,6 +71,7 @@ impl Segment {
             size: HEADER as u64,
             last_event: 0,
             last_batch: 0,
+            is_older: false,
             file,
         })
     }
@@ -82,7 +85,8 @@ impl Segment {
         if bytes.len() < HEADER {
             return Ok(None);
         }
-        let is_read = bytes[..8] == MAGIC || bytes[..8] == OLDER;
+        let is_older = bytes[..8] == OLDER;
+        let is_read = bytes[..8] == MAGIC || is_older;
         if !is_read && bytes[..6] == MAGIC[..6] {
             return Err(SpoolError::Format {
                 path,
@@ -105,6 +109,7 @@ impl Segment {
                 size,
                 last_event: 0,
                 last_batch: 0,
+                is_older,
                 file,
             },
             bytes,

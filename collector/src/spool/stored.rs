@@ -6,6 +6,8 @@ use e2l_ledger::{BatchHeader, Canonical, DecodeError, Digest, Limits, PackedEnve
 /// An event: where it lies, and its bytes while there is room for them.
 #[derive(Debug, Clone)]
 pub struct StoredEvent {
+    /// The sequence number in its encoding. It is outdated once an event was requeued before this one.
+    pub sequence: u64,
     /// First group of its segment.
     pub segment: u64,
     /// Where its encoding starts in the file.

@@ -285,3 +285,30 @@ async fn a_proposal_whose_id_was_used_up_gets_another_one() {
     );
     assert_ne!(id, used);
 }
+
+/// A preparation deletes the keys under the version that the proposal names.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_false_or_used_version_is_not_approved() {
+    let network = Network::start(0);
+    let file = e2l_tests::next_component();
+    let propose = ["chaincode", "propose", text(file)];
+    let id = network.run("provider", &propose);
+    let renamed = Change::Chaincode(ChaincodeDefinition {
+        name: "eventdb".to_owned(),
+        version: "9.9.9".to_owned(),
+        digest: Domain::Chaincode.hash(&std::fs::read(file).unwrap()),
+    });
+    let renamed = propose_unchecked(&Members::of(&network).unwrap(), &[renamed]).await;
+    let why = refused(&network, "user", &["proposal", "approve", &renamed]);
+    assert!(why.contains("its component has version"), "{why}");
+
+    network.approve(&["developer", "user"], &id);
+    super::steps::wait_until_active(&network, &id);
+    network.decide(&["proposal", "create", "remove-chaincode", "eventdb"]);
+    let again = network.run("user", &[&propose[..], &["--clear-version"]].concat());
+    for command in [propose, ["proposal", "approve", &again]] {
+        let why = refused(&network, "developer", &command);
+        assert!(why.contains("--clear-version"), "{why}");
+    }
+    network.run("developer", &["proposal", "approve", &again, "--clear-version"]);
+}

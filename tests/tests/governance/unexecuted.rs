@@ -55,6 +55,8 @@ fn events_that_no_contract_has_taken_are_there_once_there_is_one_again() {
         (events.len() as u64, distinct.len() as u64, gaps),
         (EVENTS, EVENTS, 0)
     );
+    let times = events.iter().map(|event| event["time_nano"].as_i64().unwrap());
+    assert!(times.is_sorted(), "refused events were overtaken");
     let refused =
         |event: &&serde_json::Value| event["attributes"]["event2ledger.refused"] == "EXPIRED_CHAINCODE";
     assert!(

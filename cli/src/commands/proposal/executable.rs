@@ -4,6 +4,7 @@ use super::LocalTrial;
 use super::read::arrived_component;
 use crate::component::{Component, component_bytes};
 use crate::error::{CliError, CliResult};
+use crate::output::quoted;
 use crate::session::Session;
 use e2l_ledger::governance::{Change, Engines};
 use e2l_ledger::{ChaincodeDefinition, EngineProfile, Member, StateKey};
@@ -41,19 +42,24 @@ async fn check_component(
             "approve only a proposal that `e2l proposal show` shows",
         )
     })?;
-    trial.check(
-        session,
-        &Component::admit(bytes, "the proposed component")?,
-        &definition.name,
-    )
+    let component = Component::admit(bytes, "the proposed component")?;
+    // The ledger takes the proposal's word for the version, and deletes keys under it.
+    if component.version != definition.version {
+        return Err(CliError::refused(
+            format!(
+                "the proposal names version {}, but its component has version {}; nothing was approved",
+                quoted(&definition.version),
+                quoted(&component.version)
+            ),
+            "reject it, and have the contract proposed with `e2l chaincode propose`",
+        ));
+    }
+    trial.check(session, &component, &definition.name)
 }
 
 fn is_of_genesis(session: &Session, definition: &ChaincodeDefinition) -> bool {
     let genesis = session.anchor().config_at(0);
-    genesis
-        .chaincodes
-        .iter()
-        .any(|known| known.digest == definition.digest && known.name == definition.name)
+    genesis.chaincodes.contains(definition)
 }
 
 /// Checks that this actor's peer has an engine, and so do enough voters to make blocks final. The ledger itself demands only a majority.

@@ -22,21 +22,27 @@ const RECORDER: &str = "collector-1";
 /// Its service, its project, and the value of each agreed label.
 const OWNER: &str = "shop";
 
-/// Whether the caller wants the trial.
+/// Which checks of a contract the caller waives.
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub struct LocalTrial {
     /// Do not try a new `eventdb` or `collector` with ordinary events first
     #[arg(long)]
     skip_trial: bool,
+    /// Prepare a version that was active before, although that deletes all keys under `VERSION/`
+    #[arg(long)]
+    clear_version: bool,
 }
 
 impl LocalTrial {
     /// Checks that a component can do its job under `name`.
     ///
     /// # Errors
-    /// It is an unrelated contract, it fails on an event, or the trial's ledger cannot be made.
+    /// It is an unrelated contract, its preparation would delete state, it fails on an event, or the trial's ledger cannot be made.
     pub(crate) fn check(self, session: &Session, component: &Component, name: &str) -> CliResult<()> {
         component.check_deployed_as(name)?;
+        if component.prepares && !self.clear_version {
+            check_unused_version(session, name, &component.version)?;
+        }
         if self.skip_trial || ![EVENTS_CONTRACT, COLLECTOR].contains(&name) {
             return Ok(());
         }
@@ -59,6 +65,23 @@ impl LocalTrial {
             "correct the contract. If this is intended, or due to the trial's empty ledger, add --skip-trial",
         ))
     }
+}
+
+/// A preparation first deletes the keys under its version, also if it fails later. The active contract may still use them.
+fn check_unused_version(session: &Session, name: &str, version: &str) -> CliResult<()> {
+    let epochs = session.anchor().epochs();
+    let mut deployed = epochs.iter().filter_map(|epoch| epoch.config.chaincode(name));
+    if deployed.all(|definition| definition.version != version) {
+        return Ok(());
+    }
+    Err(CliError::refused(
+        format!(
+            "version {} of {} has been deployed before, and preparing it again deletes its keys; nothing was sent",
+            quoted(version),
+            quoted(name)
+        ),
+        "give the contract a new version. If no contract needs those keys any more, add --clear-version",
+    ))
 }
 
 /// The first action that the component fails on, and why.
