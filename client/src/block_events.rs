@@ -5,7 +5,7 @@ use crate::wire::{EventFilter, LedgerEvent};
 use e2l_ledger::event::Event;
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Block, Call, Limits, LogEntry, Member, TransactionResult, ValidationCode};
-use e2l_reader::{Endorsers, Place, lateness};
+use e2l_reader::{EVENTS_CONTRACT, Endorsers, Place, lateness};
 
 /// What a filter finds.
 #[derive(Debug, Clone, Default)]
@@ -89,7 +89,7 @@ pub fn block_events(
     let mut found = FoundEvents::default();
     for (index, sender, call, result) in calls(block) {
         let wanted = result.code == ValidationCode::Valid || filter.any_code;
-        if !wanted || call.function != "createEvent" {
+        if !wanted || call.chaincode != EVENTS_CONTRACT || call.function != "createEvent" {
             continue;
         }
         let place = Place {

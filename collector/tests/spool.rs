@@ -448,3 +448,29 @@ fn requeued_events_keep_their_order_through_restarts_and_deleted_segments() {
     assert_eq!(spool.unfinal(), 0);
     assert!(spool.bytes() < 10 << 20, "final segments are deleted");
 }
+
+#[test]
+fn a_large_checkpoint_is_not_written_with_every_commit() {
+    let collector = Collector::new();
+    let mut spool = collector.begin();
+    for number in 0..4500 {
+        let mut event = event(&number.to_string());
+        let resources = event
+            .facts
+            .get_or_insert_default()
+            .resources
+            .get_or_insert_default();
+        resources.cpuset_cpus = Some("0,".repeat(1000));
+        spool.take(&mut event, None, 1);
+    }
+    spool.commit().unwrap();
+    let before = segments(&collector.spool_dir());
+    assert!(before[1].metadata().unwrap().len() > 8 << 20);
+    for name in ["before-restart", "after-restart"] {
+        take(&mut spool, 1, name);
+        spool.commit().unwrap();
+        assert_eq!(segments(&collector.spool_dir()), before);
+        drop(spool);
+        spool = collector.open().unwrap();
+    }
+}

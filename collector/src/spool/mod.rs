@@ -38,7 +38,7 @@ use segment::Segment;
 use std::collections::VecDeque;
 use stored::{StoredBatch, StoredEvent};
 
-/// A segment that has reached this size is followed by another, bytes.
+/// A new segment begins when the last one has this many bytes besides its checkpoint.
 const SEGMENT_BYTES: u64 = 8 << 20;
 /// Bytes of the disk that a backlog leaves free. Its batches must be written before they can be sent.
 const HEADROOM: u64 = 4 << 20;
@@ -180,9 +180,10 @@ impl Spool {
         &self.head.sender
     }
 
-    /// Bytes of its files.
+    /// Bytes of its files, without the first checkpoint. Even a spool without events needs that one.
     pub fn bytes(&self) -> u64 {
-        self.segments.iter().map(|segment| segment.size).sum()
+        let all: u64 = self.segments.iter().map(|segment| segment.size).sum();
+        all - self.segments.front().map_or(0, |first| first.checkpoint_bytes)
     }
 
     /// Bytes that wait for the ledger, and how many fit into `max_bytes` and onto the disk. Neither counts the first segment, which may be final.
@@ -402,11 +403,9 @@ impl Spool {
             self.write_group()?;
         }
         self.dirty = false;
-        if self
-            .segments
-            .back()
-            .is_some_and(|segment| segment.size >= SEGMENT_BYTES || segment.is_older)
-        {
+        if self.segments.back().is_some_and(|segment| {
+            segment.size >= segment.checkpoint_bytes + SEGMENT_BYTES || segment.is_older
+        }) {
             match self.rotate() {
                 // The last one takes more until there is room for another.
                 Err(SpoolError::Full { .. }) => self.buffer.truncate(frame::HEADER),
@@ -476,6 +475,7 @@ impl Spool {
             }
             return Err(error);
         }
+        segment.checkpoint_bytes = segment.size;
         self.segments.push_back(segment);
         self.next_group += 1;
         self.buffer.truncate(frame::HEADER);

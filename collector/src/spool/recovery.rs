@@ -69,7 +69,7 @@ fn drop_torn(directory: &std::path::Path, number: u64, last: bool) -> Result<(),
 fn read_segment(
     spool: &mut Option<Spool>,
     holder: &mut Option<Directory>,
-    segment: Segment,
+    mut segment: Segment,
     bytes: &[u8],
     last: bool,
 ) -> Result<(), SpoolError> {
@@ -87,13 +87,14 @@ fn read_segment(
             ));
         }
     };
-    if groups.is_empty() {
+    let Some((_, checkpoint, offset)) = groups.first() else {
         // Its checkpoint was never durable: the segment was being made.
         if !last {
             return Err(segment.corrupt(segment::HEADER as u64, "it is empty, and it is not the last"));
         }
         return segment.delete();
-    }
+    };
+    segment.checkpoint_bytes = offset + checkpoint.len() as u64;
     let first_group = segment.first_group;
     let mut waiting = Some(segment);
     for (group, payload, offset) in groups {

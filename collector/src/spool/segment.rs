@@ -25,6 +25,8 @@ pub struct Segment {
     pub salt: Salt,
     /// Bytes that are good.
     pub size: u64,
+    /// How many of them are its header and its checkpoint. That grows with the number of containers.
+    pub checkpoint_bytes: u64,
     /// Last event in it; 0 for none.
     pub last_event: u64,
     /// Last batch in it; 0 for none.
@@ -69,6 +71,7 @@ impl Segment {
             path,
             salt,
             size: HEADER as u64,
+            checkpoint_bytes: 0,
             last_event: 0,
             last_batch: 0,
             is_older: false,
@@ -107,6 +110,7 @@ impl Segment {
                 path,
                 salt,
                 size,
+                checkpoint_bytes: 0,
                 last_event: 0,
                 last_batch: 0,
                 is_older,

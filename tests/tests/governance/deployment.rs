@@ -187,4 +187,8 @@ fn a_peer_that_was_away_while_the_configuration_changed_catches_up() {
             .then_some(())
     });
     assert_eq!(recorded_in_second(&network, "user"), 1);
+    assert!(
+        network.events("user").is_empty(),
+        "calls of another contract are shown as events"
+    );
 }
