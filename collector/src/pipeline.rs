@@ -285,6 +285,7 @@ impl Pipeline {
         self.options.limits = BatchLimits::new(&config.limits, self.options.max_events);
         self.watch_contract(&config);
         self.renew()?;
+        self.standstill.awaits_refused &= self.spool.in_flight() > 0;
         self.watch_pressure(config.limits.actor_daily_bytes);
         let gap = self.watch_bound();
         if !taken.is_empty() {

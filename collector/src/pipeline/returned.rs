@@ -160,7 +160,6 @@ impl Pipeline {
             self.spool.finalize(last, head.failed);
             self.standstill.forget_before(self.spool.first_unfinal());
         }
-        self.standstill.awaits_refused &= self.spool.in_flight() > 0;
         Ok(())
     }
 

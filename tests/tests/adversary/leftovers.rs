@@ -44,10 +44,12 @@ async fn executed_of(count: usize, next: impl Fn(&mut Stage, &mut Story) -> Byte
         let mut stage = Stage::set("majority").await;
         let mut story = stage.liar.beginning.clone();
         let entries = Vec::from_iter((0..count).map(|_| Some(next(&mut stage, &mut story))));
+        let heartbeats = HONEST.map(|actor| stage.liar.heartbeats_to(actor));
         stage.liar.raft.shutdown().await;
         for actor in HONEST {
             stage.liar.append(actor, entries.clone(), true).await;
         }
+        heartbeats.iter().for_each(tokio::task::JoinHandle::abort);
         stage.the_honest_go_on(1).await;
         let executed = stage.status(0).await.final_height - 1;
         if executed > 0 {
