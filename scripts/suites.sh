@@ -2,7 +2,7 @@
 # Runs the suites of a test program (the first part of its tests' names), each as a process of its own.
 # scripts/test.sh sets it as cargo's runner for the tests of whole networks.
 #
-# These tests wait for much of their time, so three suites run at once, in three lanes. A suite's output is printed when it has ended.
+# These tests wait for much of their time, so two suites run at once, in two lanes. A suite's output is printed when it has ended.
 set -euo pipefail
 program=$1
 shift
@@ -18,7 +18,7 @@ trap 'rm -rf "$work"' EXIT
 # Otherwise each peer of each test would compile the same contracts (docs/decisions/0005-compiled-code-cache.md).
 export E2L_TEST_CODE_CACHE=$work/compiled-code
 
-lane() { # its number, its suites: runs each suite that no other lane has taken
+lane() { # its number, its suites: runs each suite that the other lane has not taken
     local suite of_suite
     for suite in $2; do
         mkdir "$work/$suite" 2>/dev/null || continue
@@ -34,8 +34,8 @@ lane() { # its number, its suites: runs each suite that no other lane has taken
 
 first=$(grep -Ex "$exclusive" <<<"$suites" || true)
 rest=$(grep -Evx "$exclusive" <<<"$suites" || true)
-# A pipeline runs them at once. With `&` the tests would ignore SIGINT.
-{ lane 0 "$first $rest" | lane 1 "$rest" | lane 2 "$rest"; } 3>&1
+# A pipeline runs both at once. With `&` the tests would ignore SIGINT.
+{ lane 0 "$first $rest" | lane 1 "$rest"; } 3>&1
 for suite in $suites; do
     [ -e "$work/$suite/passed" ] || exit 101
 done

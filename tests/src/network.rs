@@ -602,11 +602,10 @@ pub fn free_ports<const COUNT: usize>() -> [u16; COUNT] {
     static GIVEN: std::sync::Mutex<std::collections::BTreeSet<u16>> =
         std::sync::Mutex::new(std::collections::BTreeSet::new());
     let mut given = GIVEN.lock().expect("no search has failed");
-    // `scripts/suites.sh` runs three test processes at once. Each has its own ports.
+    // `scripts/suites.sh` runs two test processes at once. Each has its own ports.
     let range = match std::env::var("E2L_LANE").as_deref() {
-        Ok("0") => 10_000..17_000,
-        Ok("1") => 17_000..24_000,
-        Ok("2") => 24_000..32_000,
+        Ok("0") => 10_000..21_000,
+        Ok("1") => 21_000..32_000,
         _ => 10_000..32_000,
     };
     let listeners = [(); COUNT].map(|()| {
