@@ -464,12 +464,12 @@ fn a_large_checkpoint_is_not_written_with_every_commit() {
         spool.take(&mut event, None, 1);
     }
     spool.commit().unwrap();
-    let before = segments(&collector.spool_dir());
+    let before = segments(collector.spool_dir());
     assert!(before[1].metadata().unwrap().len() > 8 << 20);
     for name in ["before-restart", "after-restart"] {
         take(&mut spool, 1, name);
         spool.commit().unwrap();
-        assert_eq!(segments(&collector.spool_dir()), before);
+        assert_eq!(segments(collector.spool_dir()), before);
         drop(spool);
         spool = collector.open().unwrap();
     }

@@ -76,11 +76,12 @@ fn check_unused_version(session: &Session, name: &str, version: &str) -> CliResu
     }
     Err(CliError::refused(
         format!(
-            "version {} of {} has been deployed before, and preparing it again deletes its keys; nothing was sent",
+            "version {} of {} has been deployed before, and preparing it again deletes the state keys that begin with {}; nothing was sent",
             quoted(version),
-            quoted(name)
+            quoted(name),
+            quoted(format!("{version}/"))
         ),
-        "give the contract a new version. If no contract needs those keys any more, add --clear-version",
+        "if no contract needs those keys, the proposer and each approver add --clear-version. Otherwise the contract needs a new version",
     ))
 }
 
