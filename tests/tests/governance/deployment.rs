@@ -119,6 +119,8 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
     for actor in ["provider", "developer"] {
         alone(&network, actor, &["proposal", "approve", &id]);
     }
+    // On a busy machine the collector ends before these changes.
+    record(&network, "eventdb", "c2", "start");
     let done = collector.wait().unwrap();
     assert!(done.success(), "{}", network.collector_log(1));
     let agreed = wait_until("all is final everywhere", PATIENCE, || {
@@ -126,7 +128,7 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
         let all: Option<Vec<_>> = views.into_iter().collect();
         let all = all?;
         let same = all.iter().all(|view| view.state_root == all[0].state_root);
-        (same && all[0].transactions >= EVENTS + 7).then(|| all[0].clone())
+        (same && all[0].transactions >= EVENTS + 8).then(|| all[0].clone())
     });
     is_complete(&network.events("developer"), EVENTS);
 
