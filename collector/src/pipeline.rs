@@ -239,7 +239,7 @@ impl Pipeline {
         }
         let goes_on = self.spool.has_signed(&head) && (!is_newest || self.spool.can_follow(&head));
         if goes_on && unsigned.is_none() {
-            self.standstill.awaits_refused |= head.failed > self.spool.failed();
+            self.standstill.awaits_refused |= self.spool.has_unknown_failures(&head);
             if self.signing == Signing::Waits {
                 self.signing = Signing::Begins;
             }

@@ -12,9 +12,9 @@ impl Spool {
         self.find_given_up(head).is_some()
     }
 
-    /// Whether calls have failed up to `head` that this spool has not heard of. It cannot tell which calls, so it sends all events
+    /// Whether calls have failed up to `head` that this spool has not heard of. It cannot tell which calls, so a renewal sends all events
     /// again: a duplicate is better than a loss.
-    pub(super) fn has_unknown_failures(&self, head: &SenderHead) -> bool {
+    pub(crate) fn has_unknown_failures(&self, head: &SenderHead) -> bool {
         head.failed > self.head.failed
     }
 
