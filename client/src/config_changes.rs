@@ -9,26 +9,35 @@ use crate::source::VerifyError;
 use crate::status::status_error;
 use crate::target::Target;
 use crate::wire::ConfigChangesRequest;
+use e2l_identity::IntroductionConfig;
 use e2l_ledger::proof::Anchor;
 use e2l_reader::learn_changes_from;
-use std::sync::Arc;
 use std::time::Duration;
-use tokio_rustls::rustls::ClientConfig;
 
 /// How long an untrusted peer has for its answer. [`Wait::ForProof`] extends this time while bytes arrive.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Learns the changes of the configuration from a peer whose certificate is not trusted, over TLS of
-/// [`introduction_config`](e2l_identity::introduction_config): what it says proves itself, and afterwards its certificate
-/// may be trusted. So whoever knows only the genesis comes into a network whose authorities have changed since. Says whether
-/// there was anything to learn.
+/// Learns the changes of the configuration from a peer whose certificate need not be trusted. Says whether there were any.
+///
+/// If that fails, it tries again with a renewed certificate that this side does not trust yet. The changes may have replaced the authority of
+/// this side's own actor.
 ///
 /// # Errors
 /// It does not answer, or what it sends does not hold.
-pub async fn introduce(peer: &Target, tls: &Arc<ClientConfig>, anchor: &Anchor) -> Result<bool, VerifyError> {
-    let target = peer.over(tls.clone());
-    let stub = LedgerStub::new(connect(&target).await?).max_decoding_message_size(MAX_MESSAGE_BYTES);
-    let target = &target;
+pub async fn introduce(
+    peer: &Target,
+    tls: &IntroductionConfig,
+    anchor: &Anchor,
+) -> Result<bool, VerifyError> {
+    let learned = learn_from(&peer.over(tls.current()), anchor).await;
+    match (learned, tls.waiting()) {
+        (Err(_), Some(waiting)) => learn_from(&peer.over(waiting), anchor).await,
+        (learned, _) => learned,
+    }
+}
+
+async fn learn_from(target: &Target, anchor: &Anchor) -> Result<bool, VerifyError> {
+    let stub = LedgerStub::new(connect(target).await?).max_decoding_message_size(MAX_MESSAGE_BYTES);
     learn_changes_from(anchor, |after| {
         let mut stub = stub.clone();
         async move {

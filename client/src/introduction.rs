@@ -3,6 +3,7 @@
 use crate::config_changes::introduce;
 use crate::link::Link;
 use crate::target::Target;
+use e2l_identity::IntroductionConfig;
 use e2l_ledger::proof::Anchor;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -10,7 +11,6 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
-use tokio_rustls::rustls::ClientConfig;
 
 /// Least time between two searches that failed calls start.
 const SEARCH_PAUSE: Duration = Duration::from_secs(30);
@@ -18,7 +18,7 @@ const SEARCH_PAUSE: Duration = Duration::from_secs(30);
 /// What a client needs to learn from a peer that it does not trust yet.
 #[derive(Clone)]
 pub struct Introduction {
-    tls: Arc<ClientConfig>,
+    tls: IntroductionConfig,
     anchor: Arc<Anchor>,
     prefer: Vec<String>,
     contacts: Vec<String>,
@@ -26,9 +26,8 @@ pub struct Introduction {
 }
 
 impl Introduction {
-    /// Over TLS of [`introduction_config`](e2l_identity::introduction_config); what is proven goes into `anchor`, which the
-    /// client's own TLS trusts.
-    pub fn new(tls: Arc<ClientConfig>, anchor: Arc<Anchor>) -> Self {
+    /// Proven changes go into `anchor`, which the client's own TLS trusts.
+    pub fn new(tls: IntroductionConfig, anchor: Arc<Anchor>) -> Self {
         Self {
             tls,
             anchor,
@@ -75,8 +74,14 @@ impl Introduction {
     }
 
     async fn ask_at(&self, address: &str) {
-        let learned =
-            async { introduce(&Target::new(address, self.tls.clone())?, &self.tls, &self.anchor).await };
+        let learned = async {
+            introduce(
+                &Target::new(address, self.tls.current())?,
+                &self.tls,
+                &self.anchor,
+            )
+            .await
+        };
         if let Err(error) = learned.await {
             tracing::debug!(address, %error, "no changes of the configuration from this address");
         }

@@ -44,6 +44,8 @@ pub struct CurrentIdentity {
     member: Member,
     network: String,
     current: watch::Sender<Arc<Identity>>,
+    /// See [`Self::waiting`].
+    waiting: watch::Sender<Option<Arc<Identity>>>,
 }
 
 impl CurrentIdentity {
@@ -54,6 +56,7 @@ impl CurrentIdentity {
             member: certificate.member().clone(),
             network: certificate.network().to_owned(),
             current: watch::Sender::new(Arc::new(identity)),
+            waiting: watch::Sender::new(None),
         })
     }
 
@@ -72,6 +75,12 @@ impl CurrentIdentity {
         self.current.borrow().clone()
     }
 
+    /// The identity that was [judged](Self::judge) last, if it is this member's and the known configuration does not trust it.
+    /// A newer configuration may.
+    pub fn waiting(&self) -> Option<Arc<Identity>> {
+        self.waiting.borrow().clone()
+    }
+
     /// Follows it.
     pub fn watch(&self) -> watch::Receiver<Arc<Identity>> {
         self.current.subscribe()
@@ -88,6 +97,7 @@ impl CurrentIdentity {
         config: &InForce,
         now_nano: i64,
     ) -> Result<Option<Successor>, Unfit> {
+        self.waiting.send_replace(None);
         let certificate = candidate.certificate();
         if certificate.digest() == self.get().certificate().digest() {
             return Ok(None);
@@ -99,7 +109,10 @@ impl CurrentIdentity {
                 expected: self.member.to_string(),
             });
         }
-        certificate.check(config, now_nano)?;
+        if let Err(error) = certificate.check(config, now_nano) {
+            self.waiting.send_replace(Some(Arc::new(candidate)));
+            return Err(error.into());
+        }
         Ok(Some(Successor(Arc::new(candidate))))
     }
 

@@ -37,6 +37,14 @@ impl From<&Arc<CurrentIdentity>> for Presented {
 }
 
 impl Presented {
+    /// See [`CurrentIdentity::waiting`].
+    pub(crate) fn waiting(&self) -> Option<Self> {
+        match &self.0 {
+            Kind::Fixed(_) => None,
+            Kind::Current(identity) => identity.waiting().as_ref().map(Self::from),
+        }
+    }
+
     fn key(&self) -> Arc<CertifiedKey> {
         match &self.0 {
             Kind::Fixed(key) => key.clone(),

@@ -82,21 +82,45 @@ fn client_config_with(
     Ok(Arc::new(config))
 }
 
-/// The connecting side towards a peer of `network` that need not be trusted: whoever has missed changes of the
-/// configuration asks for them here, and they prove themselves. Good for nothing else.
+/// TLS for asking a peer how the configuration has changed. The peer need not be trusted, because changes prove themselves.
+/// Use it for nothing else.
+#[derive(Debug, Clone)]
+pub struct IntroductionConfig {
+    tls: Arc<ClientConfig>,
+    identity: Presented,
+}
+
+impl IntroductionConfig {
+    /// Shows the identity in use.
+    pub fn current(&self) -> Arc<ClientConfig> {
+        self.tls.clone()
+    }
+
+    /// Shows the [waiting identity](crate::CurrentIdentity::waiting), if there is one.
+    pub fn waiting(&self) -> Option<Arc<ClientConfig>> {
+        let waiting = self.identity.waiting()?;
+        let mut tls = self.current();
+        Arc::make_mut(&mut tls).client_auth_cert_resolver = Arc::new(waiting);
+        Some(tls)
+    }
+}
+
+/// The connecting side of an introduction. It accepts any certificate that names a peer of `network`.
 ///
 /// # Errors
 /// rustls refuses the identity.
 pub fn introduction_config(
     identity: impl Into<Presented>,
     network: &str,
-) -> Result<Arc<ClientConfig>, IdentityError> {
+) -> Result<IntroductionConfig, IdentityError> {
+    let identity: Presented = identity.into();
     let accepts = Accepts::PeerToAsk {
         network: network.to_owned(),
     };
-    client_config_with(identity.into(), |provider| {
+    let tls = client_config_with(identity.clone(), |provider| {
         MemberVerifier::new(provider, None, accepts)
-    })
+    })?;
+    Ok(IntroductionConfig { tls, identity })
 }
 
 fn provider() -> Arc<CryptoProvider> {

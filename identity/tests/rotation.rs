@@ -134,7 +134,7 @@ async fn an_introduction_trusts_nobody_and_takes_only_a_peer_of_this_network() {
     ];
     for (server, refused) in cases {
         let listening = server_config(&server, trust.clone()).unwrap();
-        let shaken = shake(listening.clone(), introduction.clone()).await;
+        let shaken = shake(listening.clone(), introduction.current()).await;
         match refused {
             None => assert!(shaken.client.is_ok() && shaken.server.is_ok(), "{shaken:?}"),
             Some(why) => assert!(shaken.client_says().contains(why), "{shaken:?}"),

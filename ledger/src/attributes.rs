@@ -12,5 +12,8 @@ pub const OOM: &str = "event2ledger.oom";
 /// With which validation code the ledger did not execute the event before.
 pub const REFUSED: &str = "event2ledger.refused";
 
+/// Where the ledger first refused the event, as `HEIGHT:INDEX` of that transaction. Readers count the event at that place.
+pub const REFUSED_AT: &str = "event2ledger.refused_at";
+
 /// Marks an event of a throttled container. The value is the number of its events that were skipped just before this one.
 pub const THROTTLED: &str = "event2ledger.throttled";

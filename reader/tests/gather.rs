@@ -2,6 +2,7 @@
 
 mod backdated;
 mod budget;
+mod refused;
 
 use bytes::Bytes;
 use e2l_ledger::event::logs::{DAYS, Recording, collectors, of_day};

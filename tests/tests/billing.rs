@@ -10,6 +10,7 @@ mod later_changes;
 mod missing_facts;
 mod old_rules;
 mod padded;
+mod refused;
 mod reused_ids;
 mod routine;
 mod silent_collectors;

@@ -1,5 +1,6 @@
 //! What collectors record is decided by a component that the actors approve: real peers, real collectors, the command line.
 
+mod refused;
 mod stage;
 
 use e2l_client::ClientError;

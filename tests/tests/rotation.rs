@@ -213,8 +213,13 @@ async fn every_certificate_of_an_actor_and_of_the_leader_is_replaced_under_load_
 }
 
 /// Gives an actor a new authority beside its old one, renews all its certificates from the new one, and takes the old one
-/// away. Returns the new one's directory.
-fn replace_authority(network: &Network, actor: &str) -> PathBuf {
+/// away.
+fn replace_authority(network: &Network, actor: &str) {
+    replace_authority_with(network, actor, |new| drop(renew(network, actor, Some(new))));
+}
+
+/// Like [`replace_authority`]. `renew` gets the new authority's directory while both authorities are trusted.
+fn replace_authority_with(network: &Network, actor: &str, renew: impl FnOnce(&Path)) {
     let home = network.root().join("actors").join(actor);
     let (old, new) = (home.join("ca/ca.pem"), home.join("ca-2"));
     network.run(actor, &["cert", "authority", "--out", text(&new)]);
@@ -222,13 +227,12 @@ fn replace_authority(network: &Network, actor: &str) -> PathBuf {
     let authorities = ["proposal", "create", "authorities", actor];
     let both = [&authorities[..], &[text(&old), text(&certificate)]].concat();
     decide(network, actor, &both);
-    renew(network, actor, Some(&new));
+    renew(&new);
     decide(
         network,
         actor,
         &[&authorities[..], &[text(&certificate)]].concat(),
     );
-    new
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -464,4 +468,38 @@ fn a_peer_takes_a_new_certificate_while_it_restores_its_ledger() {
     logs("listening");
     peer.kill().unwrap();
     peer.wait().unwrap();
+}
+
+#[test]
+fn running_daemons_that_have_missed_their_new_authority_need_no_restart() {
+    let mut network = Network::start(1);
+    let collector = start_collector(&network, 1);
+    collector.freeze();
+    network.stop_peer("provider");
+    let files = certificates(&network, "provider");
+    let (peer, others) = files.split_first().unwrap();
+    let renew = |network: &Network, file: &Path, authority: &Path| {
+        network.run(
+            "provider",
+            &["cert", "renew", text(file), "--authority", text(authority)],
+        );
+    };
+    let mut authority = PathBuf::new();
+    replace_authority_with(&network, "provider", |new| {
+        others.iter().for_each(|file| renew(&network, file, new));
+        authority = new.to_owned();
+    });
+    // Only the other actors' peers run, and they refuse the old certificates.
+    collector.go_on();
+    wait_until("the collector has its new certificate", PATIENCE, || {
+        network.collector_log(1).contains(TAKEN).then_some(())
+    });
+    network.start_peer("provider");
+    renew(&network, peer, &authority);
+    wait_until("the peer has its new certificate", PATIENCE, || {
+        network.peer_log("provider").contains(TAKEN).then_some(())
+    });
+    network.wait_until_final(network.view("user").unwrap().final_height + 3);
+    collector.stop(&network);
+    is_complete(&network.events("provider"), "collector-1");
 }

@@ -3,11 +3,14 @@
 use super::audit::{AT_ONCE, Finding};
 use crate::error::{CliError, CliResult};
 use e2l_client::LedgerClient;
-use e2l_ledger::governance::{ProposalRecord, ProposalStatus, decided_by};
+use e2l_ledger::governance::{PROPOSAL_MAX_BYTES, ProposalRecord, ProposalStatus, decided_by};
 use e2l_ledger::{Block, Canonical, Digest, Envelope, GenesisFile, StateKey, ValidationCode};
 use futures::TryStreamExt;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+
+/// Most bytes of a proposal's record that are written. Its error message can quote the proposal, with escapes.
+const RECORD_MAX_BYTES: u64 = 16 * PROPOSAL_MAX_BYTES;
 
 /// Writes the files that docs/format/proofs.md lists under "Exports".
 #[derive(Debug, Clone)]
@@ -89,7 +92,7 @@ impl Export {
                     ))
                 })?;
             record
-                .filter(|bytes| has_failed(bytes))
+                .filter(|bytes| bytes.len() as u64 <= RECORD_MAX_BYTES && has_failed(bytes))
                 .map_or(Ok(()), |bytes| self.write(&format!("{id}.failed"), &bytes))
         })
         .await

@@ -351,7 +351,7 @@ fn sentence(file: &ProofFile) -> String {
 }
 
 /// How older rules differ from the current ones: whether the difference applies to `rules`, its key in JSON, and its description.
-fn older_rules(rules: e2l_reader::Metering) -> [(bool, &'static str, &'static str); 6] {
+fn older_rules(rules: e2l_reader::Metering) -> [(bool, &'static str, &'static str); 7] {
     [
         (
             !rules.splits_reused_ids,
@@ -382,6 +382,11 @@ fn older_rules(rules: e2l_reader::Metering) -> [(bool, &'static str, &'static st
             !rules.doubts_unconfirmed_runs,
             "trusts_unconfirmed_runs",
             "runs that a collector cannot confirm count in full",
+        ),
+        (
+            !rules.orders_refused_events,
+            "counts_refused_events_late",
+            "refused events can be out of order",
         ),
     ]
 }

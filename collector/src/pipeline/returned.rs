@@ -9,7 +9,7 @@ use crate::gap;
 use crate::shortening::{encoded_len, fit};
 use crate::spool::{CHAINCODE, Returned};
 use crate::submit::{Failure, Proven};
-use e2l_ledger::attributes::REFUSED;
+use e2l_ledger::attributes::{REFUSED, REFUSED_AT};
 use e2l_ledger::event::{Event, EventKind, Observation};
 use e2l_ledger::{NetworkConfig, ValidationCode};
 use std::collections::HashMap;
@@ -182,16 +182,23 @@ impl Pipeline {
             self.stats.trouble_because(GAP_REFUSED, Some(failure.why.clone()));
             return Ok(());
         }
+        let (height, index) = failure.place;
+        let refused_at = event
+            .attributes
+            .remove(REFUSED_AT)
+            .unwrap_or_else(|| format!("{height}:{index}"));
         if gives_up {
             event = gap::refused(&event, code, &failure.why);
         } else {
             event.attributes.insert(REFUSED.to_owned(), code.to_string());
         }
+        event.attributes.insert(REFUSED_AT.to_owned(), refused_at.clone());
         if !fit(&mut event, self.options.limits.event_bytes) {
             event = gap::too_large(&event, encoded_len(&event));
+            event.attributes.insert(REFUSED_AT.to_owned(), refused_at);
         }
         if code == ValidationCode::ExpiredChaincode {
-            // The event is not at fault, and readers rely on the order of events.
+            // The event is not at fault, so it keeps its turn.
             self.spool.requeue(&mut event, since_nano);
         } else {
             // The event may be at fault, so it must not hold up the others.

@@ -27,6 +27,7 @@ impl Submitter {
                 if self.may_still_come(&head, &block) {
                     return self.peers.is_behind(peer);
                 }
+                self.report_last_outcomes(&head).await;
                 tracing::warn!(
                     incarnation = head.incarnation,
                     last_batch = head.sequence,

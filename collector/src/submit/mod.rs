@@ -7,6 +7,7 @@ mod answers;
 mod error;
 mod given_up;
 mod head;
+mod last_outcomes;
 mod outcome;
 mod peers;
 mod place;

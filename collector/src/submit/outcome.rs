@@ -15,6 +15,8 @@ pub struct Failure {
     pub batch: u64,
     /// Its place in the batch, from 0.
     pub index: u32,
+    /// Height of its block, and its index in that block.
+    pub place: (u64, u32),
     /// Why.
     pub code: ValidationCode,
     /// The same in words of the contract or the peers.
@@ -56,7 +58,7 @@ pub fn failures(batch: &Prepared, done: &wire::Final, anchor: &Anchor) -> Result
         return Ok(Vec::new());
     }
     let proof = OutcomeProof::decode(&done.outcome)?;
-    proof.verify(anchor)?;
+    let height = proof.verify(anchor)?.header.height;
     if proof.statement != batch.digest || proof.results.len() != sent {
         return Err(Unproven::OtherBatch);
     }
@@ -65,6 +67,7 @@ pub fn failures(batch: &Prepared, done: &wire::Final, anchor: &Anchor) -> Result
     let failures = failed.map(|(result, index)| Failure {
         batch: batch.sequence,
         index,
+        place: (height, proof.first.saturating_add(index)),
         code: result.code,
         why: String::from_utf8_lossy(&result.output)
             .chars()

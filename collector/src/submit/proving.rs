@@ -105,6 +105,19 @@ impl Proving {
         &self.sender
     }
 
+    /// Whether a head counts failed calls beyond those of the proven batches.
+    pub fn has_unknown_failures(&self, head: &SenderHead) -> bool {
+        head.failed > self.failed
+    }
+
+    /// Checks answers to the unproven batches against a proven head. `None` unless they name all its failed calls.
+    pub fn check(&self, mut answers: VecDeque<Called>, head: &SenderHead) -> Option<Proven> {
+        match cover(&mut answers, self.failed, head) {
+            Ok(Covered::All(proven)) => Some(proven),
+            _ => None,
+        }
+    }
+
     /// Whether all that was called final is proven.
     pub fn is_empty(&self) -> bool {
         self.batches.is_empty()
@@ -318,6 +331,7 @@ mod tests {
         let failure = |index| Failure {
             batch: u64::from(sequence),
             index,
+            place: (1, index),
             code: ValidationCode::OutOfFuel,
             why: String::new(),
         };

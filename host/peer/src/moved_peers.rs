@@ -13,9 +13,9 @@ use crate::options::MovedPeer;
 use crate::standing::{ask_all, lower_to_proven};
 use e2l_client::{Target, introduce};
 use e2l_consensus::LogStanding;
+use e2l_identity::IntroductionConfig;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio_rustls::rustls::ClientConfig;
 
 /// Pause before a peer is asked again.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -31,7 +31,7 @@ pub async fn catch_up_with_moved(
     node: &Arc<Node>,
     links: &Arc<Links>,
     chain: &ChainThread,
-    tls: &Arc<ClientConfig>,
+    tls: &IntroductionConfig,
     log: &LogStanding,
 ) -> Result<(), ChainError> {
     let unknown = links.unknown_peers();
@@ -65,10 +65,10 @@ pub async fn catch_up_with_moved(
 }
 
 /// Asks a peer for changes of the configuration until its actor is a known voter, or its setting has lapsed.
-async fn learn_from(node: Arc<Node>, links: Arc<Links>, tls: Arc<ClientConfig>, peer: MovedPeer) {
+async fn learn_from(node: Arc<Node>, links: Arc<Links>, tls: IntroductionConfig, peer: MovedPeer) {
     loop {
         let learning =
-            async { introduce(&Target::new(&peer.address, tls.clone())?, &tls, &node.anchor).await };
+            async { introduce(&Target::new(&peer.address, tls.current())?, &tls, &node.anchor).await };
         let learned = off_workers(learning).await;
         node.on_proven_config();
         if !links.unknown_peers().contains(&&peer) {

@@ -4,11 +4,10 @@ use crate::links::Links;
 use crate::node::Node;
 use crate::off_workers::off_workers;
 use e2l_client::introduce;
-use e2l_identity::{EndsIn, Expiry, IdentitySource, unix_now, watch_expiry};
+use e2l_identity::{EndsIn, Expiry, IdentitySource, IntroductionConfig, unix_now, watch_expiry};
 use e2l_ledger::{InForce, Signer};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio_rustls::rustls::ClientConfig;
 
 /// Between two attempts to learn why a peer is not trusted.
 const INTRODUCTION_PAUSE: Duration = Duration::from_secs(1);
@@ -82,11 +81,14 @@ pub async fn tell_expiry(node: Arc<Node>) {
     watch_expiry(identity, tell).await;
 }
 
-/// Asks peers whose certificates are not trusted whether the configuration has changed, until the process ends: a peer that
-/// was away while others replaced their authorities could neither reach them nor be reached otherwise.
-pub async fn get_introduced(node: Arc<Node>, links: Arc<Links>, tls: Arc<ClientConfig>) {
+/// Asks for changes of the configuration where one side refuses the other's certificate, until the process ends.
+/// Otherwise a peer that has missed a change of authorities would stay cut off.
+pub async fn get_introduced(node: Arc<Node>, links: Arc<Links>, tls: IntroductionConfig) {
     loop {
-        for link in links.all().into_iter().filter(|link| link.is_untrusted()) {
+        let has_waiting = node.me.identity.waiting().is_some();
+        let mut asked = links.all();
+        asked.retain(|link| link.is_untrusted() || has_waiting && link.target().refusal().is_some());
+        for link in asked {
             match off_workers(introduce(link.target(), &tls, &node.anchor)).await {
                 Ok(true) => {
                     tracing::info!(peer = %link.actor, from = node.anchor.newest_from(), "the configuration has changed meanwhile");

@@ -9,6 +9,7 @@ use crate::budget::ENTRY;
 use crate::shortened::shortened;
 use crate::usage::{Interval, Life, LifeEvents, Watch};
 use e2l_ledger::Digest;
+use e2l_ledger::attributes::REFUSED_AT;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
@@ -51,6 +52,8 @@ pub struct Container {
     /// Whether the events are those of several containers with this id.
     has_reused_id: bool,
     pub(super) duplicates: Suspicion,
+    /// Whether one of its events was refused at first, so that others may have overtaken it.
+    pub(super) has_refused_event: bool,
     /// Replaces its own doubtful times. Of several containers with one id, the first has those of the whole history, and the others none.
     pub(super) doubts_of_history: Option<Vec<Interval>>,
     /// How many events tell of it.
@@ -79,6 +82,7 @@ impl Container {
             reuse: Reuse::default(),
             has_reused_id: false,
             duplicates: Suspicion::default(),
+            has_refused_event: false,
             doubts_of_history: None,
             events: 0,
             probes: 0,
@@ -93,6 +97,7 @@ impl Container {
         self.told.note(event);
         self.has_reused_id |= self.reuse.begins_another(event) && can_be_reused(&self.id);
         self.duplicates.note(event);
+        self.has_refused_event |= event.attributes.contains_key(REFUSED_AT);
         self.events += 1;
         self.size += kept_size(event);
         if event.kind != EventKind::Container {
@@ -128,6 +133,7 @@ impl Container {
     pub(super) fn needs_history(&self, metering: Metering) -> bool {
         metering.splits_reused_ids && self.has_reused_id
             || metering.ignores_duplicates && self.duplicates.is_raised
+            || metering.orders_refused_events && self.has_refused_event
     }
 
     /// Whether all is known from its creation on, and later events can change nothing of its runs.

@@ -49,7 +49,7 @@ pub struct DayRecord {
 }
 
 impl Summary for DayRecord {
-    const NAME: &str = "day-3";
+    const NAME: &str = "day-4";
 
     fn push(&mut self, _: u64, entry: PageEntry) -> Result<u64, Unproven> {
         let event =

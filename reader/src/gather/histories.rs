@@ -1,6 +1,6 @@
 //! Reads the histories of single containers.
 
-use super::{Container, Dating, EventRef, Gatherer, Recorder, duplicates, reused_ids};
+use super::{Container, Dating, EventRef, Gatherer, Metering, Recorder, duplicates, refused, reused_ids};
 use crate::budget::decoded_size;
 use crate::usage::{Interval, is_sign_of_life, merged};
 use crate::verify::{Source, Unproven};
@@ -87,13 +87,7 @@ impl<S: Source> Gatherer<'_, S> {
     /// The containers that one collector has recorded under an id. They are charged to the budget.
     async fn containers(&self, recorder: Recorder, id: String) -> Result<Vec<Container>, S::Error> {
         let of = |entries: &[LogEntry], duplicates: &BTreeSet<u64>| {
-            whole(
-                recorder.clone(),
-                id.clone(),
-                entries,
-                duplicates,
-                self.metering.dating,
-            )
+            whole(recorder.clone(), id.clone(), entries, duplicates, self.metering)
         };
         let charged = |container: Container| {
             self.budget
@@ -110,6 +104,13 @@ impl<S: Source> Gatherer<'_, S> {
             entries = self.entries(&recorder, &id, &needed).await?;
             found = of(&entries, &BTreeSet::new())?;
         }
+        let mut doubts = found.as_ref().map(Container::doubtful_times);
+        let is_reordered =
+            self.metering.orders_refused_events && found.as_ref().is_some_and(|all| all.has_refused_event);
+        if is_reordered {
+            refused::restore_order(&mut entries);
+            found = of(&entries, &BTreeSet::new())?;
+        }
         let is_suspect = found.as_ref().is_some_and(|all| all.duplicates.is_raised);
         let duplicates = match self.metering.ignores_duplicates && is_suspect {
             true => duplicates::positions(&entries)?,
@@ -122,10 +123,10 @@ impl<S: Source> Gatherer<'_, S> {
                 held: i64::MIN..=i64::MAX,
             }],
         };
-        if parts.len() < 2 && duplicates.is_empty() {
+        if parts.len() < 2 && duplicates.is_empty() && !is_reordered {
             return Ok(Vec::from_iter(found.map(charged).transpose()?));
         }
-        let (mut containers, mut doubts) = (Vec::new(), found.map(|all| all.doubtful_times()));
+        let mut containers = Vec::new();
         for part in parts {
             if let Some(mut container) = of(part.entries, &duplicates)? {
                 container.told.held_id(part.held);
@@ -164,13 +165,15 @@ fn whole(
     id: String,
     entries: &[LogEntry],
     duplicates: &BTreeSet<u64>,
-    dating: Dating,
+    metering: Metering,
 ) -> Result<Option<Container>, Unproven> {
     let events = entries.iter().map(|entry| {
         let event = Event::decode(&entry.value)?;
         Ok((
             Day::filed(event.time_nano, entry.provenance.block_time_nano),
-            dating.limit_probe(event, entry.provenance.block_time_nano),
+            metering
+                .dating
+                .limit_probe(event, entry.provenance.block_time_nano),
         ))
     });
     let events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
@@ -187,14 +190,14 @@ fn whole(
     deciding.sort_by_key(|event| event.time_nano);
     let mut placed = events.iter().map(|(_, event)| event).zip(entries);
     let last_sign = placed.rfind(|(event, _)| is_sign_of_life(&event.action));
-    let last_sign =
-        last_sign.map(|(event, entry)| ((entry.provenance.height, entry.provenance.index), event.time_nano));
+    let last_sign = last_sign.map(|(event, entry)| (metering.place_of(entry), event.time_nano));
     let mut events = Vec::from_iter(events.iter().zip(entries));
     events.sort_by_key(|((day, _), _)| *day);
     let Some((entry, ((_, first), _))) = entries.first().zip(events.first()) else {
         return Ok(None);
     };
-    let begun = (entry.provenance.height, entry.provenance.index);
+    // This place ranks the recordings of different collectors, so it must not be one that a collector claims.
+    let begun = entries.iter().map(refused::place).min().unwrap_or_default();
     let mut container = Container::new(recorder, id, first, begun);
     for ((_, event), entry) in &events {
         match duplicates.contains(&entry.position) {
@@ -202,7 +205,10 @@ fn whole(
             false => container.note(event),
         }
     }
-    if let (Dating::ByCollector, Some(last)) = (dating, entries.last()) {
+    if let (Dating::ByCollector, Some(last)) = (
+        metering.dating,
+        entries.iter().max_by_key(|entry| refused::place(entry)),
+    ) {
         container.told.recorded_until(last.provenance.block_time_nano);
     }
     container.told.last_sign(last_sign);

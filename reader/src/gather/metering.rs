@@ -1,6 +1,9 @@
 //! The rules that turn recordings into quantities have changed over time. Old statements and exports are checked by their own rules.
 
 use super::dating::Dating;
+use super::refused;
+use crate::usage::LedgerPlace;
+use e2l_ledger::LogEntry;
 
 /// The rules that change quantities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,11 +25,13 @@ pub struct Metering {
     pub prefers_ids: bool,
     /// Whether an open run is in doubt while its collector cannot confirm it.
     pub doubts_unconfirmed_runs: bool,
+    /// Whether a refused event counts at the place of its first attempt, before the events that have overtaken it.
+    pub orders_refused_events: bool,
 }
 
 impl Metering {
     /// The version of the rules of this release. Statements and exports name the version that they were computed by.
-    pub const RULES: u32 = 8;
+    pub const RULES: u32 = 9;
     /// The rules of this release.
     pub const CURRENT: Self = Self::of(Self::RULES);
 
@@ -44,6 +49,15 @@ impl Metering {
             corrects_fast_clocks: rules >= 7,
             prefers_ids: rules >= 7,
             doubts_unconfirmed_runs: rules >= 8,
+            orders_refused_events: rules >= 9,
+        }
+    }
+
+    /// The place at which an entry counts among the events of its collector.
+    pub(super) fn place_of(self, entry: &LogEntry) -> LedgerPlace {
+        match self.orders_refused_events {
+            true => refused::first_place(entry),
+            false => refused::place(entry),
         }
     }
 }

@@ -20,12 +20,14 @@ mod many_collectors;
 mod metering;
 mod period;
 mod recorder;
+mod refused;
 mod reused_ids;
 mod running;
 mod search;
 mod seen;
 mod sparse;
 mod told;
+mod watch_builder;
 mod watches;
 
 pub use compared::compared_life;

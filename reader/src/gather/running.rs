@@ -1,10 +1,11 @@
 //! What runs now: each collector's newest inventory, and the events after it. The cost does not grow with the ledger.
 
 use super::day::is_container;
+use super::refused::{first_place, place};
 use super::{Gatherer, Recorder};
 use crate::budget::{COLLECTOR, ENTRY};
 use crate::shortened::shortened;
-use crate::usage::inventory_with_starts;
+use crate::usage::{LedgerPlace, inventory_with_starts};
 use crate::verify::{LogRead, Source, Unproven};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::of_day;
@@ -169,13 +170,6 @@ fn named_containers(encoded: &[u8]) -> Option<u64> {
     }
 }
 
-/// Height and index of an event.
-type Place = (u64, u32);
-
-fn place(entry: &LogEntry) -> Place {
-    (entry.provenance.height, entry.provenance.index)
-}
-
 /// What an event says about a container.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum State {
@@ -191,9 +185,9 @@ struct Scan {
     /// Collectors whose inventory is being read: the scan has seen its last part, but not yet its first.
     in_inventory: BTreeSet<Recorder>,
     /// Where each collector's newest whole inventory begins.
-    inventories: BTreeMap<Recorder, Place>,
+    inventories: BTreeMap<Recorder, LedgerPlace>,
     /// The newest state of each container, by id and collector.
-    containers: BTreeMap<(String, Recorder), (Place, State)>,
+    containers: BTreeMap<(String, Recorder), (LedgerPlace, State)>,
 }
 
 impl Scan {
@@ -212,24 +206,24 @@ impl Scan {
         };
         match (glance.kind, glance.action) {
             (EventKind::Container, "die" | "destroy") => {
-                self.set(glance.actor_id, recorder, (place(entry), State::Ended))
+                self.set(glance.actor_id, recorder, (first_place(entry), State::Ended))
             }
             (EventKind::Container, "start") => {
                 let started = Event::decode(&entry.value)?
                     .facts
                     .and_then(|facts| facts.started_nano);
                 let state = State::Started(started.or(Some(glance.time_nano)));
-                self.set(glance.actor_id, recorder, (place(entry), state));
+                self.set(glance.actor_id, recorder, (first_place(entry), state));
             }
             (EventKind::Collector, "inventory") => {
-                self.inventory(recorder, place(entry), &Event::decode(&entry.value)?)
+                self.inventory(recorder, first_place(entry), &Event::decode(&entry.value)?)
             }
             _ => {}
         }
         Ok(())
     }
 
-    fn inventory(&mut self, recorder: Recorder, place: Place, event: &Event) {
+    fn inventory(&mut self, recorder: Recorder, place: LedgerPlace, event: &Event) {
         for (id, started) in inventory_with_starts(event).filter(|(id, _)| is_container(id)) {
             self.set(id, recorder.clone(), (place, State::Started(started)));
         }
@@ -244,7 +238,7 @@ impl Scan {
         }
     }
 
-    fn set(&mut self, id: &str, recorder: Recorder, state: (Place, State)) {
+    fn set(&mut self, id: &str, recorder: Recorder, state: (LedgerPlace, State)) {
         let newest = self.containers.entry((id.to_owned(), recorder)).or_insert(state);
         *newest = state.max(*newest);
     }

@@ -3,10 +3,11 @@
 use super::container::Container;
 use super::recorder::Recorder;
 use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::attributes::REFUSED_AT;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
 /// The attributes in which a container's later events differ from the one that describes it.
-const CHANGING: [&str; 2] = ["name", "exitCode"];
+const CHANGING: [&str; 3] = ["name", "exitCode", REFUSED_AT];
 /// Actions that say nothing of when a container ran.
 const NEEDLESS: [&str; 2] = ["kill", "stop"];
 

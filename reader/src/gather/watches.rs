@@ -1,15 +1,27 @@
 //! Reads what collectors have said about themselves.
 
 use super::histories::AT_ONCE;
-use super::{Container, DAY, Dating, Gatherer, Recorder};
-use crate::budget::COLLECTOR;
+use super::refused::Overtaken;
+use super::watch_builder::WatchBuilder;
+use super::{Container, DAY, Gatherer, Recorder};
+use crate::budget::{COLLECTOR, ENTRY};
 use crate::usage::{Interval, Watch, merged};
 use crate::verify::Source;
 use e2l_ledger::LogEntry;
-use e2l_ledger::event::{Event, Observation};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+/// The result of one reading of a collector's own history.
+#[derive(Default)]
+struct OwnLog {
+    watch: Watch,
+    /// Further times whose routine events are needed. The contract lists those no later than their blocks, so a backdated block can hide them.
+    missed: Vec<Interval>,
+    overtaken: Overtaken,
+    /// Bytes that were charged to the budget.
+    charged: u64,
+}
 
 impl<S: Source> Gatherer<'_, S> {
     /// What collectors say of themselves, without the containers in their inventories.
@@ -48,71 +60,63 @@ impl<S: Source> Gatherer<'_, S> {
         height: u64,
     ) -> Result<(Recorder, Arc<Watch>), S::Error> {
         let ids: BTreeSet<&str> = containers.iter().map(|one| one.id.as_str()).collect();
-        let needed = merged(containers.iter().flat_map(|one| one.doubtful_times()).collect());
-        let (mut watch, missed) = self.watch_with(&recorder, &ids, &needed, height).await?;
-        if !missed.is_empty() {
-            self.budget.refund(&recorder.actor, watch.size());
-            let needed = merged([needed, missed].concat());
-            (watch, _) = self.watch_with(&recorder, &ids, &needed, height).await?;
+        let mut needed = merged(containers.iter().flat_map(|one| one.doubtful_times()).collect());
+        let builder = || WatchBuilder::new(self.metering, &ids, height);
+        let mut read = self.read_own_log(&recorder, builder(), &needed).await?;
+        if !read.missed.is_empty() {
+            self.budget.refund(&recorder.actor, read.charged);
+            needed = merged([needed, read.missed].concat());
+            read = self.read_own_log(&recorder, builder(), &needed).await?;
         }
-        Ok((recorder, Arc::new(watch)))
+        if !read.overtaken.is_empty() {
+            // This reads the same pages again, so a statement needs the same proofs under all rules.
+            drop(read.watch);
+            let mut ordered = builder();
+            let note = read.overtaken.merge(|entry| {
+                let before = ordered.size();
+                ordered.note(entry)?;
+                self.budget.charge(&recorder.actor, ordered.size() - before)
+            });
+            self.sparse_history(&recorder.own_log(), &needed, note).await?;
+            self.budget.refund(&recorder.actor, read.charged);
+            read.watch = ordered.finish();
+        }
+        Ok((recorder, Arc::new(read.watch)))
     }
 
-    /// Reads a collector's history, with the routine events of the `needed` times.
-    ///
-    /// The contract lists routine events no later than their blocks, so a backdated block can hide needed ones. The second result has the times under which they are listed.
-    async fn watch_with(
+    /// Reads a collector's history in the order of the ledger, with the routine events of the `needed` times.
+    async fn read_own_log(
         &self,
         recorder: &Recorder,
-        ids: &BTreeSet<&str>,
+        mut builder: WatchBuilder<'_>,
         needed: &[Interval],
-        height: u64,
-    ) -> Result<(Watch, Vec<Interval>), S::Error> {
-        let (mut watch, mut missed) = (Watch::default(), Vec::new());
-        if !self.metering.doubts_unconfirmed_runs {
-            watch.trust_unconfirmed_runs();
-        }
-        let (mut next_position, mut engine_nano) = (0, i64::MIN);
+    ) -> Result<OwnLog, S::Error> {
+        let (mut read, mut next_position) = (OwnLog::default(), 0);
         let note = |entry: LogEntry| {
-            let mut event = Event::decode(&entry.value)?;
-            // A later sign of life would prolong a run whose end an older answer has left out.
-            if entry.provenance.height > height && event.observation != Observation::Gap {
+            let before = builder.size();
+            let Some(time_nano) = builder.note(&entry)? else {
                 return Ok(());
-            }
+            };
             let block_time_nano = entry.provenance.block_time_nano;
-            event.time_nano = event
-                .time_nano
-                .min(self.metering.dating.latest_nano(block_time_nano));
-            if self.metering.dating == Dating::ByCollector && event.action == "engine" {
-                // The newest host must stay the last one, even if the collector's clock was put back.
-                engine_nano = engine_nano.max(event.time_nano);
-                event.time_nano = engine_nano;
-            }
-            let ahead = Interval::new(block_time_nano, event.time_nano);
+            let ahead = Interval::new(block_time_nano, time_nano);
             if entry.position > next_position
                 && ahead.length() > 0
                 && ahead.common_with(needed).next().is_some()
             {
-                missed.push(Interval::new(
-                    block_time_nano.saturating_sub(DAY),
-                    event.time_nano,
-                ));
+                read.missed
+                    .push(Interval::new(block_time_nano.saturating_sub(DAY), time_nano));
             }
             next_position = entry.position + 1;
-            let before = watch.size();
-            let place = (entry.provenance.height, entry.provenance.index);
-            // Above `height` it is not known which containers were recorded again.
-            let counts_losses = self.metering.doubts_missing_facts && entry.provenance.height <= height;
-            if !(counts_losses && watch.note_loss(&event, place, block_time_nano)) {
-                watch.note_in_block(&event, block_time_nano, |id| ids.contains(id));
+            let mut grown = builder.size() - before;
+            if self.metering.orders_refused_events && read.overtaken.note(&entry) {
+                grown += 2 * ENTRY + entry.value.len() as u64;
             }
-            self.budget.charge(&recorder.actor, watch.size() - before)
+            read.charged += grown;
+            self.budget.charge(&recorder.actor, grown)
         };
         self.sparse_history(&recorder.own_log(), needed, note).await?;
-        if self.metering.corrects_fast_clocks {
-            watch.correct_fast_clock();
-        }
-        Ok((watch, missed))
+        read.watch = builder.finish();
+        Ok(read)
     }
 
     /// What collectors say of themselves and of containers.

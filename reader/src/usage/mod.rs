@@ -26,6 +26,7 @@ pub use life_events::LifeEvents;
 pub(crate) use life_events::TOLD_WITHIN;
 pub(crate) use life_events::is_sign_of_life;
 pub use lines::{Line, Usage};
+pub(crate) use losses::LedgerPlace;
 pub use measure::{Measured, Range, Share};
 pub use meter::{Meter, Reading};
 pub use used::Used;

@@ -7,7 +7,7 @@ use e2l_reader::{Interval, Measured, Question};
 
 const HOUR: i64 = 3600 * SECOND;
 
-fn said(action: &str, hour: i64, attributes: &[(&str, &str)]) -> Event {
+pub(super) fn said(action: &str, hour: i64, attributes: &[(&str, &str)]) -> Event {
     let attributes = attributes
         .iter()
         .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));

@@ -306,6 +306,8 @@ async fn a_false_or_used_version_is_not_approved() {
     super::steps::wait_until_active(&network, &id);
     network.decide(&["proposal", "create", "remove-chaincode", "eventdb"]);
     let again = network.run("user", &[&propose[..], &["--clear-version"]].concat());
+    let shown = network.run("developer", &["proposal", "show", &again]);
+    assert!(shown.contains("--clear-version"), "{shown}");
     for command in [propose, ["proposal", "approve", &again]] {
         let why = refused(&network, "developer", &command);
         assert!(why.contains("--clear-version"), "{why}");

@@ -1,10 +1,11 @@
 //! Events that the ledger takes and does not execute: none is lost.
 
 use super::steps::{start_collector_of, text, wait_until_active};
+use e2l_ledger::attributes::REFUSED_AT;
 use e2l_tests::{Network, PATIENCE, billing_component, component, said, wait_until};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What the collector invents.
 const EVENTS: u64 = 3000;
@@ -63,6 +64,21 @@ fn events_that_no_contract_has_taken_are_there_once_there_is_one_again() {
         events.iter().any(|event| refused(&event)),
         "none says that it was refused before"
     );
+    check_first_attempts(&network);
+}
+
+/// Checks that each event that was sent again, and each gap in place of one, names the place of its first attempt.
+fn check_first_attempts(network: &Network) {
+    let attempts = network.json("user", &["events", "--any-code", "--limit", "1000000"]);
+    let mut first_places = BTreeMap::new();
+    for attempt in attempts.as_array().unwrap() {
+        let event = ["actor_id", "time_nano"].map(|name| attempt[name].to_string());
+        let named = attempt["attributes"][REFUSED_AT].as_str();
+        assert_eq!(named, first_places.get(&event).map(String::as_str), "{attempt}");
+        first_places
+            .entry(event)
+            .or_insert_with(|| format!("{}:{}", attempt["height"], attempt["index"]));
+    }
 }
 
 #[test]
@@ -101,4 +117,5 @@ fn events_that_a_broken_contract_has_rejected_are_all_named_in_gaps() {
     network.decide(&["chaincode", "propose", text(component())]);
     wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
     assert_eq!(network.events("provider").len(), 2);
+    check_first_attempts(&network);
 }

@@ -97,22 +97,7 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     }
     if let Some(actors) = awaited(session, &record, height) {
         writeln!(out, "waits for     {actors}")?;
-        for key in record
-            .proposal
-            .changes
-            .iter()
-            .flat_map(|proposed| super::labels::lost_labels(session, &proposed.change))
-        {
-            let warning =
-                format!("tariffs can never select by {key} again. To agree, add --drop-label {key}");
-            writeln!(out, "warning       {}", indented(&warning))?;
-        }
-        let config = session.config();
-        let after = record.proposal.apply(&config);
-        for warning in after
-            .iter()
-            .flat_map(|after| super::policies::warnings(&config, after))
-        {
+        for warning in warnings(session, &record) {
             writeln!(out, "warning       {}", indented(&warning))?;
         }
         writeln!(out, "to approve    e2l proposal approve \\\n              {id}")?;
@@ -137,6 +122,31 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
         ),
     });
     Ok(())
+}
+
+/// What an admin should know before approving a proposal.
+fn warnings(session: &Session, record: &ProposalRecord) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for proposed in &record.proposal.changes {
+        for key in super::labels::lost_labels(session, &proposed.change) {
+            warnings.push(format!(
+                "tariffs can never select by {key} again. To agree, add --drop-label {key}"
+            ));
+        }
+        if let Change::Chaincode(new) = &proposed.change
+            && super::trial::was_deployed(session, &new.name, &new.version)
+        {
+            warnings.push(format!(
+                "this version was deployed before. If the contract prepares its state, that deletes the keys under {}/, and approving needs --clear-version",
+                new.version
+            ));
+        }
+    }
+    let config = session.config();
+    if let Ok(after) = record.proposal.apply(&config) {
+        warnings.extend(super::policies::warnings(&config, &after));
+    }
+    warnings
 }
 
 /// Breaks a proposer's text into lines that fit beside the names of the fields. If the terminal broke them, the text could imitate a field.

@@ -67,11 +67,16 @@ impl LocalTrial {
     }
 }
 
-/// A preparation first deletes the keys under its version, also if it fails later. The active contract may still use them.
-fn check_unused_version(session: &Session, name: &str, version: &str) -> CliResult<()> {
+/// Whether a chaincode has ever had this version.
+pub(super) fn was_deployed(session: &Session, name: &str, version: &str) -> bool {
     let epochs = session.anchor().epochs();
     let mut deployed = epochs.iter().filter_map(|epoch| epoch.config.chaincode(name));
-    if deployed.all(|definition| definition.version != version) {
+    deployed.any(|definition| definition.version == version)
+}
+
+/// A preparation first deletes the keys under its version, also if it fails later. The active contract may still use them.
+fn check_unused_version(session: &Session, name: &str, version: &str) -> CliResult<()> {
+    if !was_deployed(session, name, version) {
         return Ok(());
     }
     Err(CliError::refused(

@@ -1,0 +1,34 @@
+//! Bills for containers whose events the ledger has refused at first.
+
+use super::old_rules::issue_unchecked;
+use super::{Office, PROJECT, TARIFF};
+use crate::usage::Scene;
+use e2l_ledger::attributes::REFUSED_AT;
+
+#[test]
+fn a_customer_does_not_pay_for_a_run_that_has_overtaken_its_containers_end() {
+    let scene = Scene::set();
+    let mut events = scene.life("web", 1000, 900, &[PROJECT]);
+    events.push(scene.at("web", "destroy", 900, (1000, Some(900))));
+    events.extend(scene.life("web", 800, 300, &[(PROJECT.0, "other")]));
+    for event in &mut events {
+        event.actor_id = "default/web".to_owned();
+    }
+    let (others_run, mut end) = (events.split_off(4), events.split_off(2));
+    let mut office = Office::set(&[events], scene);
+    office.agree_on(TARIFF);
+    for (index, event) in end.iter_mut().enumerate() {
+        event
+            .attributes
+            .insert(REFUSED_AT.to_owned(), format!("{}:{index}", office.height()));
+    }
+    office.record([others_run, end].concat());
+
+    // Rules 8 take the events in the order of their execution.
+    issue_unchecked(&office, 1, 8, office.height());
+    office.is_refused(
+        "user",
+        &["statement", "accept", "provider/shop/1"],
+        "6.21 EUR instead of 1.11 EUR",
+    );
+}

@@ -1,0 +1,68 @@
+//! A collector must begin a new incarnation before it has heard that the ledger refused some of its events.
+
+use super::stage::Stage;
+use e2l_client::Outcome;
+use e2l_collector::spool::{Directory, Owner, Spool};
+use e2l_ledger::attributes::REFUSED_AT;
+use e2l_ledger::{Role, Signer};
+use e2l_tests::{PATIENCE, collector_component, component, wait_until};
+
+/// Enough for three batches.
+const EVENTS: u64 = 1100;
+
+/// Submits one of the stopped collector's batches, like a leader that has held it back. Returns the number of its events.
+fn release(stage: &Stage, index: usize) -> usize {
+    stage.block_on(async |members| {
+        let identity = members
+            .identity("provider", Role::Collector, "collector-1")
+            .unwrap();
+        let owner = Owner {
+            network: *members.anchor().network(),
+            sender: identity.certificate().member().clone(),
+        };
+        let directory = Directory::lock(&stage.network.collector_home(1).join("spool")).unwrap();
+        let mut spool = Spool::open(directory, &owner).unwrap().ok().unwrap();
+        let batch = spool.unfinal_batches(&*identity).unwrap().remove(index);
+        let mut stream = members
+            .only(&identity, "provider")
+            .unwrap()
+            .submit_stream(1)
+            .await
+            .unwrap();
+        stream.send_packed(batch.sequence, batch.packed).await.unwrap();
+        assert!(matches!(stream.recv().await, Ok(Some((_, Outcome::Final(_))))));
+        batch.since_nano.len()
+    })
+}
+
+#[test]
+fn a_new_incarnation_repeats_only_the_refused_events_and_names_their_places() {
+    let stage = Stage::set(1);
+    let decide = |change: &[&str]| stage.network.decide(change);
+    stage.set_limit("collector_grace_ms=0");
+    // This keeps the collector's batches in its spool.
+    decide(&["proposal", "create", "executables", &"1".repeat(64)]);
+    let mut collector = stage.invents(0.0, EVENTS);
+    wait_until("a backlog", PATIENCE, || {
+        (stage.stats()["spooled"] == EVENTS).then_some(())
+    });
+    stage.terminate(&mut collector);
+    decide(&["proposal", "create", "executables"]);
+
+    decide(&["proposal", "create", "remove-chaincode", "eventdb"]);
+    let refused = release(&stage, 0);
+    decide(&["chaincode", "propose", component().to_str().unwrap()]);
+    release(&stage, 1);
+    // Peers refuse the third batch from now on.
+    stage.deploy(collector_component());
+
+    let mut collector = stage.invents(0.0, 1);
+    wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
+    stage.wait_for_log("recorded anew in another incarnation");
+    let mut events = stage.events();
+    events.retain(|event| event["type"] == "container");
+    let marked = events
+        .iter()
+        .filter(|event| event["attributes"][REFUSED_AT].is_string());
+    assert_eq!((events.len() as u64, marked.count()), (EVENTS + 1, refused));
+}
