@@ -400,7 +400,7 @@ impl Network {
         self.let_peers_catch_up();
     }
 
-    /// What an actor's own peer says; `None` if it does not answer.
+    /// What an actor's own peer says; `None` if there is no answer. If that peer refuses the actor's client, another peer may answer.
     pub fn view(&self, actor: &str) -> Option<PeerView> {
         let output = self.e2l(actor, &["peer", "status", "-o", "json"]);
         if !output.status.success() {

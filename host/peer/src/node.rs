@@ -179,11 +179,17 @@ impl Node {
     /// # Errors
     /// Why it does not fit.
     pub fn take_identity(&self, candidate: Identity) -> Result<bool, String> {
-        let judged = self.me.identity.judge(candidate, &self.config(), now_nano());
+        // A peer that the others refuse cannot fetch blocks, so it must not wait until it has executed the change.
+        let proven = self.configs.trusted();
+        let is_refused = self.me.signer().certificate().check(&proven, now_nano()).is_err();
+        let config = if is_refused { proven } else { self.config() };
+        let judged = self.me.identity.judge(candidate, &config, now_nano());
         let Some(successor) = judged.map_err(|error| error.to_string())? else {
             return Ok(false);
         };
-        self.check_deciding(successor.certificate())?;
+        if !is_refused {
+            self.check_deciding(successor.certificate())?;
+        }
         match self.endorsers.remember(successor.certificate()) {
             Ok(true) => {}
             Ok(false) => {
@@ -195,13 +201,7 @@ impl Node {
             Err(error) => return Err(error.to_string()),
         }
         // The other peers were silent only because they refused the old certificate.
-        if self
-            .me
-            .signer()
-            .certificate()
-            .check(&self.config(), now_nano())
-            .is_err()
-        {
+        if is_refused {
             self.intentions.forget_answers();
         }
         self.me.identity.publish(successor);
