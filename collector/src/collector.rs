@@ -24,8 +24,8 @@ use crate::stats::SharedStats;
 use crate::submit::{Asks, SubmitError, Submitter, newest_place, settled_place};
 use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress, serve_metrics};
 use e2l_identity::{
-    CurrentIdentity, ExpectedPeer, Expiry, IdentitySource, Wanted, client_config, introduction_config,
-    read_pins, watch_expiry,
+    CurrentIdentity, ExpectedPeer, Expiry, Wanted, client_config, introduction_config, read_pins,
+    watch_expiry,
 };
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Digest, GenesisFile, NetworkConfig, Role, Signer};
@@ -52,7 +52,8 @@ pub struct Collector {
     options: CollectorOptions,
     anchor: Arc<Anchor>,
     identity: Arc<CurrentIdentity>,
-    new_identities: IdentitySource,
+    /// Background tasks. They end when this is dropped.
+    followers: JoinSet<()>,
     client: LedgerClient,
     saved_changes: SavedChanges,
     spool: Spool,
@@ -110,6 +111,14 @@ impl Collector {
             .preferring(prefer)
             .with_contacts(options.contacts.clone());
         let client = LedgerClient::following(peers, &tls, ClientOptions::default(), introduction)?;
+        // The start can wait for peers that refuse the present certificate.
+        let mut followers = JoinSet::new();
+        followers.spawn(rotate(
+            client.clone(),
+            identity.clone(),
+            anchor.clone(),
+            new_identities,
+        ));
         let stats = SharedStats::default();
         stats.certificate_ends(Expiry::of(identity.get().certificate()));
         let owner = Owner {
@@ -191,7 +200,7 @@ impl Collector {
             options,
             anchor,
             identity,
-            new_identities,
+            followers,
             client,
             saved_changes,
             spool,
@@ -239,16 +248,11 @@ impl Collector {
         let (batch_sender, batches) = mpsc::unbounded_channel();
         let (progress_sender, progress) = mpsc::unbounded_channel();
         let window = self.options.batch.window;
-        let mut followers = JoinSet::new();
+        let mut followers = self.followers;
         followers.spawn(follow_configuration(
             self.client.clone(),
             self.anchor.clone(),
             self.saved_changes,
-        ));
-        followers.spawn(rotate(
-            self.identity.clone(),
-            self.anchor.clone(),
-            self.new_identities,
         ));
         let stats = self.stats.clone();
         let tell = move |expiry| stats.certificate_ends(expiry);

@@ -52,12 +52,18 @@ async fn ask_in_turn(client: &LedgerClient, anchor: &Anchor, unanswered: &Notify
     }
 }
 
-/// Takes every new certificate that fits.
-pub async fn rotate(identity: Arc<CurrentIdentity>, anchor: Arc<Anchor>, source: IdentitySource) {
+/// Takes every new certificate that fits, and has `client` connect with it.
+pub async fn rotate(
+    client: LedgerClient,
+    identity: Arc<CurrentIdentity>,
+    anchor: Arc<Anchor>,
+    source: IdentitySource,
+) {
     let take = |candidate| {
         let judged = identity.judge(candidate, &anchor.newest(), now_nano());
         if let Some(successor) = judged.map_err(|error| error.to_string())? {
             identity.publish(successor);
+            client.renew();
         }
         Ok(())
     };

@@ -503,3 +503,18 @@ fn running_daemons_that_have_missed_their_new_authority_need_no_restart() {
     collector.stop(&network);
     is_complete(&network.events("provider"), "collector-1");
 }
+
+#[test]
+fn a_new_collector_takes_a_new_certificate_while_it_waits_for_the_peers() {
+    let network = Network::start(1);
+    let certificate = network.collector_home(1).join("collector.pem");
+    decide(&network, "developer", &["cert", "revoke", text(&certificate)]);
+    network.configure_synthetic(1, RATE, 10);
+    let mut collector = network.starting_collector(1, &["--source", "synthetic", "--exit-when-done"]);
+    wait_until("it is refused", PATIENCE, || {
+        network.collector_log(1).contains("most peers").then_some(())
+    });
+    network.run("provider", &["cert", "renew", text(&certificate)]);
+    let ended = wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
+    assert!(ended.success(), "{}", network.collector_log(1));
+}

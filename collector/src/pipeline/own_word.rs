@@ -141,7 +141,7 @@ impl Pipeline {
     }
 
     /// A comparison has come to its end: says what runs, if that is due.
-    pub(super) fn take_inventory(&mut self, seen: &Inventory, unsettled: usize) {
+    pub(super) fn take_inventory(&mut self, seen: &Inventory, unsettled: usize, inspected_nano: i64) {
         let Some(inventories) = &mut self.inventories else {
             return;
         };
@@ -151,7 +151,7 @@ impl Pipeline {
         }
         let collector = self.spool.sender().to_string();
         let alive = self.spool.recorded().still_running(seen);
-        let parts = inventories.state(&collector, &alive, unsettled, now_nano());
+        let parts = inventories.state(&collector, &alive, unsettled, inspected_nano);
         self.report(parts);
     }
 }

@@ -18,6 +18,7 @@ impl Pipeline {
         &mut self,
         Asked {
             inventory,
+            inspected_nano,
             ahead,
             again,
             ..
@@ -31,7 +32,9 @@ impl Pipeline {
         let now_nano = now_nano();
         let context = Context {
             opened_nano: self.spool.opened_nano(),
-            now_nano,
+            // The clock may have been set back meanwhile.
+            now_nano: inspected_nano.min(now_nano),
+            dequeued_nano: now_nano,
         };
         let plan = reconcile::plan(self.spool.recorded(), &inventory, &context);
         let mut last_id = String::new();
@@ -52,7 +55,7 @@ impl Pipeline {
         if inventory.listed.is_some() {
             let unsettled = std::mem::take(&mut self.unsettled);
             if inventory.whole && !self.spool.recorded().is_far_beyond(inventory.asked_at) {
-                self.take_inventory(&inventory, unsettled);
+                self.take_inventory(&inventory, unsettled, context.now_nano);
             }
         }
         self.report_confirmed_runs();

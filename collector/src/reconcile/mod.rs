@@ -28,8 +28,11 @@ use std::ops::Range;
 pub struct Context {
     /// When the spool was begun: transitions before it are not this collector's. Nanoseconds since the Unix epoch.
     pub opened_nano: i64,
-    /// Now, by the collector's clock, nanoseconds since the Unix epoch.
+    /// When the engine was inspected, by the collector's clock, in nanoseconds since the Unix epoch. Inferred events get this time.
+    /// With a later one they would override the events that wait behind the comparison.
     pub now_nano: i64,
+    /// When the comparison left the queue, by the same clock. A workload can delay that by minutes.
+    pub dequeued_nano: i64,
 }
 
 impl Context {
@@ -78,7 +81,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
             }),
         });
     }
-    watched::narrow_gaps(known, &mut plan.events, context.now_nano);
+    watched::narrow_gaps(known, &mut plan.events, context.dequeued_nano);
     if let Some(listed) = &inventory.listed {
         let absent = known.containers().filter(|id| !listed.contains(*id));
         plan.again.extend(absent.cloned());

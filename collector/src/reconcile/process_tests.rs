@@ -9,6 +9,7 @@ const SECOND: i64 = 1_000_000_000;
 const CONTEXT: Context = Context {
     opened_nano: 100 * SECOND,
     now_nano: 1000 * SECOND,
+    dequeued_nano: 1000 * SECOND,
 };
 const ID: &str = "default/web";
 

@@ -5,6 +5,7 @@ const SECOND: i64 = 1_000_000_000;
 const CONTEXT: Context = Context {
     opened_nano: 100 * SECOND,
     now_nano: 10_000 * SECOND,
+    dequeued_nano: 10_000 * SECOND,
 };
 
 fn service(id: &str, created: i64, updated: i64) -> InspectedService {

@@ -11,6 +11,7 @@ const SECOND: i64 = 1_000_000_000;
 const CONTEXT: Context = Context {
     opened_nano: 100 * SECOND,
     now_nano: 10_000 * SECOND,
+    dequeued_nano: 10_000 * SECOND,
 };
 
 /// An engine with one container, which logs its events a millisecond late.

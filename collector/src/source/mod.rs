@@ -62,6 +62,8 @@ impl From<Sourced> for Given {
 pub struct Asked {
     /// What the engine said.
     pub inventory: Inventory,
+    /// When the last inspection ended, by the collector's clock, in nanoseconds since the Unix epoch. Earlier events are queued before this answer.
+    pub inspected_nano: i64,
     /// How far its clock is ahead.
     pub ahead: Ahead,
     /// Takes the ids of containers.

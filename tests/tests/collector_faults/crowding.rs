@@ -18,6 +18,14 @@ fn first_event(network: &Network, id: &str) -> Value {
     })
 }
 
+/// Makes inspections of a container hang. Docker locks a container while it sends its files, and nobody reads this copy.
+fn lock(engine: &PrivateEngine, id: &str) -> UnixStream {
+    let mut copy = UnixStream::connect(engine.socket()).unwrap();
+    write!(copy, "GET /containers/{id}/archive?path=/ HTTP/1.0\r\n\r\n").unwrap();
+    copy.read_exact(&mut [0]).unwrap();
+    copy
+}
+
 fn wait_for_log(network: &Network, text: &str) {
     wait_until(text, PATIENCE, || {
         network.collector_log(1).contains(text).then_some(())
@@ -61,11 +69,7 @@ fn a_container_whose_inspection_hangs_stops_no_comparison() {
     };
     let network = Network::start(1);
     let other = engine.run(&["run", "-d", "--network=none", engine.image(), "/bin/sleep", "600"]);
-    // Docker locks a container while it sends its files, and nobody reads this copy.
-    let locked = create(&engine, &[]);
-    let mut copy = UnixStream::connect(engine.socket()).unwrap();
-    write!(copy, "GET /containers/{locked}/archive?path=/ HTTP/1.0\r\n\r\n").unwrap();
-    copy.read_exact(&mut [0]).unwrap();
+    let _lock = lock(&engine, &create(&engine, &[]));
     let _collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
     // It has started before the collector, so only a comparison finds it.
     assert_eq!(first_event(&network, &other)["action"], "start");
@@ -95,4 +99,34 @@ fn a_backlog_that_is_larger_than_the_disk_drains_when_the_ledger_goes_on() {
     network.start_peers();
     wait_for_log(&network, "has room again");
     first_event(&network, &create(&engine, &[]));
+}
+
+#[test]
+fn what_waits_in_a_slow_queue_keeps_the_time_of_its_inspection() {
+    let Some(engine) = PrivateEngine::start("a slow queue") else {
+        return;
+    };
+    let network = Network::start(1);
+    let collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
+    wait_for_log(&network, "submitting");
+    let slow = create(&engine, &[]);
+    first_event(&network, &slow);
+    collector.stop(&network);
+    // The collector waits for an inspection after each of these events.
+    engine.run(&[&["update", "--cpu-shares=100"], &[slow.as_str(); 96][..]].concat());
+    let late = create(&engine, &[]);
+    let _lock = lock(&engine, &slow);
+    let _collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
+
+    let created = first_event(&network, &late);
+    let inventory = wait_until("an inventory follows", PATIENCE, || {
+        let events = network.events("user").into_iter();
+        let mut after = events.skip_while(|event| event["actor_id"] != late.as_str());
+        after.find(|event| event["action"] == "inventory")
+    });
+    // The comparison was made while the `create` before it still waited for its inspection.
+    assert!(
+        inventory["time_nano"].as_i64() < created["received_nano"].as_i64(),
+        "{inventory}\n{created}"
+    );
 }

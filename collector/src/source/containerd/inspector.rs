@@ -128,6 +128,7 @@ impl Inspector {
             ),
             None => self.unknown.is_known(Part::Container),
         }
+        let inspected_nano = now_nano();
         sleep(TOLD_LATER).await;
         if *self.epoch.borrow() != epoch {
             // Another subscription, or none: its beginning asks again.
@@ -153,6 +154,7 @@ impl Inspector {
                 whole,
                 services: None,
             },
+            inspected_nano,
             // It runs on this host, and does not tell what its clock shows.
             ahead: Ahead::shown_between(now, now, now),
             again: again.clone(),

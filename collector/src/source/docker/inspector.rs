@@ -231,6 +231,7 @@ impl Inspector {
                 Some(_) if asking.engine.manages => self.services().await,
                 _ => None,
             };
+            let inspected_nano = now_nano();
             if services.is_some() {
                 sleep(TOLD_LATER).await;
             }
@@ -272,6 +273,7 @@ impl Inspector {
                 };
                 self.intake.answer(Asked {
                     inventory,
+                    inspected_nano,
                     ahead: asking.engine.ahead,
                     again: asking.again.clone(),
                     place,

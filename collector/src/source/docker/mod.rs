@@ -56,6 +56,8 @@ use tasks::TaskWatch;
 
 /// With more than this waiting, facts are left out until the backlog is gone; they are asked for later.
 const FACTS_BACKLOG: usize = 4096;
+/// An inspection is late if it ends this long after its event was read, in nanoseconds.
+const LATE_INSPECTION: i64 = 1_000_000_000;
 /// Inspections at the same time.
 const INSPECTIONS: usize = 16;
 /// Answers of the engine that may wait, of some containers each.
@@ -263,6 +265,11 @@ async fn inspected((engine, unknown): &(Endpoint, Unknown), mut sourced: Sourced
             "an event contradicts what inspection says: labels were set over the engine's own facts"
         );
         event.attributes.insert(CONFLICT.to_owned(), conflict);
+    }
+    // Readers take the limits for those at `received_nano`. They must know if an `update` can have come before the inspection.
+    let inspected_nano = crate::clock::now_nano();
+    if facts.resources.is_some() && inspected_nano.saturating_sub(event.received_nano) > LATE_INSPECTION {
+        event.received_nano = inspected_nano;
     }
     event.facts = Some(facts);
     sourced.ended_runs = Some(seen.ended_runs());
