@@ -640,7 +640,7 @@ class Audit:
             expected, said = VALID, contract.invoke(space, function, argument)
         except Rejected as rejected:
             message, witness = rejected.args
-            expected, said = WITNESS if witness else REJECTED, message and message.encode()
+            expected, said = WITNESS if witness else REJECTED, None if message is None else message.encode()
         except contracts.FAILURES as error:
             raise Failure(f"transaction {index}: the contract fails: {error}") from error
         hold(code == expected, f"transaction {index}: the contract gives it code {expected}, not {code}")
