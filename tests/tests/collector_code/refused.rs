@@ -49,10 +49,11 @@ fn a_new_incarnation_repeats_only_the_refused_events_and_names_their_places() {
     stage.terminate(&mut collector);
     decide(&["proposal", "create", "executables"]);
 
+    release(&stage, 0);
     decide(&["proposal", "create", "remove-chaincode", "eventdb"]);
-    let refused = release(&stage, 0);
+    // This is the last batch on the ledger, so the collector has no time to prove it before the next one is refused.
+    let refused = release(&stage, 1);
     decide(&["chaincode", "propose", component().to_str().unwrap()]);
-    release(&stage, 1);
     // Peers refuse the third batch from now on.
     stage.deploy(collector_component());
 
