@@ -1,6 +1,7 @@
 //! Computes statements from verified reading.
 
 mod exchange;
+mod reading;
 mod tasks;
 mod validity;
 
@@ -13,11 +14,11 @@ use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement};
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued};
 use e2l_reader::{
-    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, Metering, Question, ReadLimit, Shelf,
-    Source, Unproven, Verifier, actor_of, actors_of, rfc3339,
+    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, Metering, ReadLimit, Shelf, Source,
+    Unproven, Verifier, actor_of, actors_of, rfc3339,
 };
+use reading::View;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 /// What one of [`Book::steps`] counts against a read limit, in bytes. The default limit then allows some seconds of computing.
 const STEP: u64 = 4;
@@ -117,7 +118,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let height = self.billable_height(&versions, draft.height);
         let until = match draft.until {
             Until::Moment(until) => until,
-            Until::Reported => self.reported(&versions, height).await?,
+            Until::Reported => self.reported(record, &versions, height).await?,
         };
         if until <= since {
             // If the tariff has lost its label, that is the better explanation.
@@ -191,7 +192,10 @@ impl<'a, S: Source> Biller<'a, S> {
         let scopes = scopes(&versions, time);
         let metering = Metering::of(statement.rules);
         let read = self
-            .read(&versions, statement.height, statement.rules, metering)
+            .read(
+                &versions,
+                &View::new(record, statement.height, statement.rules, metering),
+            )
             .await?;
         Ok(parts(&scopes, &Book::of(&versions, &read, metering)))
     }
@@ -318,9 +322,8 @@ impl<'a, S: Source> Biller<'a, S> {
         let Some(last) = scopes.last().map(|scope| &scope.terms.tariff) else {
             return Err(self.nobody_agreed(record));
         };
-        let read = self
-            .read(&versions, billed.height, billed.rules, billed.metering)
-            .await?;
+        let view = View::new(record, billed.height, billed.rules, billed.metering);
+        let read = self.read(&versions, &view).await?;
         let book = Book::of(&versions, &read, billed.metering);
         let sums = lines(&scopes, &book);
         let corrections = match record.before(number) {
@@ -328,7 +331,10 @@ impl<'a, S: Source> Biller<'a, S> {
                 // Corrections start from what was billed, so they include what a change of the rules has changed.
                 let metering = Metering::of(before.rules);
                 let then = self
-                    .read(&versions, before.height, billed.rules, metering)
+                    .read(
+                        &versions,
+                        &View::new(record, before.height, billed.rules, metering),
+                    )
                     .await?;
                 self.corrections(record, number, (&Book::of(&versions, &then, metering), &book))?
             }
@@ -371,55 +377,9 @@ impl<'a, S: Source> Biller<'a, S> {
                 .len() as u64,
             events_read: recordings.values().map(|one| one.events()).sum(),
             events,
+            excluded: view.excluded,
             reporting: Words::of(&read, &versions).reporting(billed.time.to),
         })
-    }
-
-    /// All that was recorded of the customer's containers up to a height, for each version's selectors.
-    async fn read(
-        &self,
-        versions: &[Terms],
-        height: u64,
-        rules: u32,
-        metering: Metering,
-    ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
-        let progress = |_: &'static str, _: u64, _: u64| {};
-        let gatherer = Gatherer::new(self.verifier, self.events, None, &progress)
-            .up_to(height)
-            .metering(metering)
-            .within(Arc::new(Budget::new(self.budget.limit().clone())));
-        let gatherer = if rules == FIRST_RULES {
-            gatherer.reading_everything()
-        } else {
-            gatherer
-        };
-        let mut read: Vec<Gathered> = Vec::new();
-        let mut asked: BTreeSet<(&str, String)> = BTreeSet::new();
-        for terms in versions {
-            self.can_bill_up_to(terms, height)?;
-            let recorded_by = actor_of(&terms.tariff.recorded_by);
-            for filter in &terms.containers {
-                if !asked.insert((recorded_by, filter.to_string())) {
-                    continue;
-                }
-                let question = Question {
-                    // Lists have the containers of all times.
-                    period: Interval::new(0, i64::MAX),
-                    of: Some(filter),
-                    recorded_by: Some(recorded_by),
-                    sum_by: None,
-                };
-                read.push(gatherer.gather(question).await.map_err(BillingError::Source)?);
-                let budget = gatherer.budget();
-                // The gatherer's budget starts anew with each selector.
-                let bytes = match budget.admits(recorded_by) {
-                    true => budget.spent(recorded_by),
-                    false => u64::MAX,
-                };
-                self.spend(recorded_by, bytes)?;
-            }
-        }
-        Ok(read)
     }
 
     /// Counts work that an actor's recordings cause.
@@ -429,8 +389,15 @@ impl<'a, S: Source> Biller<'a, S> {
     }
 
     /// Up to when all collectors have reported that matter.
-    async fn reported(&self, versions: &[Terms], height: u64) -> Result<i64, BillingError<S::Error>> {
-        let read = self.read(versions, height, RULES, Metering::CURRENT).await?;
+    async fn reported(
+        &self,
+        record: &Record,
+        versions: &[Terms],
+        height: u64,
+    ) -> Result<i64, BillingError<S::Error>> {
+        let read = self
+            .read(versions, &View::new(record, height, RULES, Metering::CURRENT))
+            .await?;
         let reported = Words::of(&read, versions).all();
         reported.ok_or_else(|| {
             BillingError::Question(format!(

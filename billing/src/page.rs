@@ -105,7 +105,7 @@ pub fn page(statement: &Statement, state: &str) -> String {
         plain(&statement.currency),
         plain(&statement.total),
         statement.height,
-        statement.events_in_words(),
+        plain(&statement.events_in_words()),
         plain(&statement.issuer),
         plain(&statement.tariff),
         statement.number,

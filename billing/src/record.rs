@@ -2,7 +2,7 @@
 
 use crate::statement::Statement;
 use crate::terms::Terms;
-use billing_terms::{Deed, Exchange, Issued, Message, Place, StatementState};
+use billing_terms::{Deed, Exchange, Exclusion, Issued, Message, Place, StatementState};
 use e2l_ledger::{Digest, LogEntry, Member, Role};
 use e2l_reader::DAY;
 use std::collections::BTreeSet;
@@ -65,6 +65,8 @@ pub struct Record {
     pub exchange: Exchange,
     /// All of that is so as of this height.
     pub height: u64,
+    /// Each exclusion that has begun or ended, with the height at which it did.
+    exclusion_changes: Vec<(u64, Exclusion)>,
 }
 
 impl Record {
@@ -75,6 +77,7 @@ impl Record {
             said: Vec::new(),
             exchange: Exchange::default(),
             height,
+            exclusion_changes: Vec::new(),
         };
         entries.iter().for_each(|entry| record.push(entry));
         record
@@ -91,7 +94,13 @@ impl Record {
         };
         let is_here = (&message.issuer, &message.tariff) == (&self.name.issuer, &self.name.name);
         let is_admin = place.sender.role == Role::Admin;
+        let in_force = self.exchange.exclusions.in_force.len();
         if is_here && is_admin && self.exchange.apply(&place.sender.actor, &message, block).is_ok() {
+            if let Deed::Exclude(exclusion) | Deed::Include(exclusion) = &message.deed
+                && self.exchange.exclusions.in_force.len() != in_force
+            {
+                self.exclusion_changes.push((place.height, exclusion.clone()));
+            }
             self.said.push(Said {
                 deed: message.deed,
                 by: Member::clone(&place.sender),
@@ -100,6 +109,17 @@ impl Record {
                 time_nano: place.block_time_nano,
             });
         }
+    }
+
+    /// The exclusions that were in force after the block at this height.
+    pub(crate) fn exclusions_at(&self, height: u64) -> BTreeSet<Exclusion> {
+        let mut in_force = BTreeSet::new();
+        for (_, exclusion) in self.exclusion_changes.iter().take_while(|(at, _)| *at <= height) {
+            if !in_force.remove(exclusion) {
+                in_force.insert(exclusion);
+            }
+        }
+        in_force.into_iter().cloned().collect()
     }
 
     /// Whether a statement is accepted. It cannot be cancelled then, so its issuer's choice of rules, height and time is not judged any more.

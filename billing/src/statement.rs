@@ -1,10 +1,11 @@
 //! A statement, as it is written.
 
 use crate::money::{fixed, parse, round, whole};
-use billing_terms::{Extra, Issued, Rounding, Unit};
+use billing_terms::{Exclusion, Extra, Issued, Rounding, Unit};
 use e2l_ledger::{Digest, Domain};
 use e2l_reader::{DAY, Interval, Metering, nano_of};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// Version of the rules by which statements are computed. Raise it when the same ledger would give another statement, also another word in it.
 /// What older rules have computed, a release must still compute, or name the one that can.
@@ -55,6 +56,9 @@ pub struct Statement {
     /// How many of these events count, and why the others do not. Statements of the first rules lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub events: Option<EventCounts>,
+    /// The events that both sides have agreed to leave out. They are in none of the counts.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub excluded: BTreeSet<Exclusion>,
     /// The collectors whose recordings count, and how far they have reported.
     pub reporting: Vec<Reporting>,
 }
@@ -160,6 +164,10 @@ impl Statement {
         ];
         for (count, why) in left_out.iter().filter(|(count, _)| *count > 0) {
             words += &format!(", {count} left out ({why})");
+        }
+        if !self.excluded.is_empty() {
+            let excluded = Vec::from_iter(self.excluded.iter().map(ToString::to_string));
+            words += &format!(". Both sides have excluded the events of {}", excluded.join(", "));
         }
         words
     }

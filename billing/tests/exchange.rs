@@ -1,6 +1,6 @@
 //! Rules of the contract, which every reader applies again.
 
-use e2l_billing::contract::{Deed, Exchange, Issued, Message, Place, VersionState};
+use e2l_billing::contract::{Deed, Exchange, Exclusion, Issued, Message, Place, VersionState};
 
 fn issue(number: u32, height: u64) -> Message {
     let issued = Issued {
@@ -31,6 +31,7 @@ fn agreed() -> (Exchange, Place) {
     let agreed = VersionState {
         from: "1970-01-01".to_owned(),
         is_agreed: true,
+        is_retracted: false,
     };
     let exchange = Exchange {
         customer: "user".to_owned(),
@@ -79,4 +80,56 @@ fn an_issuer_cannot_go_back_to_a_height_before_what_it_has_billed() {
     let why = exchange.apply("provider", &issue(2, 49), place).unwrap_err();
     assert!(why.contains("height"), "{why}");
     exchange.apply("provider", &issue(2, 50), place).unwrap();
+}
+
+fn exclusion(recorded_by: &str, first: u64, last: u64) -> Exclusion {
+    Exclusion {
+        recorded_by: recorded_by.to_owned(),
+        first,
+        last,
+    }
+}
+
+#[test]
+fn nobody_excludes_future_events_or_uses_up_the_other_sides_exclusions() {
+    let (mut exchange, place) = agreed();
+    let mut exclude = |actor, exclusion| {
+        exchange
+            .apply(actor, &message(Deed::Exclude(exclusion)), place)
+            .is_ok()
+    };
+    for wrong in [
+        exclusion("a", 1, place.height),
+        exclusion("a", 2, 1),
+        exclusion("a/b/c", 1, 1),
+        exclusion("", 1, 1),
+    ] {
+        assert!(!exclude("user", wrong));
+    }
+    assert_eq!(
+        (0..50)
+            .filter(|last| exclude("user", exclusion("a", 0, *last)))
+            .count(),
+        32
+    );
+    assert!(exclude("provider", exclusion("b", 1, 1)));
+    assert!(exchange.exclusions.in_force.is_empty());
+}
+
+#[test]
+fn an_exclusion_begins_and_ends_only_when_both_sides_say_so() {
+    let (mut exchange, place) = agreed();
+    let [exclude, include] = [Deed::Exclude, Deed::Include].map(|deed| message(deed(exclusion("a", 1, 1))));
+    for (actor, message, in_force) in [
+        ("user", &exclude, 0),
+        ("user", &include, 0),
+        ("provider", &exclude, 0),
+        ("user", &exclude, 1),
+        ("user", &include, 1),
+        ("provider", &include, 0),
+    ] {
+        exchange.apply(actor, message, place).unwrap();
+        exchange.apply(actor, message, place).unwrap_err();
+        assert_eq!(exchange.exclusions.in_force.len(), in_force);
+    }
 }

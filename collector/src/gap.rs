@@ -1,5 +1,6 @@
 //! What a collector has to say about events that are missing.
 
+use e2l_ledger::attributes::REFUSED_AT;
 use e2l_ledger::event::{Event, EventError, EventKind, Observation, Subject};
 use e2l_ledger::{Member, SenderHead, ValidationCode};
 use std::collections::BTreeMap;
@@ -72,9 +73,14 @@ pub fn too_large(event: &Event, size: usize) -> Event {
         ("event.action", cut(&event.action)),
         ("event.bytes", size.to_string()),
     ];
+    // Readers must count the gap where they would have counted the event.
+    let refused_at = event
+        .attributes
+        .get(REFUSED_AT)
+        .map(|place| (REFUSED_AT, place.clone()));
     gap(
         cut(&event.actor_id),
-        attributes.into(),
+        attributes.into_iter().chain(refused_at).collect(),
         event.time_nano,
         event.received_nano,
     )

@@ -5,9 +5,13 @@ import { ask } from "./reader.js";
 import { stamp, zone } from "./time.js";
 
 const RUNS_SHOWN = 2000;
+const events = ({ recorded_by, first, last }) => ["the events of ", name(recorded_by), ` at heights ${first}-${last}`];
 const DEEDS = {
   propose: ({ version }) => `proposed version ${version}`,
   agree: ({ version }) => `agreed to version ${version}`,
+  retract: ({ version }) => `retracted version ${version}`,
+  exclude: (exclusion) => ["asked to exclude ", ...events(exclusion)],
+  include: (exclusion) => ["asked to include ", ...events(exclusion)],
   issue: ({ number }) => `issued statement ${number}`,
   cancel: ({ statement }) => `cancelled statement ${statement}`,
   accept: ({ statement }) => `accepted statement ${statement}`,
@@ -57,7 +61,7 @@ const unread = (one) => h("article", {},
 
 function tariff(one) {
   if (one.unread) return unread(one);
-  const versions = one.said.map(({ deed }) => deed.propose).filter((terms) => terms && [one.agreed, one.versions].includes(terms.version));
+  const versions = one.said.map(({ deed }) => deed.propose).filter((terms) => terms && [one.agreed, one.open].includes(terms.version));
   return h("article", {},
     parties(one),
     table([
@@ -69,7 +73,8 @@ function tariff(one) {
     one.over_read_limit && note("It is not known which statements are corrected, because what ", name(one.over_read_limit),
       " has recorded is over the read limit."),
     versions.map((terms) => prices(terms, terms.version === one.agreed)),
-    one.agreed !== one.versions && command(`e2l tariff agree ${one.tariff} --version ${one.versions}`),
+    one.open && command(`e2l tariff agree ${one.tariff} --version ${one.open}`),
+    one.excluded.map((exclusion) => note("Both sides have excluded ", ...events(exclusion), ".")),
     folded("Everything that was said", () => exchange(one.said)));
 }
 

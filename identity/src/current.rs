@@ -97,23 +97,25 @@ impl CurrentIdentity {
         config: &InForce,
         now_nano: i64,
     ) -> Result<Option<Successor>, Unfit> {
-        self.waiting.send_replace(None);
+        let candidate = Arc::new(candidate);
         let certificate = candidate.certificate();
-        if certificate.digest() == self.get().certificate().digest() {
-            return Ok(None);
-        }
-        if *certificate.member() != self.member || certificate.network() != self.network {
-            return Err(Unfit::OtherMember {
+        let (waiting, verdict) = if certificate.digest() == self.get().certificate().digest() {
+            (None, Ok(None))
+        } else if *certificate.member() != self.member || certificate.network() != self.network {
+            let other = Unfit::OtherMember {
                 found: certificate.member().to_string(),
                 network: certificate.network().to_owned(),
                 expected: self.member.to_string(),
-            });
-        }
-        if let Err(error) = certificate.check(config, now_nano) {
-            self.waiting.send_replace(Some(Arc::new(candidate)));
-            return Err(error.into());
-        }
-        Ok(Some(Successor(Arc::new(candidate))))
+            };
+            (None, Err(other))
+        } else if let Err(error) = certificate.check(config, now_nano) {
+            (Some(Arc::clone(&candidate)), Err(error.into()))
+        } else {
+            (None, Ok(Some(Successor(Arc::clone(&candidate)))))
+        };
+        // Write only once. Otherwise a search for peers could miss a candidate that is still waiting.
+        self.waiting.send_replace(waiting);
+        verdict
     }
 
     /// Makes an identity the one in use, for all signatures and handshakes from now on.

@@ -14,6 +14,7 @@ mod refused;
 mod reused_ids;
 mod routine;
 mod silent_collectors;
+mod stolen_keys;
 mod unconfirmed;
 
 use crate::usage::Scene;

@@ -1,6 +1,6 @@
 //! Compares billed containers with the tasks that Swarm managers have recorded. Tariffs select a service by a label, which any container can set.
 
-use super::Biller;
+use super::{Biller, View};
 use crate::error::BillingError;
 use crate::lines::{Book, parts, scopes};
 use crate::record::Record;
@@ -35,7 +35,10 @@ impl<S: Source> Biller<'_, S> {
         }
         let metering = Metering::of(statement.rules);
         let read = self
-            .read(&versions, statement.height, statement.rules, metering)
+            .read(
+                &versions,
+                &View::new(record, statement.height, statement.rules, metering),
+            )
             .await?;
         let parts = parts(&scopes, &Book::of(&versions, &read, metering));
         let billed = BTreeSet::from_iter(parts.iter().flatten().map(|part| &part.container));

@@ -6,7 +6,7 @@ use crate::money::parse;
 use crate::record::Record;
 use crate::statement::{FIRST_RULES, RULES, Statement};
 use billing_terms::Extra;
-use e2l_reader::{Gatherer, Metering, Recorder, Source, rfc3339};
+use e2l_reader::{Metering, Recorder, Source, rfc3339};
 
 impl<S: Source> Biller<'_, S> {
     /// Computes a statement that was issued again from the ledger. If its issuer was honest, the result is the same.
@@ -66,7 +66,7 @@ impl<S: Source> Biller<'_, S> {
             return Ok(());
         }
         Err(BillingError::Invalid(format!(
-            "statement {number} leaves out events that were recorded before it was issued: it has {total} {currency} instead of {} {currency}",
+            "statement {number} leaves out events or exclusions that were recorded before it was issued: it has {total} {currency} instead of {} {currency}",
             then.total
         )))
     }
@@ -77,7 +77,7 @@ impl<S: Source> Biller<'_, S> {
         statement: &Statement,
         height: u64,
     ) -> Result<bool, BillingError<S::Error>> {
-        let gatherer = Gatherer::new(self.verifier, self.events, None, &|_, _, _| {}).up_to(height);
+        let gatherer = self.gatherer(height, &statement.excluded);
         for awaited in statement.reporting.iter().filter(|one| one.is_awaited) {
             let (actor, name) = awaited.collector.split_once('/').unwrap_or_default();
             let last = gatherer.last_report(Recorder {
@@ -104,7 +104,7 @@ impl<S: Source> Biller<'_, S> {
         if billed.metering == metering || record.is_accepted(number) {
             return Ok(statement);
         }
-        // Only the metering changes, so the proofs in a statement's file are enough.
+        // Only the metering changes, so the proofs in a statement's file are enough. The exception is a file of an earlier release with exclusions in force.
         let current = self
             .statement(record, number, Billed { metering, ..billed }, extras)
             .await?;

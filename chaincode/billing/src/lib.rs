@@ -4,7 +4,7 @@
 //! To write a contract of your own for something that actors settle among themselves, copy this directory and change `terms`.
 
 use billing_terms::{
-    EACH_MESSAGE, Exchange, MAX_MESSAGE, MAX_SAID, MAX_UNANSWERED, Message, Place, logs as names,
+    Deed, EACH_MESSAGE, Exchange, MAX_MESSAGE, MAX_SAID, MAX_UNANSWERED, Message, Place, logs as names,
 };
 use event2ledger::ledger::types::{ArgumentEncoding, FunctionDescription, FunctionKind, RejectionKind};
 use event2ledger::ledger::{logs, state};
@@ -13,6 +13,8 @@ wit_bindgen::generate!({ path: "../../wit", world: "contract" });
 
 /// The only function that changes anything.
 const SAY: &str = "say";
+/// Most bytes of a message that is taken beyond [`MAX_SAID`].
+const MAX_UNDOING: u32 = 512;
 
 struct Billing;
 
@@ -87,7 +89,12 @@ fn count_unanswered(issuer: &str, customer: &str, change: impl Fn(u32) -> u32) -
 fn count_said(actor: &str, message: &Message, length: u32) -> Result<(), Rejection> {
     let key = format!("said/{}/{}/{actor}", message.issuer, message.tariff);
     let said = counter(&key).saturating_add(length).saturating_add(EACH_MESSAGE);
-    if said > MAX_SAID {
+    // A thief can use up the limit, so its victim must still be able to undo its deeds. Each of these undoes one earlier message.
+    let undoes = matches!(
+        message.deed,
+        Deed::Retract { .. } | Deed::Include(_) | Deed::Cancel { .. }
+    );
+    if said > MAX_SAID && !(undoes && length <= MAX_UNDOING) {
         return Err(reject(format!(
             "{actor} has said {} MiB about this tariff, which is the limit: go on with a tariff of another name",
             MAX_SAID >> 20

@@ -12,6 +12,9 @@ use e2l_ledger::{Call, ValidationCode};
 use e2l_reader::{EVENTS_CONTRACT, Source};
 use std::collections::BTreeSet;
 
+/// How the actors get this release's contract.
+const DEPLOY: &str = "deploy this release's contract together: `e2l chaincode propose billing`, then each other actor `e2l chaincode approve ID`";
+
 impl From<BillingError<VerifyError>> for CliError {
     fn from(error: BillingError<VerifyError>) -> Self {
         match error {
@@ -227,7 +230,7 @@ async fn has_contract(session: &Session) -> CliResult<()> {
         Some(_) => Ok(()),
         None => Err(CliError::refused(
             format!("this network has no contract `{CHAINCODE}`"),
-            "deploy it together: `e2l chaincode propose billing`, then each other actor `e2l chaincode approve ID`",
+            DEPLOY,
         )),
     }
 }
@@ -260,6 +263,12 @@ pub async fn say(session: &Session, name: &TariffName, deed: Deed) -> CliResult<
         return Ok(proven);
     }
     let why = String::from_utf8_lossy(&proven.result.output);
+    if why.starts_with("this is no message: unknown variant") {
+        return Err(CliError::refused(
+            format!("this network's contract `{CHAINCODE}` is too old for that"),
+            DEPLOY,
+        ));
+    }
     Err(CliError::refused(
         format!(
             "the ledger has refused it ({code}): {}",

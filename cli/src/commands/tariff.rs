@@ -1,5 +1,7 @@
 //! `e2l tariff`: what containers cost, agreed on by who issues the bills and who pays them.
 
+mod exclusions;
+
 use crate::commands::billing::{
     Wanted, Whose, biller, caller, exchange_of, say, sole, tariff_names, unagreed,
 };
@@ -10,6 +12,7 @@ use e2l_billing::contract::{Bills, Deed, Tariff};
 use e2l_billing::{Record, TariffName, Terms, unit_name};
 use e2l_ledger::Role;
 use e2l_reader::{Filter, Key, SHORT_ID, actor_of};
+use exclusions::{ExclusionArgs, Wish};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
@@ -26,6 +29,16 @@ pub enum TariffCommand {
     /// Agree to a tariff, as the customer
     #[command(visible_alias = "accept")]
     Agree(AgreeArgs),
+    /// Take back the newest version, before the customer agrees to it
+    Retract {
+        /// The tariff, as ISSUER/NAME
+        #[arg(value_name = "TARIFF")]
+        tariff: TariffName,
+    },
+    /// Leave false events out of statements; both sides must run this
+    Exclude(ExclusionArgs),
+    /// Take back your `exclude`; one in force ends when both sides do
+    Include(ExclusionArgs),
     /// See which tariffs you issue or are to pay
     List(Whose),
     /// See a tariff, as it is proven to be on the ledger
@@ -47,7 +60,12 @@ impl TariffCommand {
     /// The role in which the call is made.
     pub fn role(&self) -> Role {
         match self {
-            Self::Propose { .. } | Self::Agree(_) => Role::Admin,
+            Self::Exclude(args) | Self::Include(args) if args.dry_run => Role::Client,
+            Self::Propose { .. }
+            | Self::Agree(_)
+            | Self::Retract { .. }
+            | Self::Exclude(_)
+            | Self::Include(_) => Role::Admin,
             Self::List(_) | Self::Show(_) => Role::Client,
         }
     }
@@ -61,6 +79,9 @@ pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
     match command {
         TariffCommand::Propose { file } => propose(session, file).await,
         TariffCommand::Agree(args) => agree(session, args).await,
+        TariffCommand::Retract { tariff } => retract(session, tariff).await,
+        TariffCommand::Exclude(args) => exclusions::run(session, args, Wish::Exclude).await,
+        TariffCommand::Include(args) => exclusions::run(session, args, Wish::Include).await,
         TariffCommand::List(whose) => list(session, *whose).await,
         TariffCommand::Show(wanted) => show(session, wanted).await,
     }
@@ -181,6 +202,16 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
     Ok(())
 }
 
+async fn retract(session: &Session, name: &TariffName) -> CliResult<()> {
+    let record = biller(session)?.of(name).record().await?;
+    let version = newest(&record).map_or(0, |tariff| tariff.version);
+    say(session, name, Deed::Retract { version }).await?;
+    session.note(&format!(
+        "version {version} of {name} is retracted: no version is open now"
+    ));
+    Ok(())
+}
+
 /// What a tariff costs, in one line.
 fn prices(terms: &Terms) -> String {
     let currency = &terms.tariff.currency;
@@ -244,8 +275,12 @@ async fn list(session: &Session, whose: Whose) -> CliResult<()> {
     for name in tariff_names(session, whose).await? {
         let exchange = exchange_of(session, &name).await?;
         for (version, state) in (1_u32..).zip(&exchange.versions) {
-            let said = if state.is_agreed { "agreed" } else { "proposed" };
-            let style = if state.is_agreed { Style::Good } else { Style::Warn };
+            let (said, style) = match state {
+                _ if state.is_agreed => ("agreed", Style::Good),
+                _ if state.is_retracted => ("retracted", Style::Dim),
+                _ if (version as usize) < exchange.versions.len() => ("replaced", Style::Dim),
+                _ => ("proposed", Style::Warn),
+            };
             table.push(vec![
                 Cell::new(name.to_string(), Style::Bold),
                 (&exchange.customer).into(),
@@ -294,7 +329,9 @@ async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
             Deed::Propose(tariff) => Some(json!(tariff)),
             _ => None,
         });
-        let shown = json!({ "tariff": name.to_string(), "versions": versions.collect::<Vec<_>>() });
+        let shown = json!({
+            "tariff": name.to_string(), "versions": versions.collect::<Vec<_>>(), "exclusions": record.exchange.exclusions,
+        });
         writeln!(out, "{shown}")?;
         return Ok(());
     }
@@ -317,8 +354,19 @@ async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
             Deed::Agree { version } => {
                 writeln!(out, "# version {version}: {} agreed at {when} UTC\n", said.by)?;
             }
+            Deed::Retract { version } => {
+                writeln!(
+                    out,
+                    "# version {version}: {} retracted it at {when} UTC\n",
+                    said.by
+                )?;
+            }
             _ => {}
         }
+    }
+    let wanted = &record.exchange.exclusions;
+    for exclusion in wanted.of_issuer.union(&wanted.of_customer) {
+        writeln!(out, "# {}", exclusions::state(&record, exclusion).join("\n# "))?;
     }
     Ok(())
 }

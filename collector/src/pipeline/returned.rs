@@ -192,10 +192,9 @@ impl Pipeline {
         } else {
             event.attributes.insert(REFUSED.to_owned(), code.to_string());
         }
-        event.attributes.insert(REFUSED_AT.to_owned(), refused_at.clone());
+        event.attributes.insert(REFUSED_AT.to_owned(), refused_at);
         if !fit(&mut event, self.options.limits.event_bytes) {
             event = gap::too_large(&event, encoded_len(&event));
-            event.attributes.insert(REFUSED_AT.to_owned(), refused_at);
         }
         if code == ValidationCode::ExpiredChaincode {
             // The event is not at fault, so it keeps its turn.

@@ -40,8 +40,9 @@ pub enum Offered {
     Lost,
 }
 
-struct Waiting {
-    given: Given,
+/// Something that counts against the limit of memory until it is [released](Outlet::release).
+pub struct Waiting {
+    pub given: Given,
     bytes: usize,
 }
 
@@ -278,10 +279,18 @@ impl Outlet {
     /// The next, and how many wait behind it; `None` when nobody reads any more.
     pub fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<(Given, usize)>> {
         let next = ready!(self.queue.poll_recv(context));
-        Poll::Ready(next.map(|waiting| {
-            self.intake.release(waiting.bytes);
-            (waiting.given, self.queue.len())
-        }))
+        Poll::Ready(next.map(|waiting| (self.release(waiting), self.queue.len())))
+    }
+
+    /// The next one, which still counts against the limit of memory. It is safe to cancel this.
+    pub async fn take(&mut self) -> Option<Waiting> {
+        self.queue.recv().await
+    }
+
+    /// Frees the memory that was counted for it.
+    pub fn release(&self, waiting: Waiting) -> Given {
+        self.intake.release(waiting.bytes);
+        waiting.given
     }
 }
 

@@ -121,10 +121,14 @@ fn tariff(record: &Record, corrected: &Corrected) -> Value {
             "state": standing(state), "corrected_by": corrected.by.get(&number),
         }))
     });
+    let open = exchange
+        .versions
+        .last()
+        .filter(|newest| !newest.is_agreed && !newest.is_retracted);
     json!({
         "tariff": record.name.to_string(), "issuer": record.name.issuer, "customer": exchange.customer, "currency": exchange.currency,
-        "agreed": exchange.agreed_version(), "versions": exchange.versions.len(), "statements": statements.collect::<Vec<_>>(),
-        "over_read_limit": corrected.over_read_limit,
+        "agreed": exchange.agreed_version(), "open": open.map(|_| exchange.versions.len()), "statements": statements.collect::<Vec<_>>(),
+        "over_read_limit": corrected.over_read_limit, "excluded": exchange.exclusions.in_force,
     })
 }
 

@@ -151,7 +151,7 @@ impl<S: Source> Gatherer<'_, S> {
             entries.push(entry);
             self.budget.charge(&recorder.actor, size)
         };
-        self.sparse_history(&recorder.recording(id).log(), needed, keep)
+        self.sparse_history(recorder, &recorder.recording(id).log(), needed, keep)
             .await?;
         self.budget.refund(&recorder.actor, charged);
         Ok(entries)

@@ -27,11 +27,13 @@ pub struct Metering {
     pub doubts_unconfirmed_runs: bool,
     /// Whether a refused event counts at the place of its first attempt, before the events that have overtaken it.
     pub orders_refused_events: bool,
+    /// Whether the events are left out that both sides of a tariff have excluded. Only bills use this rule.
+    pub applies_exclusions: bool,
 }
 
 impl Metering {
     /// The version of the rules of this release. Statements and exports name the version that they were computed by.
-    pub const RULES: u32 = 9;
+    pub const RULES: u32 = 10;
     /// The rules of this release.
     pub const CURRENT: Self = Self::of(Self::RULES);
 
@@ -50,6 +52,7 @@ impl Metering {
             prefers_ids: rules >= 7,
             doubts_unconfirmed_runs: rules >= 8,
             orders_refused_events: rules >= 9,
+            applies_exclusions: rules >= 10,
         }
     }
 

@@ -9,6 +9,7 @@ mod container;
 mod dating;
 mod day;
 mod duplicates;
+mod excluded;
 mod fold;
 mod histories;
 mod key;
@@ -34,6 +35,7 @@ pub use compared::compared_life;
 pub use container::{Container, EventRef, SHORT_ID};
 pub use dating::Dating;
 pub use day::{DAY, time_of};
+pub use excluded::Excluded;
 pub use key::{Filter, Key};
 pub use metering::Metering;
 pub use recorder::Recorder;
@@ -164,6 +166,7 @@ pub struct Gatherer<'a, S> {
     shelf: Option<&'a dyn Shelf>,
     /// What was recorded above this height is left out, and no older answer counts.
     up_to: Option<u64>,
+    excluded: Vec<Excluded>,
     metering: Metering,
     skips_routine: bool,
     reads_one_page_after: bool,
@@ -192,6 +195,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             chaincode,
             shelf,
             up_to: None,
+            excluded: Vec::new(),
             metering: Metering::CURRENT,
             skips_routine: true,
             reads_one_page_after: false,
@@ -210,6 +214,11 @@ impl<'a, S: Source> Gatherer<'a, S> {
             up_to: Some(height),
             ..self
         }
+    }
+
+    /// Leaves out these events, for questions that lists answer.
+    pub fn excluding(self, excluded: Vec<Excluded>) -> Self {
+        Self { excluded, ..self }
     }
 
     /// Leaves out every actor whose recordings take more memory than the budget allows. The caller must tell its user who was

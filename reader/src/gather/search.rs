@@ -252,7 +252,8 @@ impl<S: Source> Gatherer<'_, S> {
             }
             Ok(())
         };
-        self.sparse_history(&collector.own_log(), &[], keep).await?;
+        self.sparse_history(&collector, &collector.own_log(), &[], keep)
+            .await?;
         Ok(gaps)
     }
 }

@@ -1,6 +1,7 @@
 //! Reads a history without its routine events. The contract lists the stretches that hold nothing else.
 
-use super::Gatherer;
+use super::excluded::ExcludedHeights;
+use super::{Gatherer, Recorder};
 use crate::usage::Interval;
 use crate::verify::{Source, Unproven};
 use e2l_ledger::LogEntry;
@@ -18,14 +19,17 @@ const PAGE: u64 = 256;
 const AT_ONCE: usize = 8;
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Passes the entries of a history to `each`, in order. Of a stretch of routine events only the first and the last are read, unless it
+    /// Passes the entries of one of a collector's histories to `each`, in order. Of a stretch of routine events only the first and the last are read, unless it
     /// overlaps one of the `needed` times, which ascend.
     pub(super) async fn sparse_history(
         &self,
+        recorder: &Recorder,
         log: &[u8],
         needed: &[Interval],
-        mut each: impl FnMut(LogEntry) -> Result<(), Unproven>,
+        each: impl FnMut(LogEntry) -> Result<(), Unproven>,
     ) -> Result<(), S::Error> {
+        let excluded = ExcludedHeights::of(recorder, &self.excluded);
+        let mut each = excluded.filter(each);
         if !self.skips_routine {
             return Ok(self.log(log).await?.into_iter().try_for_each(each)?);
         }
@@ -57,7 +61,9 @@ impl<S: Source> Gatherer<'_, S> {
         }
         let listed = self.log(&routine(log)).await?;
         let listed = listed.iter().filter(|entry| entry.provenance.height <= height);
-        let stretches: Vec<Stretch> = listed.filter_map(|entry| Stretch::decode(&entry.value)).collect();
+        let stretches = excluded.skippable(
+            listed.filter_map(|entry| Some((entry.provenance.height, Stretch::decode(&entry.value)?))),
+        );
         let start_of = |page: &Range<u64>| self.verifier.start_of_range(self.chaincode, log, page.clone());
         for pages in pages_around(rest, &stretches, needed).chunks(AT_ONCE) {
             let starts = join_all(pages.iter().map(start_of)).await;

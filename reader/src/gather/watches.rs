@@ -77,7 +77,8 @@ impl<S: Source> Gatherer<'_, S> {
                 ordered.note(entry)?;
                 self.budget.charge(&recorder.actor, ordered.size() - before)
             });
-            self.sparse_history(&recorder.own_log(), &needed, note).await?;
+            self.sparse_history(&recorder, &recorder.own_log(), &needed, note)
+                .await?;
             self.budget.refund(&recorder.actor, read.charged);
             read.watch = ordered.finish();
         }
@@ -114,7 +115,8 @@ impl<S: Source> Gatherer<'_, S> {
             read.charged += grown;
             self.budget.charge(&recorder.actor, grown)
         };
-        self.sparse_history(&recorder.own_log(), needed, note).await?;
+        self.sparse_history(recorder, &recorder.own_log(), needed, note)
+            .await?;
         read.watch = builder.finish();
         Ok(read)
     }

@@ -31,13 +31,22 @@ async fn object(client: &LedgerClient, signer: (Digest, &Identity), number: u128
 /// Says something about the tariff, with a message of 65,000 bytes. Returns whether the contract takes it.
 pub(super) async fn say(
     client: &LedgerClient,
-    (network, admin): (Digest, &Identity),
+    signer: (Digest, &Identity),
     number: u128,
     deed: Value,
 ) -> bool {
+    say_padded(client, signer, number, (&deed, 65_000)).await
+}
+
+async fn say_padded(
+    client: &LedgerClient,
+    (network, admin): (Digest, &Identity),
+    number: u128,
+    (deed, bytes): (&Value, usize),
+) -> bool {
     let message = json!({"issuer": "provider", "tariff": "shop", "deed": deed});
     let mut argument = message.to_string().into_bytes();
-    argument.resize(65_000, b' ');
+    argument.resize(bytes, b' ');
     let call = Call {
         chaincode: "billing".to_owned(),
         function: "say".to_owned(),
@@ -232,4 +241,65 @@ fn an_issuer_is_warned_of_a_label_that_padding_can_push_out() {
     let tariff = office.file("tariff.toml", &format!("{TARIFF}of = \"label:gpu=yes\""));
     let said = office.does("provider", &["tariff", "propose", tariff.to_str().unwrap()]);
     assert!(said.contains("`gpu` is not in the genesis"), "{said}");
+}
+
+#[test]
+fn an_issuer_undoes_the_deeds_of_a_thief_who_has_used_up_its_limit() {
+    let office = agreed_tariff();
+    let free = TARIFF
+        .replace("version = 1", "version = 2")
+        .replace("2026-01-01", "2999-01-01");
+    office.does(
+        "provider",
+        &[
+            "tariff",
+            "propose",
+            office.file("free.toml", &free).to_str().unwrap(),
+        ],
+    );
+    office.does("provider", &["statement", "issue"]);
+    office.does(
+        "provider",
+        &["tariff", "exclude", "provider/shop", "provider", "1"],
+    );
+    let members = Members::of(&office.0.network).unwrap();
+    let admin = members.identity("provider", Role::Admin, "admin").unwrap();
+    let answer = json!({"answer": {"statement": 1, "line": 1, "text": "x"}});
+    office.does(
+        "user",
+        &[
+            "statement",
+            "dispute",
+            "provider/shop/1",
+            "--line",
+            "1",
+            "--reason",
+            "no",
+        ],
+    );
+    office.0.runtime.block_on(async {
+        let (client, mut numbers) = (members.client(&admin, "user").unwrap(), 0..);
+        for bytes in [65_000, 100] {
+            while say_padded(
+                &client,
+                (members.digest(), &admin),
+                numbers.next().unwrap(),
+                (&answer, bytes),
+            )
+            .await
+            {}
+        }
+    });
+
+    office.does(
+        "provider",
+        &["tariff", "include", "provider/shop", "provider", "1"],
+    );
+    office.does("provider", &["statement", "cancel", "provider/shop/1"]);
+    office.does("provider", &["tariff", "retract", "provider/shop"]);
+    office.is_refused(
+        "user",
+        &["tariff", "agree", "provider/shop", "--version", "2"],
+        "retracted",
+    );
 }

@@ -1,9 +1,16 @@
 //! A workload tries to crowd out what its bill depends on: with labels, with a padded set of CPUs, or by filling the spool's disk.
 
-use e2l_tests::{CollectorProcess, Network, PATIENCE, PrivateEngine, SmallDisk, free_addresses, wait_until};
+use e2l_tests::{
+    CollectorProcess, Network, PATIENCE, PrivateEngine, SmallDisk, free_addresses, now_nano, wait_until,
+};
 use serde_json::Value;
 use std::io::{Read, Write};
-use std::os::unix::net::UnixStream;
+use std::net::Shutdown;
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, channel};
+use std::thread::{sleep, spawn};
+use std::time::Duration;
 
 /// Creates a container with these options, and returns its id.
 fn create(engine: &PrivateEngine, options: &[&str]) -> String {
@@ -102,8 +109,8 @@ fn a_backlog_that_is_larger_than_the_disk_drains_when_the_ledger_goes_on() {
 }
 
 #[test]
-fn what_waits_in_a_slow_queue_keeps_the_time_of_its_inspection() {
-    let Some(engine) = PrivateEngine::start("a slow queue") else {
+fn hanging_inspections_do_not_hide_the_limits_of_other_containers() {
+    let Some(engine) = PrivateEngine::start("many inspections that hang") else {
         return;
     };
     let network = Network::start(1);
@@ -112,11 +119,62 @@ fn what_waits_in_a_slow_queue_keeps_the_time_of_its_inspection() {
     let slow = create(&engine, &[]);
     first_event(&network, &slow);
     collector.stop(&network);
-    // The collector waits for an inspection after each of these events.
+    // Each of these events needs an inspection.
     engine.run(&[&["update", "--cpu-shares=100"], &[slow.as_str(); 96][..]].concat());
-    let late = create(&engine, &[]);
-    let _lock = lock(&engine, &slow);
+    let other = create(&engine, &["--cpu-shares=200"]);
+    let lock = lock(&engine, &slow);
     let _collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
+
+    wait_for_log(&network, "an event has no facts");
+    engine.run(&["update", "--cpu-shares=300", &other]);
+    drop(lock);
+    let created = first_event(&network, &other);
+    assert_eq!(created["facts"]["resources"]["cpu_shares"], 200, "{created}");
+}
+
+/// Passes requests from `socket` to the engine. Those that contain a text of `delays` wait for its seconds.
+/// Returns each request, with the time at which it was passed on.
+fn slow_proxy(socket: &Path, engine: PathBuf, delays: [(String, u64); 2]) -> Receiver<(String, i64)> {
+    let (listener, (passed, requests)) = (UnixListener::bind(socket).unwrap(), channel());
+    let serve = move |mut caller: UnixStream| -> std::io::Result<()> {
+        let mut engine = UnixStream::connect(engine)?;
+        let (mut answers, mut back) = (engine.try_clone()?, caller.try_clone()?);
+        spawn(move || std::io::copy(&mut answers, &mut back).and(back.shutdown(Shutdown::Both)));
+        let mut bytes = [0; 4096];
+        while let length @ 1.. = caller.read(&mut bytes)? {
+            let request = String::from_utf8_lossy(&bytes[..length]).into_owned();
+            let delay = delays.iter().find(|(text, _)| request.contains(text));
+            sleep(Duration::from_secs(delay.map_or(0, |(_, seconds)| *seconds)));
+            let _ = passed.send((request, now_nano()));
+            engine.write_all(&bytes[..length])?;
+        }
+        engine.shutdown(Shutdown::Both)
+    };
+    spawn(move || {
+        for caller in listener.incoming().map_while(Result::ok) {
+            let serve = serve.clone();
+            spawn(move || serve(caller));
+        }
+    });
+    requests
+}
+
+#[test]
+fn what_waits_in_a_slow_queue_keeps_the_time_of_its_inspection() {
+    let Some(engine) = PrivateEngine::start("a slow queue") else {
+        return;
+    };
+    let network = Network::start(1);
+    let collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
+    wait_for_log(&network, "submitting");
+    first_event(&network, &create(&engine, &[]));
+    collector.stop(&network);
+    // A removed container holds up the queue, but not the comparison.
+    let (removed, late) = (create(&engine, &[]), create(&engine, &[]));
+    engine.run(&["rm", &removed]);
+    let socket = engine.socket().with_file_name("slow.sock");
+    let requests = slow_proxy(&socket, engine.socket(), [(removed, 6), (late.clone(), 1)]);
+    let _collector = CollectorProcess::of_engine(&network, 1, &socket);
 
     let created = first_event(&network, &late);
     let inventory = wait_until("an inventory follows", PATIENCE, || {
@@ -124,9 +182,20 @@ fn what_waits_in_a_slow_queue_keeps_the_time_of_its_inspection() {
         let mut after = events.skip_while(|event| event["actor_id"] != late.as_str());
         after.find(|event| event["action"] == "inventory")
     });
-    // The comparison was made while the `create` before it still waited for its inspection.
+    let requests = Vec::from_iter(requests.try_iter());
+    let times = |text| {
+        requests
+            .iter()
+            .filter(move |(request, _)| request.contains(text))
+            .map(|(_, nano)| *nano)
+    };
     assert!(
-        inventory["time_nano"].as_i64() < created["received_nano"].as_i64(),
-        "{inventory}\n{created}"
+        created["received_nano"].as_i64() > times(late.as_str()).min(),
+        "{created}"
+    );
+    // A comparison ends with a request for the engine's recent events.
+    assert!(
+        inventory["time_nano"].as_i64().unwrap() < times("/events").max().unwrap(),
+        "{inventory}"
     );
 }

@@ -1,6 +1,7 @@
 //! What was said about a tariff and its statements, and who may say what next.
 
 use crate::MAX_OPEN_VERSIONS;
+use crate::exclusions::{Exclusion, Exclusions, Side};
 use crate::tariff::{Extra, Tariff, is_text};
 use e2l_event::Day;
 use serde::{Deserialize, Serialize};
@@ -40,6 +41,15 @@ pub enum Deed {
         /// The version.
         version: u32,
     },
+    /// The issuer takes back the newest version, which the customer has not agreed to.
+    Retract {
+        /// The version.
+        version: u32,
+    },
+    /// Either side wants statements to leave out some events.
+    Exclude(Exclusion),
+    /// Either side takes back its own `Exclude`.
+    Include(Exclusion),
     /// The issuer issues the next statement.
     Issue(Issued),
     /// The issuer takes back the last statement, which nobody has accepted: its time is billed again.
@@ -113,6 +123,9 @@ pub struct VersionState {
     pub from: String,
     /// Whether the customer has agreed.
     pub is_agreed: bool,
+    /// Whether the issuer has taken it back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_retracted: bool,
 }
 
 /// How far a statement has come.
@@ -142,6 +155,9 @@ pub struct Exchange {
     pub versions: Vec<VersionState>,
     /// Statements 1, 2, 3 and so on.
     pub statements: Vec<StatementState>,
+    /// The events that statements leave out.
+    #[serde(default, skip_serializing_if = "Exclusions::is_empty")]
+    pub exclusions: Exclusions,
 }
 
 /// Where something is said: the block.
@@ -162,28 +178,16 @@ impl Exchange {
     /// # Errors
     /// It may not say that, or not now. Then nothing has changed.
     pub fn apply(&mut self, actor: &str, message: &Message, place: Place) -> Result<(), Refused> {
-        let is_issuer = actor == message.issuer;
-        let is_customer = !self.customer.is_empty() && actor == self.customer;
-        let allowed = match &message.deed {
-            Deed::Propose(_) | Deed::Issue(_) | Deed::Cancel { .. } | Deed::Answer { .. } => is_issuer,
-            Deed::Agree { .. } | Deed::Accept { .. } | Deed::Dispute { .. } | Deed::Withdraw { .. } => {
-                is_customer
-            }
-        };
-        if !allowed {
-            let (issuer, tariff) = (&message.issuer, &message.tariff);
-            return Err(match (&message.deed, self.customer.as_str()) {
-                (Deed::Propose(_), _) => format!("only {issuer} proposes its tariffs"),
-                (_, "") => format!("{issuer} has proposed no tariff `{}`", tariff.escape_debug()),
-                (Deed::Issue(_) | Deed::Cancel { .. } | Deed::Answer { .. }, _) => {
-                    format!("only {issuer} may say that")
-                }
-                (_, customer) => format!("only {customer}, who pays, may say that"),
-            });
-        }
+        let side = self.side_of(actor, message)?;
         match &message.deed {
             Deed::Propose(tariff) => self.propose(tariff, &message.tariff),
             Deed::Agree { version } => self.agree(*version),
+            Deed::Retract { version } => self.open_version(*version).map(|open| open.is_retracted = true),
+            Deed::Exclude(exclusion) => {
+                self.check_agreed()?;
+                self.exclusions.exclude(side, exclusion, place)
+            }
+            Deed::Include(exclusion) => self.exclusions.include(side, exclusion),
             Deed::Issue(issued) => self.issue(issued, place),
             Deed::Cancel { statement } => self.cancel(*statement),
             Deed::Accept { statement } => self.accept(*statement),
@@ -207,6 +211,43 @@ impl Exchange {
         }
     }
 
+    /// Checks that an actor may say this kind of thing.
+    fn side_of(&self, actor: &str, message: &Message) -> Result<Side, Refused> {
+        let (issuer, customer) = (&message.issuer, &self.customer);
+        let (is_issuer, is_customer) = (actor == issuer, actor == customer);
+        match &message.deed {
+            Deed::Propose(_) if !is_issuer => Err(format!("only {issuer} proposes its tariffs")),
+            deed if customer.is_empty() && !matches!(deed, Deed::Propose(_)) => Err(format!(
+                "{issuer} has proposed no tariff `{}`",
+                message.tariff.escape_debug()
+            )),
+            Deed::Propose(_)
+            | Deed::Retract { .. }
+            | Deed::Issue(_)
+            | Deed::Cancel { .. }
+            | Deed::Answer { .. } => is_issuer
+                .then_some(())
+                .ok_or_else(|| format!("only {issuer} may say that")),
+            Deed::Agree { .. } | Deed::Accept { .. } | Deed::Dispute { .. } | Deed::Withdraw { .. } => {
+                is_customer
+                    .then_some(())
+                    .ok_or_else(|| format!("only {customer}, who pays, may say that"))
+            }
+            Deed::Exclude(_) | Deed::Include(_) => (is_issuer || is_customer)
+                .then_some(())
+                .ok_or_else(|| format!("only {issuer} and {customer} may say that")),
+        }?;
+        Ok(Side {
+            is_issuer,
+            is_customer,
+        })
+    }
+
+    fn check_agreed(&self) -> Result<(), Refused> {
+        let agreed = self.agreed_version().map(drop);
+        agreed.ok_or_else(|| format!("{} has not agreed to the tariff", self.customer))
+    }
+
     /// Up to when everything was billed, nanoseconds since the Unix epoch; `None` before the first statement.
     pub fn billed_until(&self) -> Option<i64> {
         let last = self.statements.iter().rfind(|statement| !statement.is_cancelled);
@@ -227,7 +268,7 @@ impl Exchange {
         let open = self.versions.len() - self.agreed_version().unwrap_or(0) as usize;
         if open >= MAX_OPEN_VERSIONS {
             return Err(format!(
-                "{} has not answered the last {MAX_OPEN_VERSIONS} versions: wait for that",
+                "{} has not answered the last {MAX_OPEN_VERSIONS} versions: wait for that, or give the tariff another name",
                 self.customer
             ));
         }
@@ -254,6 +295,7 @@ impl Exchange {
         self.versions.push(VersionState {
             from: tariff.from.clone(),
             is_agreed: false,
+            is_retracted: false,
         });
         Ok(())
     }
@@ -269,24 +311,21 @@ impl Exchange {
         }
     }
 
-    fn agree(&mut self, version: u32) -> Result<(), Refused> {
+    /// The newest version, if it has this number and is neither agreed on nor retracted.
+    fn open_version(&mut self, version: u32) -> Result<&mut VersionState, Refused> {
         let newest = self.versions.len();
-        if version as usize != newest {
-            return Err(format!("version {newest} is the newest: agree to that"));
+        match self.versions.last_mut().filter(|_| version as usize == newest) {
+            None => Err(format!("version {newest} is the newest: name that one")),
+            Some(last) if last.is_agreed => Err(format!("version {version} was agreed on before")),
+            Some(last) if last.is_retracted => Err(format!("version {version} was retracted")),
+            Some(last) => Ok(last),
         }
-        let from = self
-            .versions
-            .last()
-            .map(|last| last.from.clone())
-            .unwrap_or_default();
+    }
+
+    fn agree(&mut self, version: u32) -> Result<(), Refused> {
+        let from = self.open_version(version)?.from.clone();
         self.is_unbilled(&from)?;
-        match self.versions.last_mut() {
-            Some(last) if !last.is_agreed => {
-                last.is_agreed = true;
-                Ok(())
-            }
-            _ => Err(format!("version {version} was agreed on before")),
-        }
+        self.open_version(version).map(|open| open.is_agreed = true)
     }
 
     fn issue(&mut self, issued: &Issued, place: Place) -> Result<(), Refused> {
@@ -299,9 +338,7 @@ impl Exchange {
                 "there are {MAX_OF_TARIFF} statements: go on with a tariff of another name"
             ));
         }
-        if !self.versions.iter().any(|version| version.is_agreed) {
-            return Err(format!("{} has not agreed to the tariff", self.customer));
-        }
+        self.check_agreed()?;
         if self.agreed_version() != Some(issued.version) {
             return Err("another version was agreed on meanwhile: compute the statement again".to_owned());
         }

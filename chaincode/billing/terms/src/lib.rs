@@ -4,9 +4,11 @@
 //! that about one tariff is one list on the ledger, an [`Exchange`]. The contract and every reader apply the same rules to it.
 
 mod exchange;
+mod exclusions;
 mod tariff;
 
 pub use exchange::{Deed, Exchange, Issued, Message, Place, Refused, StatementState, VersionState};
+pub use exclusions::{Exclusion, Exclusions};
 pub use tariff::{Bills, Extra, Rate, Rounding, Tariff, Unit};
 
 /// Most tariffs of one issuer that one customer has not agreed to: anybody can propose tariffs to anybody.

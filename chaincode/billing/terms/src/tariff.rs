@@ -136,23 +136,10 @@ impl Tariff {
     /// # Errors
     /// Says what is wrong.
     pub fn check(&self) -> Result<(), String> {
-        let is_name = |text: &str| {
-            (1..=MAX_NAME).contains(&text.len())
-                && text
-                    .bytes()
-                    .all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'))
-        };
         let say = |is_good: bool, what: &str| if is_good { Ok(()) } else { Err(what.to_owned()) };
         say(is_name(&self.name), "`name` must have 1 to 64 of a-z, 0-9 and -")?;
         say(is_name(&self.customer), "`customer` is not the name of an actor")?;
-        let (actor, collector) = self
-            .recorded_by
-            .split_once('/')
-            .unwrap_or((&self.recorded_by, "any"));
-        say(
-            is_name(actor) && is_name(collector),
-            "`recorded_by` must be ACTOR or ACTOR/COLLECTOR",
-        )?;
+        check_recorded_by(&self.recorded_by)?;
         say(self.version > 0, "`version` begins with 1")?;
         say(
             self.currency.len() == 3 && self.currency.bytes().all(|byte| byte.is_ascii_uppercase()),
@@ -212,6 +199,19 @@ impl Extra {
             self.text.escape_debug()
         ))
     }
+}
+
+/// Checks that a text names an actor, or one of its collectors.
+pub(crate) fn check_recorded_by(text: &str) -> Result<(), String> {
+    match text.splitn(2, '/').all(is_name) {
+        true => Ok(()),
+        false => Err("`recorded_by` must be ACTOR or ACTOR/COLLECTOR".to_owned()),
+    }
+}
+
+fn is_name(text: &str) -> bool {
+    let is_allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
+    (1..=MAX_NAME).contains(&text.len()) && text.bytes().all(is_allowed)
 }
 
 /// Whether people can read it on one line.

@@ -20,7 +20,11 @@ const DECIMALS: u8 = 6;
 /// The statement that something is said of.
 pub fn statement_of(deed: &Deed) -> Option<u32> {
     match deed {
-        Deed::Propose(_) | Deed::Agree { .. } => None,
+        Deed::Propose(_)
+        | Deed::Agree { .. }
+        | Deed::Retract { .. }
+        | Deed::Exclude(_)
+        | Deed::Include(_) => None,
         Deed::Issue(issued) => Some(issued.number),
         Deed::Accept { statement }
         | Deed::Cancel { statement }
@@ -56,7 +60,11 @@ pub fn statement(session: &Session, shown: &Statement, record: Option<&Record>) 
             Deed::Dispute { line, reason, .. } => format!("objects to line {line}: {reason}"),
             Deed::Answer { line, text, .. } => format!("answers on line {line}: {text}"),
             Deed::Withdraw { line, .. } => format!("withdraws the objection to line {line}"),
-            Deed::Propose(_) | Deed::Agree { .. } => continue,
+            Deed::Propose(_)
+            | Deed::Agree { .. }
+            | Deed::Retract { .. }
+            | Deed::Exclude(_)
+            | Deed::Include(_) => continue,
         };
         let when = short_stamp(said.time_nano);
         writeln!(

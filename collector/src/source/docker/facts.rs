@@ -40,8 +40,7 @@ pub fn are_wanted_of(action: &[u8]) -> bool {
 ///
 /// # Errors
 /// The engine refuses, or is slow: the event is recorded without facts, and the container inspected again later.
-pub async fn ask(engine: &Endpoint, event: &Event) -> Result<Option<Inspected>, EngineError> {
-    let id = &event.actor_id;
+pub async fn ask(engine: &Endpoint, id: &str) -> Result<Option<Inspected>, EngineError> {
     let answer = timeout(PATIENCE, inspect_until_settled(engine, id)).await;
     match answer.unwrap_or_else(|_| Err(Fault::Silent(PATIENCE).of(&path_of(id)))) {
         Ok(seen) => Ok(Some(seen)),

@@ -2,8 +2,8 @@
 //! out what did not come as an event.
 //!
 //! A thread that does nothing but read into memory ([`following`]), because the engine skips a subscriber that does not, and four
-//! tasks: one subscribes and sees to that thread ([`reader`]); one asks for the engine's state ([`inspector`]), one for a Swarm's tasks ([`tasks`]); the last asks for facts and passes
-//! on, in order.
+//! tasks: one subscribes and sees to that thread ([`reader`]); one asks for the engine's state ([`inspector`]), one for a Swarm's tasks ([`tasks`]); the last adds facts to
+//! the events, and passes them on in order ([`enrichment`]).
 
 mod behind;
 mod conflict;
@@ -11,11 +11,13 @@ mod dialect;
 mod doubt;
 mod endpoint;
 mod engine;
+mod enrichment;
 mod facts;
 mod fault;
 mod following;
 mod gathered;
 mod history;
+mod inspection_queue;
 mod inspector;
 mod lines;
 mod list;
@@ -31,22 +33,17 @@ mod tls;
 mod told;
 mod trimmed;
 
-use super::intake::{Intake, Outlet};
-use super::unknown::{Part, Unknown, feel_pulse};
-use super::{Given, Resume, Source, SourceError, SourceSpec, Sourced};
+use super::intake::Intake;
+use super::unknown::{Unknown, feel_pulse};
+use super::{Given, Resume, Source, SourceError, SourceSpec};
 use crate::stats::SharedStats;
-use conflict::conflict;
-use e2l_ledger::attributes::CONFLICT;
 use endpoint::{Address, Endpoint};
 use futures::future::BoxFuture;
-use futures::{Stream, StreamExt};
 use history::History;
 use inspector::Inspector;
 use reader::Reader;
 use std::path::Path;
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
@@ -54,12 +51,6 @@ use tokio::task::JoinSet;
 pub use tasks::TaskOptions;
 use tasks::TaskWatch;
 
-/// With more than this waiting, facts are left out until the backlog is gone; they are asked for later.
-const FACTS_BACKLOG: usize = 4096;
-/// An inspection is late if it ends this long after its event was read, in nanoseconds.
-const LATE_INSPECTION: i64 = 1_000_000_000;
-/// Inspections at the same time.
-const INSPECTIONS: usize = 16;
 /// Answers of the engine that may wait, of some containers each.
 const ANSWERS: usize = 4;
 
@@ -191,7 +182,7 @@ impl Source for DockerSource {
             };
             // The set ends all when this task is aborted.
             let mut tasks = JoinSet::new();
-            tasks.spawn(pass_on((engine, unknown), outlet, events));
+            tasks.spawn(enrichment::run(engine, unknown, outlet, events));
             tasks.spawn(reader.run());
             tasks.spawn(inspector.run());
             tasks.spawn(pulse);
@@ -200,78 +191,4 @@ impl Source for DockerSource {
             Ok(())
         })
     }
-}
-
-async fn pass_on(engine: (Endpoint, Unknown), outlet: Outlet, events: mpsc::Sender<Given>) {
-    let mut complete = WithBacklog(outlet)
-        .map(|(given, backlog)| with_facts(&engine, given, backlog))
-        .buffered(INSPECTIONS)
-        .boxed();
-    loop {
-        let given = tokio::select! {
-            next = complete.next() => match next {
-                Some(given) => given,
-                None => return,
-            },
-            // Its end ends the others too, which an engine without events would not notice.
-            () = events.closed() => return,
-        };
-        if events.send(given).await.is_err() {
-            return;
-        }
-    }
-}
-
-/// What waits, each with the number behind it.
-struct WithBacklog(Outlet);
-
-impl Stream for WithBacklog {
-    type Item = (Given, usize);
-
-    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        self.0.poll_next(context)
-    }
-}
-
-async fn with_facts(engine: &(Endpoint, Unknown), given: Given, backlog: usize) -> Given {
-    match given {
-        Given::Event(sourced) if facts::wanted(&sourced.event) && backlog < FACTS_BACKLOG => {
-            Given::Event(inspected(engine, sourced).await)
-        }
-        other => other,
-    }
-}
-
-async fn inspected((engine, unknown): &(Endpoint, Unknown), mut sourced: Sourced) -> Sourced {
-    let event = &mut sourced.event;
-    let seen = match facts::ask(engine, event).await {
-        Ok(seen) => {
-            unknown.is_known(Part::Facts);
-            seen
-        }
-        Err(error) => {
-            tracing::warn!(container = %event.actor_id, action = %event.action, %error, "an event has no facts");
-            if error.is_refusal() {
-                unknown.is_missing(Part::Facts, error);
-            }
-            None
-        }
-    };
-    let Some(seen) = seen else { return sourced };
-    let facts = facts::of(event, &seen);
-    if let Some(conflict) = conflict(event, &seen, &facts) {
-        tracing::warn!(
-            container = %event.actor_id, action = %event.action, %conflict,
-            "an event contradicts what inspection says: labels were set over the engine's own facts"
-        );
-        event.attributes.insert(CONFLICT.to_owned(), conflict);
-    }
-    // Readers take the limits for those at `received_nano`. They must know if an `update` can have come before the inspection.
-    let inspected_nano = crate::clock::now_nano();
-    if facts.resources.is_some() && inspected_nano.saturating_sub(event.received_nano) > LATE_INSPECTION {
-        event.received_nano = inspected_nano;
-    }
-    event.facts = Some(facts);
-    sourced.ended_runs = Some(seen.ended_runs());
-    sourced
 }

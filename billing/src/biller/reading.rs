@@ -1,0 +1,121 @@
+//! Reads the recordings that a statement is computed from.
+
+use super::{Biller, decimals};
+use crate::error::BillingError;
+use crate::lines::{Book, amounts, scopes};
+use crate::money::{Exact, fixed};
+use crate::record::Record;
+use crate::statement::{FIRST_RULES, RULES};
+use crate::terms::Terms;
+use billing_terms::Exclusion;
+use e2l_reader::{Budget, Excluded, Gathered, Gatherer, Interval, Metering, Question, Source, actor_of};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Which events count, and how they are read.
+pub(super) struct View {
+    height: u64,
+    /// They decide which pages are read.
+    rules: u32,
+    metering: Metering,
+    pub excluded: BTreeSet<Exclusion>,
+}
+
+impl View {
+    /// The ledger as of a height, with the exclusions that were in force there.
+    pub fn new(record: &Record, height: u64, rules: u32, metering: Metering) -> Self {
+        let excluded = match metering.applies_exclusions {
+            true => record.exclusions_at(height),
+            false => BTreeSet::new(),
+        };
+        Self {
+            height,
+            rules,
+            metering,
+            excluded,
+        }
+    }
+}
+
+impl<'a, S: Source> Biller<'a, S> {
+    /// What all usage from the tariff's start to `until_nano` would cost with these exclusions, as a decimal number.
+    ///
+    /// # Errors
+    /// As for [`record`](Self::record); nobody has agreed to the tariff.
+    pub async fn cost_without(
+        &self,
+        record: &Record,
+        excluded: BTreeSet<Exclusion>,
+        until_nano: i64,
+    ) -> Result<String, BillingError<S::Error>> {
+        let versions = self.versions(record, u32::MAX)?;
+        if versions.is_empty() {
+            return Err(self.nobody_agreed(record));
+        }
+        let view = View {
+            height: record.height,
+            rules: RULES,
+            metering: Metering::CURRENT,
+            excluded,
+        };
+        let read = self.read(&versions, &view).await?;
+        let scopes = scopes(&versions, Interval::new(0, until_nano));
+        let amounts = amounts(&scopes, &Book::of(&versions, &read, view.metering));
+        let total: Exact = amounts.iter().map(|amount| &amount.rounded).sum();
+        Ok(fixed(&total, decimals(&versions)))
+    }
+
+    pub(super) fn gatherer(&self, height: u64, excluded: &BTreeSet<Exclusion>) -> Gatherer<'a, S> {
+        let excluded = excluded.iter().map(|one| Excluded {
+            recorded_by: one.recorded_by.clone(),
+            heights: one.first..=one.last,
+        });
+        Gatherer::new(self.verifier, self.events, None, &|_, _, _| {})
+            .up_to(height)
+            .excluding(excluded.collect())
+    }
+
+    /// All that was recorded of the customer's containers up to a height, for each version's selectors.
+    pub(super) async fn read(
+        &self,
+        versions: &[Terms],
+        view: &View,
+    ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
+        let gatherer = self
+            .gatherer(view.height, &view.excluded)
+            .metering(view.metering)
+            .within(Arc::new(Budget::new(self.budget.limit().clone())));
+        let gatherer = if view.rules == FIRST_RULES {
+            gatherer.reading_everything()
+        } else {
+            gatherer
+        };
+        let mut read: Vec<Gathered> = Vec::new();
+        let mut asked: BTreeSet<(&str, String)> = BTreeSet::new();
+        for terms in versions {
+            self.can_bill_up_to(terms, view.height)?;
+            let recorded_by = actor_of(&terms.tariff.recorded_by);
+            for filter in &terms.containers {
+                if !asked.insert((recorded_by, filter.to_string())) {
+                    continue;
+                }
+                let question = Question {
+                    // Lists have the containers of all times.
+                    period: Interval::new(0, i64::MAX),
+                    of: Some(filter),
+                    recorded_by: Some(recorded_by),
+                    sum_by: None,
+                };
+                read.push(gatherer.gather(question).await.map_err(BillingError::Source)?);
+                let budget = gatherer.budget();
+                // The gatherer's budget starts anew with each selector.
+                let bytes = match budget.admits(recorded_by) {
+                    true => budget.spent(recorded_by),
+                    false => u64::MAX,
+                };
+                self.spend(recorded_by, bytes)?;
+            }
+        }
+        Ok(read)
+    }
+}

@@ -1,0 +1,93 @@
+//! Adds facts to events, and passes them on in order.
+//!
+//! A container is inspected as soon as its event is read, even if earlier events still wait. Later, its limits may have changed.
+
+use super::conflict::conflict;
+use super::endpoint::Endpoint;
+use super::facts;
+use super::inspection_queue::InspectionQueue;
+use crate::clock::now_nano;
+use crate::reconcile::Inspected;
+use crate::source::intake::{Outlet, Waiting};
+use crate::source::unknown::{Part, Unknown};
+use crate::source::{Given, Sourced};
+use e2l_ledger::attributes::CONFLICT;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep_until};
+
+/// An inspection is late if it ends this long after its event was read, in nanoseconds.
+const LATE_INSPECTION: i64 = 1_000_000_000;
+
+/// Runs until nobody takes events any more. Dropping `outlet` then ends the source's other tasks.
+pub async fn run(engine: Endpoint, unknown: Unknown, mut outlet: Outlet, events: mpsc::Sender<Given>) {
+    let mut queue: InspectionQueue<Waiting> = InspectionQueue::default();
+    let mut inspections = FuturesUnordered::new();
+    loop {
+        let now = Instant::now();
+        while let Some(id) = queue.start(now) {
+            inspections.push(inspect(&engine, &unknown, id));
+        }
+        let next_start = queue.next_start();
+        tokio::select! {
+            Some(waiting) = outlet.take() => queue.push(to_inspect(&waiting.given), waiting),
+            Some((id, seen)) = inspections.next() => queue.finish(&id, |waiting| {
+                if let (Given::Event(sourced), Some(seen)) = (&mut waiting.given, &seen) {
+                    add_facts(sourced, seen);
+                }
+            }),
+            Ok(room) = events.reserve(), if queue.can_pop() => {
+                if let Some(waiting) = queue.pop() {
+                    room.send(outlet.release(waiting));
+                }
+            }
+            () = sleep_until(next_start.unwrap_or(now)), if next_start.is_some() => {}
+            () = events.closed() => return,
+        }
+    }
+}
+
+/// The id of the container whose facts an event needs.
+fn to_inspect(given: &Given) -> Option<String> {
+    match given {
+        Given::Event(sourced) if facts::wanted(&sourced.event) => Some(sourced.event.actor_id.clone()),
+        _ => None,
+    }
+}
+
+/// Returns the id with the answer. There is no answer if the container is gone, or if the engine refuses or is too slow.
+async fn inspect(engine: &Endpoint, unknown: &Unknown, id: String) -> (String, Option<Inspected>) {
+    match facts::ask(engine, &id).await {
+        Ok(seen) => {
+            unknown.is_known(Part::Facts);
+            (id, seen)
+        }
+        Err(error) => {
+            tracing::warn!(container = %id, %error, "an event has no facts");
+            if error.is_refusal() {
+                unknown.is_missing(Part::Facts, error);
+            }
+            (id, None)
+        }
+    }
+}
+
+fn add_facts(sourced: &mut Sourced, seen: &Inspected) {
+    let event = &mut sourced.event;
+    let facts = facts::of(event, seen);
+    if let Some(conflict) = conflict(event, seen, &facts) {
+        tracing::warn!(
+            container = %event.actor_id, action = %event.action, %conflict,
+            "an event contradicts what inspection says: labels were set over the engine's own facts"
+        );
+        event.attributes.insert(CONFLICT.to_owned(), conflict);
+    }
+    // Readers take the limits for those at `received_nano`. They must know if an `update` can have come before the inspection.
+    let inspected_nano = now_nano();
+    if facts.resources.is_some() && inspected_nano.saturating_sub(event.received_nano) > LATE_INSPECTION {
+        event.received_nano = inspected_nano;
+    }
+    event.facts = Some(facts);
+    sourced.ended_runs = Some(seen.ended_runs());
+}

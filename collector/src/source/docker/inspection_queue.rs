@@ -1,0 +1,181 @@
+//! Decides which container is inspected next, while events wait in order.
+//!
+//! A customer can make the inspections of its own containers hang. So each container has one inspection at a time, which serves all of its
+//! events that were read before. A slow inspection gives its place to the next one, and goes on.
+
+use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// With more events than this in the queue, the first one goes on without facts. A comparison asks for them later.
+const BACKLOG: usize = 4096;
+/// Inspections at the same time, without the slow ones.
+const PLACES: usize = 16;
+/// An inspection is slow after this time. Each ends within five seconds, so about 320 can be open.
+const SLOW: Duration = Duration::from_millis(250);
+
+/// A queue of events of the type `T`. They are numbered in the order in which they came.
+pub struct InspectionQueue<T> {
+    /// Each event, with the id of the container whose inspection it waits for.
+    events: VecDeque<(Option<String>, T)>,
+    /// Number of the first event.
+    first: u64,
+    /// Container and number of each event whose inspection has not started.
+    unserved: BTreeSet<(String, u64)>,
+    /// The numbers of those whose container is not being inspected.
+    due: BTreeSet<u64>,
+    /// The containers that are being inspected, with the events that the answer serves.
+    running: HashMap<String, Vec<u64>>,
+    /// The inspections that hold a place, oldest first, and when each becomes slow.
+    places: VecDeque<(String, Instant)>,
+}
+
+impl<T> Default for InspectionQueue<T> {
+    fn default() -> Self {
+        Self {
+            events: VecDeque::new(),
+            first: 0,
+            unserved: BTreeSet::new(),
+            due: BTreeSet::new(),
+            running: HashMap::new(),
+            places: VecDeque::new(),
+        }
+    }
+}
+
+impl<T> InspectionQueue<T> {
+    /// Appends an event, which waits for an inspection if `container` names one.
+    pub fn push(&mut self, container: Option<String>, event: T) {
+        let number = self.first + self.events.len() as u64;
+        if let Some(id) = &container {
+            self.unserved.insert((id.clone(), number));
+            self.due
+                .extend((!self.running.contains_key(id)).then_some(number));
+        }
+        self.events.push_back((container, event));
+    }
+
+    /// The next container to inspect, if a place is free. The caller must [`finish`](Self::finish) it.
+    pub fn start(&mut self, now: Instant) -> Option<String> {
+        let number = *self.due.first()?;
+        self.places.retain(|(_, slow_at)| now < *slow_at);
+        if self.places.len() >= PLACES {
+            return None;
+        }
+        let id = self.event(number)?.0.clone()?;
+        let served = self.unserved_of(&id);
+        for number in &served {
+            self.unserved.remove(&(id.clone(), *number));
+            self.due.remove(number);
+        }
+        self.running.insert(id.clone(), served);
+        self.places.push_back((id.clone(), now + SLOW));
+        Some(id)
+    }
+
+    /// When a place becomes free at the latest, if an inspection waits for one.
+    pub fn next_start(&self) -> Option<Instant> {
+        self.due
+            .first()
+            .and(self.places.front())
+            .map(|(_, slow_at)| *slow_at)
+    }
+
+    /// Ends a container's inspection, and passes the events that it serves to `serve`.
+    pub fn finish(&mut self, id: &str, mut serve: impl FnMut(&mut T)) {
+        self.places.retain(|(holder, _)| holder != id);
+        for number in self.running.remove(id).unwrap_or_default() {
+            if let Some((awaited, event)) = self.event(number) {
+                *awaited = None;
+                serve(event);
+            }
+        }
+        self.due.extend(self.unserved_of(id));
+    }
+
+    /// Whether the first event may go on.
+    pub fn can_pop(&self) -> bool {
+        self.events.len() > BACKLOG || matches!(self.events.front(), Some((None, _)))
+    }
+
+    /// Takes out the first event, with or without its facts.
+    pub fn pop(&mut self) -> Option<T> {
+        let (awaited, event) = self.events.pop_front()?;
+        if let Some(id) = awaited {
+            self.unserved.remove(&(id, self.first));
+            self.due.remove(&self.first);
+        }
+        self.first += 1;
+        Some(event)
+    }
+
+    fn event(&mut self, number: u64) -> Option<&mut (Option<String>, T)> {
+        self.events
+            .get_mut(usize::try_from(number.checked_sub(self.first)?).ok()?)
+    }
+
+    fn unserved_of(&self, id: &str) -> Vec<u64> {
+        let all = self
+            .unserved
+            .range((id.to_owned(), 0)..=(id.to_owned(), u64::MAX));
+        all.map(|(_, number)| *number).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each event is its own index.
+    fn queue(containers: impl IntoIterator<Item: ToString>) -> InspectionQueue<usize> {
+        let mut queue = InspectionQueue::default();
+        for (index, id) in containers.into_iter().enumerate() {
+            queue.push(Some(id.to_string()), index);
+        }
+        queue
+    }
+
+    fn started(queue: &mut InspectionQueue<usize>, now: Instant) -> Vec<String> {
+        std::iter::from_fn(|| queue.start(now)).collect()
+    }
+
+    fn served(queue: &mut InspectionQueue<usize>, id: &str) -> Vec<usize> {
+        let mut served = Vec::new();
+        queue.finish(id, |event| served.push(*event));
+        served
+    }
+
+    #[test]
+    fn an_inspection_serves_only_the_events_that_were_read_before_it() {
+        let (mut queue, now) = (queue(["a", "b", "a"]), Instant::now());
+        assert_eq!(started(&mut queue, now), ["a", "b"]);
+        queue.push(Some("a".to_owned()), 3);
+        assert_eq!(queue.start(now), None);
+        assert_eq!(served(&mut queue, "b"), [1]);
+        assert!(!queue.can_pop());
+        assert_eq!(served(&mut queue, "a"), [0, 2]);
+        assert!(queue.can_pop());
+        assert_eq!(started(&mut queue, now), ["a"]);
+        assert_eq!(served(&mut queue, "a"), [3]);
+    }
+
+    #[test]
+    fn slow_inspections_give_up_their_places() {
+        let (mut queue, now) = (queue(0..=PLACES), Instant::now());
+        assert_eq!(started(&mut queue, now).len(), PLACES);
+        assert_eq!(queue.next_start(), Some(now + SLOW));
+        assert_eq!(started(&mut queue, now + SLOW), [PLACES.to_string()]);
+        assert_eq!(queue.next_start(), None);
+    }
+
+    #[test]
+    fn a_backlog_goes_on_without_facts_and_is_not_inspected_afterwards() {
+        let (mut queue, now) = (queue(0..BACKLOG + 2), Instant::now());
+        assert_eq!(queue.start(now).unwrap(), "0");
+        while queue.can_pop() {
+            queue.pop();
+        }
+        assert!(served(&mut queue, "0").is_empty());
+        assert_eq!(queue.start(now).unwrap(), "2");
+    }
+}

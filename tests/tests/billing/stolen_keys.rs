@@ -1,0 +1,128 @@
+//! What a thief has signed stays on the ledger, but need not stay on the bills.
+
+use super::old_rules::{issue_unchecked, say_unchecked};
+use super::{Office, PROJECT, TARIFF};
+use crate::usage::Scene;
+use e2l_billing::Statement;
+use e2l_event::Event;
+use e2l_tests::{Members, TestCollector, now_nano};
+use serde_json::{Value, json};
+
+/// The next statement, after another heartbeat.
+fn next(office: &mut Office, command: &str) -> Value {
+    office.0.now = now_nano();
+    office.record(Vec::new());
+    let until = e2l_reader::rfc3339(office.0.now);
+    office
+        .0
+        .network
+        .json("provider", &["statement", command, "--until", &until])["statement"]
+        .take()
+}
+
+/// Another collector of the provider says that `web` has never run. Returns the height of that.
+fn contradict(scene: &Scene) -> u64 {
+    let members = Members::of(&scene.network).unwrap();
+    let mut thief = TestCollector::issued(&scene.network, &members, "provider", "stolen").unwrap();
+    let heartbeat = |ago| Event {
+        actor_id: thief.member().to_string(),
+        ..scene.word("heartbeat", ago, &[])
+    };
+    let created = scene.life("web", 3600, 1800, &[PROJECT]).remove(0);
+    let events = vec![heartbeat(7200), created, heartbeat(0)];
+    let done = scene.runtime.block_on(thief.submit(events)).unwrap();
+    scene.network.wait_until_final(done.height);
+    done.height
+}
+
+#[test]
+fn both_sides_can_exclude_what_a_thief_has_said_about_another_host() {
+    let scene = Scene::set();
+    let mut office = Office::set(&[scene.life("web", 3600, 1800, &[PROJECT])], scene);
+    office.agree_on(TARIFF);
+    office.does("provider", &["statement", "issue"]);
+    office.does("user", &["statement", "accept", "provider/shop/1"]);
+    office.0.now = now_nano();
+    office.record(Vec::new());
+    let height = contradict(&office.0).to_string();
+
+    let exclude = ["tariff", "exclude", "provider/shop", "provider/stolen", &height];
+    office.is_refused("developer", &exclude, "only provider and user");
+    office.does("provider", &exclude);
+    let costs = office
+        .0
+        .network
+        .json("user", &[&exclude[..], &["--dry-run"]].concat());
+    assert_eq!(costs["without"], "18.11");
+    assert_ne!(costs["with"], "18.11");
+    // One side's wish changes nothing, so this statement refunds the first one.
+    let refund = office.0.network.json("provider", &["statement", "issue"])["statement"].take();
+    let refunded = refund["total"].as_str().unwrap().strip_prefix('-').unwrap();
+
+    office.does("user", &exclude);
+    assert_eq!(next(&mut office, "issue")["total"], refunded);
+    assert_eq!(next(&mut office, "draft")["total"], "0.00");
+    // The statements from before and after the exclusion both verify.
+    let [out, genesis] = ["statement.json", "genesis.json"].map(|name| office.0.network.root().join(name));
+    let [out, genesis] = [&out, &genesis].map(|path| path.to_str().unwrap());
+    for (name, is_excluded) in [("provider/shop/2", false), ("provider/shop/3", true)] {
+        let shown = office.does("user", &["statement", "show", name, "--out", out]);
+        assert_eq!(shown.contains("excluded"), is_excluded, "{shown}");
+        office.does("developer", &["verify", out, "--genesis", genesis]);
+    }
+}
+
+#[test]
+fn an_exclusion_keeps_the_collectors_other_events_and_binds_the_issuer() {
+    let scene = Scene::set();
+    let mut life = scene.life("web", 3600, 1800, &[PROJECT]);
+    let end = life.split_off(2);
+    let probes = |ago| {
+        vec![
+            Event {
+                facts: None,
+                ..scene.at("web", "exec_die", ago, (0, None))
+            };
+            100
+        ]
+    };
+    let ten_years = -315_360_000;
+    let stolen = [probes(2900), scene.life("invented", 1000, ten_years, &[PROJECT])].concat();
+    let (before, after) = ([life, probes(3000)], [probes(2800), end].concat());
+    let mut office = Office::set(&before, scene);
+    office.agree_on(TARIFF);
+    let first = office.height() + 1;
+    office.record(stolen);
+    let heights = format!("{first}-{}", office.height());
+    office.record(after);
+    let old: Statement = serde_json::from_value(next(&mut office, "draft")).unwrap();
+    for actor in ["user", "provider"] {
+        office.does(
+            actor,
+            &["tariff", "exclude", "provider/shop", "provider", &heights],
+        );
+    }
+    office.does(
+        "provider",
+        &["tariff", "include", "provider/shop", "provider", &heights],
+    );
+
+    // Neither old rules nor an old height bring the invented run back.
+    let is_too_high = |name| {
+        office.is_refused("user", &["statement", "accept", name], "instead of 18.11 EUR");
+        office.does("provider", &["statement", "cancel", name]);
+    };
+    say_unchecked(&office, "provider", 1, json!({ "issue": old.issued() }));
+    is_too_high("provider/shop/1");
+    issue_unchecked(&office, 2, 9, office.height());
+    is_too_high("provider/shop/2");
+    assert_eq!(
+        next(&mut office, "draft")["events"],
+        json!({ "counted": 3, "routine": 200, "not_billed": 0 })
+    );
+    office.does(
+        "user",
+        &["tariff", "include", "provider/shop", "provider", &heights],
+    );
+    assert_eq!(next(&mut office, "draft")["events"]["counted"], 6);
+}
