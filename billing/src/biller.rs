@@ -1,9 +1,12 @@
 //! Computes statements from verified reading.
 
 mod exchange;
+mod preview;
 mod reading;
 mod tasks;
 mod validity;
+
+pub use preview::{Affected, Preview};
 
 use crate::error::BillingError;
 use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};
@@ -347,12 +350,8 @@ impl<'a, S: Source> Biller<'a, S> {
         // Corrections may have more decimals than the tariff has now.
         let decimals = decimals(&versions);
         let total = round(&(&amounts + corrected + extra), decimals, last.rounding);
-        let recordings: BTreeMap<_, &Container> = read
-            .iter()
-            .flat_map(Gathered::recordings)
-            .map(|(one, _)| ((&one.recorder, &one.id, one.begun()), one))
-            .collect();
-        let events = (billed.rules > FIRST_RULES).then(|| count_events(recordings.values().copied(), &sums));
+        let recordings = recordings(&read);
+        let events = (billed.rules > FIRST_RULES).then(|| count_events(recordings.iter().copied(), &sums));
         Ok(Statement {
             network: *self.verifier.anchor().network(),
             issuer: self.name.issuer.clone(),
@@ -371,11 +370,11 @@ impl<'a, S: Source> Biller<'a, S> {
             extras: extras.to_vec(),
             total: fixed(&total, decimals),
             containers_read: recordings
-                .keys()
-                .map(|(_, id, _)| id)
+                .iter()
+                .map(|one| &one.id)
                 .collect::<BTreeSet<_>>()
                 .len() as u64,
-            events_read: recordings.values().map(|one| one.events()).sum(),
+            events_read: recordings.iter().map(|one| one.events()).sum(),
             events,
             excluded: view.excluded,
             reporting: Words::of(&read, &versions).reporting(billed.time.to),
@@ -401,7 +400,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let reported = Words::of(&read, versions).all();
         reported.ok_or_else(|| {
             BillingError::Question(format!(
-                "no collector has recorded both a container of tariff {} and a heartbeat, so it is not known how far they have reported",
+                "no collector has recorded both a container of tariff {} and a heartbeat, so it is not known how far they have reported: name the end with --until",
                 self.name
             ))
         })
@@ -467,6 +466,13 @@ fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<Billed
 fn decimals(versions: &[Terms]) -> u8 {
     let each = versions.iter().map(|terms| terms.tariff.decimals);
     each.max().unwrap_or_default()
+}
+
+/// Each recording once, although several selectors may have found it.
+fn recordings(read: &[Gathered]) -> Vec<&Container> {
+    let all = read.iter().flat_map(Gathered::recordings);
+    let distinct = BTreeMap::from_iter(all.map(|(one, _)| ((&one.recorder, &one.id, one.begun()), one)));
+    distinct.into_values().collect()
 }
 
 fn count_events<'a>(recordings: impl Iterator<Item = &'a Container>, lines: &[Sum]) -> EventCounts {

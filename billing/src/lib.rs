@@ -26,7 +26,7 @@ mod reporting;
 mod statement;
 mod terms;
 
-pub use biller::{Biller, Corrected, Draft, Until};
+pub use biller::{Affected, Biller, Corrected, Draft, Preview, Until};
 pub use error::BillingError;
 pub use file::{NotValid, StatementFile, Verified, confirm};
 pub use lines::RunPart;

@@ -91,11 +91,16 @@ pub fn page(statement: &Statement, state: &str) -> String {
         let by = format!("({})", shortened(&statement.rounding, DECIMALS));
         row(String::new(), "Rounding, included above", ["", "", "", &by]);
     }
+    let excluded = String::from_iter(
+        statement
+            .exclusions_in_words()
+            .map(|words| format!("<p>{}\n", plain(&words))),
+    );
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width\">\n\
          <title>{title}</title>\n<style>{STYLE}</style>\n<h1>{title}</h1>\n<dl>\n<dt>Issued by<dd>{}\n<dt>For<dd>{}\n\
          <dt>Period<dd>{} to {} UTC\n<dt>State<dd>{}\n</dl>\n<table>\n<thead><tr><th>#<th>Line<th>Quantity<th>Per<th>Price<th>Amount</tr></thead>\n<tbody>\n{rows}</tbody>\n\
-         <tfoot><tr><td><th>Total<td><td><td>{}<td>{}</tr></tfoot>\n</table>\n<p>Computed from the ledger as of height {}, from {}. Every actor \
+         <tfoot><tr><td><th>Total<td><td><td>{}<td>{}</tr></tfoot>\n</table>\n{excluded}<p>Computed from the ledger as of height {}, from {}. Every actor \
          computes the same: <code>e2l statement show {}/{}/{}</code>\n<p class=\"digest\">Digest {}\n</html>\n",
         plain(&statement.issuer),
         plain(&statement.customer),
@@ -105,7 +110,7 @@ pub fn page(statement: &Statement, state: &str) -> String {
         plain(&statement.currency),
         plain(&statement.total),
         statement.height,
-        plain(&statement.events_in_words()),
+        statement.events_in_words(),
         plain(&statement.issuer),
         plain(&statement.tariff),
         statement.number,

@@ -94,10 +94,10 @@ impl Record {
         };
         let is_here = (&message.issuer, &message.tariff) == (&self.name.issuer, &self.name.name);
         let is_admin = place.sender.role == Role::Admin;
-        let in_force = self.exchange.exclusions.in_force.len();
+        let in_force = self.exchange.exclusions.in_force().count();
         if is_here && is_admin && self.exchange.apply(&place.sender.actor, &message, block).is_ok() {
             if let Deed::Exclude(exclusion) | Deed::Include(exclusion) = &message.deed
-                && self.exchange.exclusions.in_force.len() != in_force
+                && self.exchange.exclusions.in_force().count() != in_force
             {
                 self.exclusion_changes.push((place.height, exclusion.clone()));
             }
@@ -109,6 +109,16 @@ impl Record {
                 time_nano: place.block_time_nano,
             });
         }
+    }
+
+    /// The exclusions that only one side wants, each with the actor who has not agreed.
+    pub fn requested_exclusions(&self) -> impl Iterator<Item = (&Exclusion, &str)> {
+        let wanted = &self.exchange.exclusions;
+        let requested = wanted.of_issuer.symmetric_difference(&wanted.of_customer);
+        requested.map(|exclusion| match wanted.of_issuer.contains(exclusion) {
+            true => (exclusion, self.exchange.customer.as_str()),
+            false => (exclusion, self.name.issuer.as_str()),
+        })
     }
 
     /// The exclusions that were in force after the block at this height.

@@ -165,11 +165,14 @@ impl Statement {
         for (count, why) in left_out.iter().filter(|(count, _)| *count > 0) {
             words += &format!(", {count} left out ({why})");
         }
-        if !self.excluded.is_empty() {
-            let excluded = Vec::from_iter(self.excluded.iter().map(ToString::to_string));
-            words += &format!(". Both sides have excluded the events of {}", excluded.join(", "));
-        }
         words
+    }
+
+    /// One sentence for each exclusion.
+    pub fn exclusions_in_words(&self) -> impl Iterator<Item = String> {
+        self.excluded
+            .iter()
+            .map(|one| format!("Both sides have excluded the events of {one}."))
     }
 
     /// What it bills; `None` if that is no time.

@@ -31,7 +31,7 @@ fn agreed() -> (Exchange, Place) {
     let agreed = VersionState {
         from: "1970-01-01".to_owned(),
         is_agreed: true,
-        is_retracted: false,
+        ..VersionState::default()
     };
     let exchange = Exchange {
         customer: "user".to_owned(),
@@ -113,11 +113,11 @@ fn nobody_excludes_future_events_or_uses_up_the_other_sides_exclusions() {
         32
     );
     assert!(exclude("provider", exclusion("b", 1, 1)));
-    assert!(exchange.exclusions.in_force.is_empty());
+    assert_eq!(exchange.exclusions.in_force().count(), 0);
 }
 
 #[test]
-fn an_exclusion_begins_and_ends_only_when_both_sides_say_so() {
+fn an_exclusion_is_in_force_only_while_both_sides_want_it() {
     let (mut exchange, place) = agreed();
     let [exclude, include] = [Deed::Exclude, Deed::Include].map(|deed| message(deed(exclusion("a", 1, 1))));
     for (actor, message, in_force) in [
@@ -125,11 +125,12 @@ fn an_exclusion_begins_and_ends_only_when_both_sides_say_so() {
         ("user", &include, 0),
         ("provider", &exclude, 0),
         ("user", &exclude, 1),
-        ("user", &include, 1),
+        ("user", &include, 0),
+        ("user", &exclude, 1),
         ("provider", &include, 0),
     ] {
         exchange.apply(actor, message, place).unwrap();
         exchange.apply(actor, message, place).unwrap_err();
-        assert_eq!(exchange.exclusions.in_force.len(), in_force);
+        assert_eq!(exchange.exclusions.in_force().count(), in_force);
     }
 }

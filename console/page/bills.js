@@ -5,13 +5,15 @@ import { ask } from "./reader.js";
 import { stamp, zone } from "./time.js";
 
 const RUNS_SHOWN = 2000;
-const events = ({ recorded_by, first, last }) => ["the events of ", name(recorded_by), ` at heights ${first}-${last}`];
+const events = ({ recorded_by, first, last }) => ["the events of ", name(recorded_by), first === last ? ` at height ${first}` : ` at heights ${first}-${last}`];
+const excluded = (exclusion) => h("p", {}, "Both sides have excluded ", events(exclusion), ".");
 const DEEDS = {
   propose: ({ version }) => `proposed version ${version}`,
   agree: ({ version }) => `agreed to version ${version}`,
+  decline: ({ version }) => `declined version ${version}`,
   retract: ({ version }) => `retracted version ${version}`,
-  exclude: (exclusion) => ["asked to exclude ", ...events(exclusion)],
-  include: (exclusion) => ["asked to include ", ...events(exclusion)],
+  exclude: (exclusion) => ["asked to exclude ", events(exclusion)],
+  include: (exclusion) => ["took back the exclusion of ", events(exclusion)],
   issue: ({ number }) => `issued statement ${number}`,
   cancel: ({ statement }) => `cancelled statement ${statement}`,
   accept: ({ statement }) => `accepted statement ${statement}`,
@@ -74,7 +76,8 @@ function tariff(one) {
       " has recorded is over the read limit."),
     versions.map((terms) => prices(terms, terms.version === one.agreed)),
     one.open && command(`e2l tariff agree ${one.tariff} --version ${one.open}`),
-    one.excluded.map((exclusion) => note("Both sides have excluded ", ...events(exclusion), ".")),
+    one.excluded.map(excluded),
+    one.requested.map(([exclusion, awaited]) => h("p", { class: "warn" }, name(awaited), " is asked to exclude ", events(exclusion), ".")),
     folded("Everything that was said", () => exchange(one.said)));
 }
 
@@ -131,7 +134,8 @@ function statement({ statement: one, state: standing, runs, events, said }) {
     one.reporting.filter(({ until }) => !until || until < one.until).map(({ collector }) =>
       h("p", { class: "warn" }, `${collector} had not reported up to the end. A later statement may correct this one.`)),
     amounts(one),
-    one.lines.map((line, index) => folded(`${count(line.runs, "run")} behind line ${line.number}`, () => runsOf(runs[index]))),
+    one.excluded?.map(excluded),
+    one.lines.map((line, index) => runs[index].length > 0 && folded(`${count(line.runs, "run")} behind line ${line.number}`, () => runsOf(runs[index]))),
     h("h3", {}, "What was said"),
     exchange(said.filter(isAbout)),
     !standing.cancelled && !standing.accepted && answers(`${one.issuer}/${one.tariff}/${one.number}`, one, standing),

@@ -1,11 +1,9 @@
 //! Reads the recordings that a statement is computed from.
 
-use super::{Biller, decimals};
+use super::Biller;
 use crate::error::BillingError;
-use crate::lines::{Book, amounts, scopes};
-use crate::money::{Exact, fixed};
 use crate::record::Record;
-use crate::statement::{FIRST_RULES, RULES};
+use crate::statement::FIRST_RULES;
 use crate::terms::Terms;
 use billing_terms::Exclusion;
 use e2l_reader::{Budget, Excluded, Gathered, Gatherer, Interval, Metering, Question, Source, actor_of};
@@ -38,33 +36,6 @@ impl View {
 }
 
 impl<'a, S: Source> Biller<'a, S> {
-    /// What all usage from the tariff's start to `until_nano` would cost with these exclusions, as a decimal number.
-    ///
-    /// # Errors
-    /// As for [`record`](Self::record); nobody has agreed to the tariff.
-    pub async fn cost_without(
-        &self,
-        record: &Record,
-        excluded: BTreeSet<Exclusion>,
-        until_nano: i64,
-    ) -> Result<String, BillingError<S::Error>> {
-        let versions = self.versions(record, u32::MAX)?;
-        if versions.is_empty() {
-            return Err(self.nobody_agreed(record));
-        }
-        let view = View {
-            height: record.height,
-            rules: RULES,
-            metering: Metering::CURRENT,
-            excluded,
-        };
-        let read = self.read(&versions, &view).await?;
-        let scopes = scopes(&versions, Interval::new(0, until_nano));
-        let amounts = amounts(&scopes, &Book::of(&versions, &read, view.metering));
-        let total: Exact = amounts.iter().map(|amount| &amount.rounded).sum();
-        Ok(fixed(&total, decimals(&versions)))
-    }
-
     pub(super) fn gatherer(&self, height: u64, excluded: &BTreeSet<Exclusion>) -> Gatherer<'a, S> {
         let excluded = excluded.iter().map(|one| Excluded {
             recorded_by: one.recorded_by.clone(),

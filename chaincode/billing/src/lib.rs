@@ -49,13 +49,13 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
         height: context.height,
         time_nano: context.block_time_nano,
     };
-    let was_agreed = exchange.agreed_version().is_some();
+    let was_unanswered = is_unanswered(&exchange);
     exchange.check_room(&message.deed).map_err(reject)?;
     exchange.apply(&context.actor, &message, place).map_err(reject)?;
     count_said(&context.actor, &message, length)?;
-    if is_new {
+    if !was_unanswered && is_unanswered(&exchange) {
         count_unanswered(&message.issuer, &exchange.customer, |count| count + 1)?;
-    } else if !was_agreed && exchange.agreed_version().is_some() {
+    } else if was_unanswered && !is_unanswered(&exchange) {
         count_unanswered(&message.issuer, &exchange.customer, |count| {
             count.saturating_sub(1)
         })?;
@@ -72,13 +72,18 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     Ok(Vec::new())
 }
 
-/// Counts the tariffs of an issuer that a customer has not agreed to yet.
+/// Whether the customer has never agreed to a tariff, and has not declined its newest version.
+fn is_unanswered(exchange: &Exchange) -> bool {
+    exchange.agreed_version().is_none() && exchange.unanswered_versions() > 0
+}
+
+/// Counts the tariffs of an issuer that a customer has not answered.
 fn count_unanswered(issuer: &str, customer: &str, change: impl Fn(u32) -> u32) -> Result<(), Rejection> {
     let key = format!("unanswered/{issuer}/{customer}");
     let count = change(counter(&key));
     if count > MAX_UNANSWERED {
         return Err(reject(format!(
-            "{customer} has not agreed to {MAX_UNANSWERED} tariffs of {issuer} yet: propose new versions of those"
+            "{customer} has not answered {MAX_UNANSWERED} tariffs of {issuer}: ask it to agree or decline"
         )));
     }
     state::put(key.as_bytes(), &count.to_be_bytes());
@@ -92,7 +97,7 @@ fn count_said(actor: &str, message: &Message, length: u32) -> Result<(), Rejecti
     // A thief can use up the limit, so its victim must still be able to undo its deeds. Each of these undoes one earlier message.
     let undoes = matches!(
         message.deed,
-        Deed::Retract { .. } | Deed::Include(_) | Deed::Cancel { .. }
+        Deed::Retract { .. } | Deed::Decline { .. } | Deed::Include(_) | Deed::Cancel { .. }
     );
     if said > MAX_SAID && !(undoes && length <= MAX_UNDOING) {
         return Err(reject(format!(

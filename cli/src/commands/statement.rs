@@ -284,7 +284,7 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
                 format!("line {line} of {name} is not computed from runs"),
                 format!(
                     "name a line from 1 to {}. For a correction, compare the corrected \
-                     statement's line with `e2l usage --runs`",
+                     statement's line with `e2l usage --runs`. `e2l tariff exclude --dry-run` shows what an exclusion changes",
                     statement.lines.len()
                 ),
             )

@@ -12,7 +12,7 @@ use e2l_billing::contract::{Bills, Deed, Tariff};
 use e2l_billing::{Record, TariffName, Terms, unit_name};
 use e2l_ledger::Role;
 use e2l_reader::{Filter, Key, SHORT_ID, actor_of};
-use exclusions::{ExclusionArgs, Wish};
+use exclusions::ExclusionArgs;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
@@ -29,6 +29,12 @@ pub enum TariffCommand {
     /// Agree to a tariff, as the customer
     #[command(visible_alias = "accept")]
     Agree(AgreeArgs),
+    /// Turn down the newest version, as the customer
+    Decline {
+        /// The tariff, as ISSUER/NAME
+        #[arg(value_name = "TARIFF")]
+        tariff: TariffName,
+    },
     /// Take back the newest version, before the customer agrees to it
     Retract {
         /// The tariff, as ISSUER/NAME
@@ -36,8 +42,15 @@ pub enum TariffCommand {
         tariff: TariffName,
     },
     /// Leave false events out of statements; both sides must run this
-    Exclude(ExclusionArgs),
-    /// Take back your `exclude`; one in force ends when both sides do
+    Exclude {
+        /// Which events.
+        #[command(flatten)]
+        events: ExclusionArgs,
+        /// Only show how the cost would change
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Take back your `exclude`, so that those events count again
     Include(ExclusionArgs),
     /// See which tariffs you issue or are to pay
     List(Whose),
@@ -60,13 +73,8 @@ impl TariffCommand {
     /// The role in which the call is made.
     pub fn role(&self) -> Role {
         match self {
-            Self::Exclude(args) | Self::Include(args) if args.dry_run => Role::Client,
-            Self::Propose { .. }
-            | Self::Agree(_)
-            | Self::Retract { .. }
-            | Self::Exclude(_)
-            | Self::Include(_) => Role::Admin,
-            Self::List(_) | Self::Show(_) => Role::Client,
+            Self::List(_) | Self::Show(_) | Self::Exclude { dry_run: true, .. } => Role::Client,
+            _ => Role::Admin,
         }
     }
 }
@@ -79,9 +87,14 @@ pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
     match command {
         TariffCommand::Propose { file } => propose(session, file).await,
         TariffCommand::Agree(args) => agree(session, args).await,
-        TariffCommand::Retract { tariff } => retract(session, tariff).await,
-        TariffCommand::Exclude(args) => exclusions::run(session, args, Wish::Exclude).await,
-        TariffCommand::Include(args) => exclusions::run(session, args, Wish::Include).await,
+        TariffCommand::Decline { tariff } => {
+            close(session, tariff, "declined", |version| Deed::Decline { version }).await
+        }
+        TariffCommand::Retract { tariff } => {
+            close(session, tariff, "retracted", |version| Deed::Retract { version }).await
+        }
+        TariffCommand::Exclude { events, dry_run } => exclusions::exclude(session, events, *dry_run).await,
+        TariffCommand::Include(events) => exclusions::include(session, events).await,
         TariffCommand::List(whose) => list(session, *whose).await,
         TariffCommand::Show(wanted) => show(session, wanted).await,
     }
@@ -117,13 +130,14 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
     warn_of_unprotected_labels(session, &terms.tariff);
     warn_of_short_ids(session, &terms);
     let (version, customer) = (terms.tariff.version, terms.tariff.customer.clone());
+    let prices = prices(&terms);
     say(session, &name, Deed::Propose(Box::new(terms.tariff))).await?;
     let which = if version > 1 {
         format!(" --version {version}")
     } else {
         String::new()
     };
-    session.note(&format!("version {version} of {name} is proposed"));
+    session.note(&format!("version {version} of {name} is proposed: {prices}"));
     session.note(&format!(
         "{customer} agrees with `e2l --actor {customer} tariff agree {name}{which}`"
     ));
@@ -202,13 +216,18 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
     Ok(())
 }
 
-async fn retract(session: &Session, name: &TariffName) -> CliResult<()> {
+/// Declines or retracts the newest version.
+async fn close(session: &Session, name: &TariffName, done: &str, deed: fn(u32) -> Deed) -> CliResult<()> {
     let record = biller(session)?.of(name).record().await?;
     let version = newest(&record).map_or(0, |tariff| tariff.version);
-    say(session, name, Deed::Retract { version }).await?;
+    say(session, name, deed(version)).await?;
     session.note(&format!(
-        "version {version} of {name} is retracted: no version is open now"
+        "version {version} of {name} is {done}; the next one will be version {}",
+        version + 1
     ));
+    if let Some(agreed) = record.exchange.agreed_version() {
+        session.note(&format!("version {agreed} stays in force"));
+    }
     Ok(())
 }
 
@@ -272,11 +291,16 @@ async fn list(session: &Session, whose: Whose) -> CliResult<()> {
         Column::new("STATEMENTS").right().optional(1),
     ]);
     let mut items: Vec<Value> = Vec::new();
+    let mut with_requests = Vec::new();
     for name in tariff_names(session, whose).await? {
         let exchange = exchange_of(session, &name).await?;
+        if exchange.exclusions.of_issuer != exchange.exclusions.of_customer {
+            with_requests.push(name.clone());
+        }
         for (version, state) in (1_u32..).zip(&exchange.versions) {
             let (said, style) = match state {
                 _ if state.is_agreed => ("agreed", Style::Good),
+                _ if state.is_declined => ("declined", Style::Dim),
                 _ if state.is_retracted => ("retracted", Style::Dim),
                 _ if (version as usize) < exchange.versions.len() => ("replaced", Style::Dim),
                 _ => ("proposed", Style::Warn),
@@ -301,6 +325,11 @@ async fn list(session: &Session, whose: Whose) -> CliResult<()> {
         table,
     };
     listing.print(session.format())?;
+    for name in with_requests {
+        session.note(&format!(
+            "one side asks to exclude events: see `e2l tariff show {name}`"
+        ));
+    }
     if items.is_empty() {
         session.note("there is none yet: `e2l tariff propose FILE.toml`; `--all` shows those between others");
     }
@@ -354,6 +383,13 @@ async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
             Deed::Agree { version } => {
                 writeln!(out, "# version {version}: {} agreed at {when} UTC\n", said.by)?;
             }
+            Deed::Decline { version } => {
+                writeln!(
+                    out,
+                    "# version {version}: {} declined it at {when} UTC\n",
+                    said.by
+                )?;
+            }
             Deed::Retract { version } => {
                 writeln!(
                     out,
@@ -364,9 +400,8 @@ async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
             _ => {}
         }
     }
-    let wanted = &record.exchange.exclusions;
-    for exclusion in wanted.of_issuer.union(&wanted.of_customer) {
-        writeln!(out, "# {}", exclusions::state(&record, exclusion).join("\n# "))?;
+    for line in exclusions::states(&record) {
+        writeln!(out, "# {line}")?;
     }
     Ok(())
 }

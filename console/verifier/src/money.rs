@@ -124,11 +124,12 @@ fn tariff(record: &Record, corrected: &Corrected) -> Value {
     let open = exchange
         .versions
         .last()
-        .filter(|newest| !newest.is_agreed && !newest.is_retracted);
+        .filter(|newest| !newest.is_agreed && !newest.is_declined && !newest.is_retracted);
     json!({
         "tariff": record.name.to_string(), "issuer": record.name.issuer, "customer": exchange.customer, "currency": exchange.currency,
         "agreed": exchange.agreed_version(), "open": open.map(|_| exchange.versions.len()), "statements": statements.collect::<Vec<_>>(),
-        "over_read_limit": corrected.over_read_limit, "excluded": exchange.exclusions.in_force,
+        "over_read_limit": corrected.over_read_limit,
+        "excluded": Vec::from_iter(exchange.exclusions.in_force()), "requested": Vec::from_iter(record.requested_exclusions()),
     })
 }
 

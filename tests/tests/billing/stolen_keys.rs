@@ -38,7 +38,13 @@ fn contradict(scene: &Scene) -> u64 {
 #[test]
 fn both_sides_can_exclude_what_a_thief_has_said_about_another_host() {
     let scene = Scene::set();
-    let mut office = Office::set(&[scene.life("web", 3600, 1800, &[PROJECT])], scene);
+    let mut office = Office::set(
+        &[
+            vec![scene.word("heartbeat", 7200, &[])],
+            scene.life("web", 3600, 1800, &[PROJECT]),
+        ],
+        scene,
+    );
     office.agree_on(TARIFF);
     office.does("provider", &["statement", "issue"]);
     office.does("user", &["statement", "accept", "provider/shop/1"]);
@@ -53,8 +59,8 @@ fn both_sides_can_exclude_what_a_thief_has_said_about_another_host() {
         .0
         .network
         .json("user", &[&exclude[..], &["--dry-run"]].concat());
-    assert_eq!(costs["without"], "18.11");
-    assert_ne!(costs["with"], "18.11");
+    assert_eq!(costs[0]["without"], "18.105");
+    assert_ne!(costs[0]["with"], "18.105");
     // One side's wish changes nothing, so this statement refunds the first one.
     let refund = office.0.network.json("provider", &["statement", "issue"])["statement"].take();
     let refunded = refund["total"].as_str().unwrap().strip_prefix('-').unwrap();
@@ -102,10 +108,6 @@ fn an_exclusion_keeps_the_collectors_other_events_and_binds_the_issuer() {
             &["tariff", "exclude", "provider/shop", "provider", &heights],
         );
     }
-    office.does(
-        "provider",
-        &["tariff", "include", "provider/shop", "provider", &heights],
-    );
 
     // Neither old rules nor an old height bring the invented run back.
     let is_too_high = |name| {
@@ -125,4 +127,32 @@ fn an_exclusion_keeps_the_collectors_other_events_and_binds_the_issuer() {
         &["tariff", "include", "provider/shop", "provider", &heights],
     );
     assert_eq!(next(&mut office, "draft")["events"]["counted"], 6);
+}
+
+#[test]
+fn a_customer_makes_room_for_new_prices_by_declining_those_of_a_thief() {
+    let office = Office::set(&[], Scene::set());
+    let propose = |name: u32, version: u32| {
+        let text = TARIFF
+            .replace("\"shop\"", &format!("\"t{name}\""))
+            .replace("version = 1", &format!("version = {version}"));
+        let file = office.file("tariff.toml", &text);
+        office
+            .0
+            .network
+            .e2l("provider", &["tariff", "propose", file.to_str().unwrap()])
+            .status
+            .success()
+    };
+    assert!((1..=8).all(|version| propose(1, version)) && (2..=16).all(|name| propose(name, 1)));
+    // The issuer alone makes no room, or it could flood the customer's list.
+    office.does("provider", &["tariff", "retract", "provider/t1"]);
+    office.is_refused("provider", &["tariff", "decline", "provider/t1"], "only user");
+    assert!(!propose(1, 9) && !propose(17, 1));
+
+    office.does("user", &["tariff", "decline", "provider/t1"]);
+    assert!(propose(1, 9) && !propose(17, 1));
+    office.does("user", &["tariff", "decline", "provider/t2"]);
+    office.is_refused("user", &["tariff", "agree", "provider/t2"], "declined");
+    assert!(propose(17, 1) && !propose(2, 2));
 }

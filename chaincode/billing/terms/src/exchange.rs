@@ -41,6 +41,11 @@ pub enum Deed {
         /// The version.
         version: u32,
     },
+    /// The customer turns down the newest version, even a retracted one. That answers all versions so far, so the issuer may propose more.
+    Decline {
+        /// The version.
+        version: u32,
+    },
     /// The issuer takes back the newest version, which the customer has not agreed to.
     Retract {
         /// The version.
@@ -117,7 +122,7 @@ pub struct Issued {
 }
 
 /// How far a version of a tariff has come.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionState {
     /// The first day for which it holds.
     pub from: String,
@@ -126,6 +131,9 @@ pub struct VersionState {
     /// Whether the issuer has taken it back.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_retracted: bool,
+    /// Whether the customer has turned it down.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_declined: bool,
 }
 
 /// How far a statement has come.
@@ -182,6 +190,9 @@ impl Exchange {
         match &message.deed {
             Deed::Propose(tariff) => self.propose(tariff, &message.tariff),
             Deed::Agree { version } => self.agree(*version),
+            Deed::Decline { version } => self
+                .unanswered_version(*version)
+                .map(|last| last.is_declined = true),
             Deed::Retract { version } => self.open_version(*version).map(|open| open.is_retracted = true),
             Deed::Exclude(exclusion) => {
                 self.check_agreed()?;
@@ -228,11 +239,13 @@ impl Exchange {
             | Deed::Answer { .. } => is_issuer
                 .then_some(())
                 .ok_or_else(|| format!("only {issuer} may say that")),
-            Deed::Agree { .. } | Deed::Accept { .. } | Deed::Dispute { .. } | Deed::Withdraw { .. } => {
-                is_customer
-                    .then_some(())
-                    .ok_or_else(|| format!("only {customer}, who pays, may say that"))
-            }
+            Deed::Agree { .. }
+            | Deed::Decline { .. }
+            | Deed::Accept { .. }
+            | Deed::Dispute { .. }
+            | Deed::Withdraw { .. } => is_customer
+                .then_some(())
+                .ok_or_else(|| format!("only {customer}, who pays, may say that")),
             Deed::Exclude(_) | Deed::Include(_) => (is_issuer || is_customer)
                 .then_some(())
                 .ok_or_else(|| format!("only {issuer} and {customer} may say that")),
@@ -260,15 +273,23 @@ impl Exchange {
         u32::try_from(place + 1).ok()
     }
 
+    /// How many versions came after the customer has last agreed or declined.
+    pub fn unanswered_versions(&self) -> usize {
+        self.versions
+            .iter()
+            .rev()
+            .take_while(|version| !version.is_agreed && !version.is_declined)
+            .count()
+    }
+
     fn propose(&mut self, tariff: &Tariff, name: &str) -> Result<(), Refused> {
         tariff.check()?;
         if tariff.name != name {
             return Err(format!("the tariff is called `{}`", tariff.name));
         }
-        let open = self.versions.len() - self.agreed_version().unwrap_or(0) as usize;
-        if open >= MAX_OPEN_VERSIONS {
+        if self.unanswered_versions() >= MAX_OPEN_VERSIONS {
             return Err(format!(
-                "{} has not answered the last {MAX_OPEN_VERSIONS} versions: wait for that, or give the tariff another name",
+                "{} has not answered the last {MAX_OPEN_VERSIONS} versions: ask it to agree or decline",
                 self.customer
             ));
         }
@@ -294,8 +315,7 @@ impl Exchange {
         self.currency.clone_from(&tariff.currency);
         self.versions.push(VersionState {
             from: tariff.from.clone(),
-            is_agreed: false,
-            is_retracted: false,
+            ..VersionState::default()
         });
         Ok(())
     }
@@ -311,14 +331,22 @@ impl Exchange {
         }
     }
 
-    /// The newest version, if it has this number and is neither agreed on nor retracted.
-    fn open_version(&mut self, version: u32) -> Result<&mut VersionState, Refused> {
+    /// The newest version, if it has this number and is not answered by the customer.
+    fn unanswered_version(&mut self, version: u32) -> Result<&mut VersionState, Refused> {
         let newest = self.versions.len();
         match self.versions.last_mut().filter(|_| version as usize == newest) {
             None => Err(format!("version {newest} is the newest: name that one")),
             Some(last) if last.is_agreed => Err(format!("version {version} was agreed on before")),
-            Some(last) if last.is_retracted => Err(format!("version {version} was retracted")),
+            Some(last) if last.is_declined => Err(format!("version {version} was declined")),
             Some(last) => Ok(last),
+        }
+    }
+
+    /// The unanswered version, unless it is retracted.
+    fn open_version(&mut self, version: u32) -> Result<&mut VersionState, Refused> {
+        match self.unanswered_version(version)? {
+            last if last.is_retracted => Err(format!("version {version} was retracted")),
+            last => Ok(last),
         }
     }
 

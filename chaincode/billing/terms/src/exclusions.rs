@@ -23,7 +23,15 @@ pub struct Exclusion {
 
 impl fmt::Display for Exclusion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} at heights {}-{}", self.recorded_by, self.first, self.last)
+        let Self {
+            recorded_by,
+            first,
+            last,
+        } = self;
+        match first == last {
+            true => write!(f, "{recorded_by} at height {first}"),
+            false => write!(f, "{recorded_by} at heights {first}-{last}"),
+        }
     }
 }
 
@@ -46,11 +54,9 @@ impl Exclusion {
     }
 }
 
-/// The exclusions of a tariff. One comes into force when both sides want it, and ends when neither does.
+/// The exclusions that each side of a tariff wants. Either side can end one alone, so a thief with its key cannot bind it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exclusions {
-    /// Those that statements apply.
-    pub in_force: BTreeSet<Exclusion>,
     /// Those that the issuer wants.
     pub of_issuer: BTreeSet<Exclusion>,
     /// Those that the customer wants.
@@ -68,6 +74,11 @@ impl Exclusions {
     /// Whether neither side wants any.
     pub fn is_empty(&self) -> bool {
         self.of_issuer.is_empty() && self.of_customer.is_empty()
+    }
+
+    /// Those that statements apply, because both sides want them.
+    pub fn in_force(&self) -> impl Iterator<Item = &Exclusion> {
+        self.of_issuer.intersection(&self.of_customer)
     }
 
     fn wanted_by(&mut self, side: Side) -> impl Iterator<Item = &mut BTreeSet<Exclusion>> {
@@ -89,18 +100,12 @@ impl Exclusions {
                 return Err("you have asked for this exclusion already".to_owned());
             }
         }
-        if self.of_issuer.contains(exclusion) && self.of_customer.contains(exclusion) {
-            self.in_force.insert(exclusion.clone());
-        }
         Ok(())
     }
 
     pub(crate) fn include(&mut self, side: Side, exclusion: &Exclusion) -> Result<(), Refused> {
         if !self.wanted_by(side).all(|wanted| wanted.remove(exclusion)) {
             return Err("you have no such exclusion to take back".to_owned());
-        }
-        if !self.of_issuer.contains(exclusion) && !self.of_customer.contains(exclusion) {
-            self.in_force.remove(exclusion);
         }
         Ok(())
     }

@@ -11,9 +11,9 @@ pub use exchange::{Deed, Exchange, Issued, Message, Place, Refused, StatementSta
 pub use exclusions::{Exclusion, Exclusions};
 pub use tariff::{Bills, Extra, Rate, Rounding, Tariff, Unit};
 
-/// Most tariffs of one issuer that one customer has not agreed to: anybody can propose tariffs to anybody.
+/// Most tariffs of one issuer that one customer has neither agreed to nor declined: anybody can propose tariffs to anybody.
 pub const MAX_UNANSWERED: u32 = 16;
-/// Most versions of a tariff after the one that is agreed on.
+/// Most versions of a tariff after the last one that the customer has answered.
 pub const MAX_OPEN_VERSIONS: usize = 8;
 /// Most bytes of a message: its customer reads it, whether it wants to or not.
 pub const MAX_MESSAGE: usize = 64 << 10;

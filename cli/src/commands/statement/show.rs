@@ -22,6 +22,7 @@ pub fn statement_of(deed: &Deed) -> Option<u32> {
     match deed {
         Deed::Propose(_)
         | Deed::Agree { .. }
+        | Deed::Decline { .. }
         | Deed::Retract { .. }
         | Deed::Exclude(_)
         | Deed::Include(_) => None,
@@ -62,6 +63,7 @@ pub fn statement(session: &Session, shown: &Statement, record: Option<&Record>) 
             Deed::Withdraw { line, .. } => format!("withdraws the objection to line {line}"),
             Deed::Propose(_)
             | Deed::Agree { .. }
+            | Deed::Decline { .. }
             | Deed::Retract { .. }
             | Deed::Exclude(_)
             | Deed::Include(_) => continue,
@@ -176,6 +178,7 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
         added("Rounding, included above".to_owned(), &by, false);
     }
     added(format!("Total, {}", shown.currency), &shown.total, false);
+    notes.extend(shown.exclusions_in_words());
     notes.push(shown.events_in_words());
     for reporting in &shown.reporting {
         let state = reporting

@@ -1,13 +1,17 @@
 //! `e2l tariff exclude` and `include`: both sides agree that statements leave out some events.
 
+use crate::collector_name::collector_name;
 use crate::commands::billing::{biller, say};
 use crate::error::{CliError, CliResult};
-use crate::output::Format;
+use crate::output::{Cell, Column, Listing, Style, Table, short_id};
 use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_billing::contract::{Deed, Exclusion};
-use e2l_billing::{Record, TariffName};
-use std::io::Write;
+use e2l_billing::{Preview, Record, TariffName, exact, shortened};
+use serde_json::json;
+
+/// Decimals of a container's cost that people see.
+const DECIMALS: u8 = 4;
 
 /// Which events are meant.
 #[derive(Debug, Clone, clap::Args)]
@@ -16,14 +20,21 @@ pub struct ExclusionArgs {
     #[arg(value_name = "TARIFF")]
     tariff: TariffName,
     /// Whose events: ACTOR/COLLECTOR, or ACTOR for all of its collectors
-    #[arg(value_name = "COLLECTOR")]
+    #[arg(value_name = "COLLECTOR", value_parser = collector_name)]
     recorded_by: String,
     /// Heights of their blocks, such as 120-135 or 120. `e2l events` shows them
     #[arg(value_name = "HEIGHTS", value_parser = heights)]
     heights: (u64, u64),
-    /// Only show how the cost would change
-    #[arg(long)]
-    pub dry_run: bool,
+}
+
+impl ExclusionArgs {
+    fn exclusion(&self) -> Exclusion {
+        Exclusion {
+            recorded_by: self.recorded_by.clone(),
+            first: self.heights.0,
+            last: self.heights.1,
+        }
+    }
 }
 
 fn heights(text: &str) -> Result<(u64, u64), String> {
@@ -32,96 +43,88 @@ fn heights(text: &str) -> Result<(u64, u64), String> {
     heights.ok_or_else(|| "name a height or a range of heights, such as 120-135".to_owned())
 }
 
-/// What the caller wants for the events.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wish {
-    Exclude,
-    Include,
-}
-
-/// Shows how the cost would change, and puts the caller's wish on the ledger.
-pub async fn run(session: &Session, args: &ExclusionArgs, wish: Wish) -> CliResult<()> {
-    let exclusion = Exclusion {
-        recorded_by: args.recorded_by.clone(),
-        first: args.heights.0,
-        last: args.heights.1,
-    };
-    let record = biller(session)?.of(&args.tariff).record().await?;
-    exclusion
-        .check(record.height)
-        .map_err(|why| CliError::usage(why, "`e2l events` shows collectors and heights"))?;
-    if record.exchange.exclusions.in_force.contains(&exclusion) != (wish == Wish::Exclude) {
-        show_costs(session, &record, &exclusion).await?;
+/// Shows what an exclusion changes, and asks for it unless this is a dry run.
+pub async fn exclude(session: &Session, args: &ExclusionArgs, is_dry_run: bool) -> CliResult<()> {
+    let (exclusion, live) = (args.exclusion(), biller(session)?);
+    let biller = live.of(&args.tariff);
+    let record = biller.record().await?;
+    exclusion.check(record.height).map_err(|why| {
+        CliError::usage(
+            why,
+            "`e2l collectors` shows names, and `e2l events --collector NAME` shows heights",
+        )
+    })?;
+    let preview = biller.preview(&record, &exclusion, unix_now_nano()).await?;
+    show(session, &preview)?;
+    let ([with, without], currency) = (&preview.total, &record.exchange.currency);
+    session.note(&format!(
+        "all usage so far costs {with} {currency} with these events, {without} {currency} without"
+    ));
+    if preview.containers.is_empty() {
+        session.note("this changes NO container so far: check the collector's name and the heights");
     }
-    if args.dry_run {
+    if is_dry_run {
         session.note("dry run: nothing was sent");
         return Ok(());
     }
-    let deed = match wish {
-        Wish::Exclude => Deed::Exclude(exclusion.clone()),
-        Wish::Include => Deed::Include(exclusion.clone()),
-    };
-    say(session, &args.tariff, deed).await?;
-    let record = biller(session)?.of(&args.tariff).record().await?;
-    for line in state(&record, &exclusion) {
-        session.note(&line);
-    }
+    say(session, &args.tariff, Deed::Exclude(exclusion)).await?;
+    states(&biller.record().await?).for_each(|line| session.note(&line));
     Ok(())
 }
 
-/// Prints what all usage so far costs with these events, and without them.
-async fn show_costs(session: &Session, record: &Record, exclusion: &Exclusion) -> CliResult<()> {
-    let (live, now_nano) = (biller(session)?, unix_now_nano());
-    let biller = live.of(&record.name);
-    let mut excluded = record.exchange.exclusions.in_force.clone();
-    excluded.remove(exclusion);
-    let with = biller.cost_without(record, excluded.clone(), now_nano).await?;
-    excluded.insert(exclusion.clone());
-    let without = biller.cost_without(record, excluded, now_nano).await?;
-    let currency = &record.exchange.currency;
-    let mut out = std::io::stdout().lock();
-    if session.format() != Format::Table {
-        let costs = serde_json::json!({ "with": with, "without": without, "currency": currency });
-        return Ok(writeln!(out, "{costs}")?);
-    }
-    let width = with.len().max(without.len());
-    writeln!(out, "All usage of {} so far, billed or not:", record.name)?;
-    writeln!(out, "  with these events     {with:>width$} {currency}")?;
-    Ok(writeln!(
-        out,
-        "  without these events  {without:>width$} {currency}"
-    )?)
+/// Takes back the caller's `exclude`.
+pub async fn include(session: &Session, args: &ExclusionArgs) -> CliResult<()> {
+    say(session, &args.tariff, Deed::Include(args.exclusion())).await?;
+    session.note(&format!("the exclusion of {} is taken back", args.exclusion()));
+    Ok(())
 }
 
-/// Says whether an exclusion is in force, and who can do what next.
-pub fn state(record: &Record, exclusion: &Exclusion) -> Vec<String> {
-    let all = &record.exchange.exclusions;
-    let is_in_force = all.in_force.contains(exclusion);
-    let (now, verb) = if is_in_force {
-        ("leave out", "include")
-    } else {
-        ("count", "exclude")
-    };
-    let mut lines = vec![format!("new statements {now} the events of {exclusion}")];
-    let (issuer, customer) = (&record.name.issuer, &record.exchange.customer);
-    for (wanted, asking, other) in [
-        (&all.of_issuer, issuer, customer),
-        (&all.of_customer, customer, issuer),
-    ] {
-        if wanted.contains(exclusion) != is_in_force {
-            let Exclusion {
-                recorded_by,
-                first,
-                last,
-            } = exclusion;
-            lines.push(format!(
-                "{asking} asks to {verb} them. To agree, {other} runs (first with --dry-run):"
-            ));
-            lines.push(format!(
-                "`e2l --actor {other} tariff {verb} {} {recorded_by} {first}-{last}`",
-                record.name
-            ));
-        }
+fn show(session: &Session, preview: &Preview) -> CliResult<()> {
+    let mut table = Table::new([
+        Column::new("CONTAINER").shrink(10),
+        Column::new("ID"),
+        Column::new("EXCLUDED EVENTS").right(),
+        Column::new("COST WITH").right(),
+        Column::new("WITHOUT").right(),
+    ]);
+    let mut items = Vec::new();
+    for (id, one) in &preview.containers {
+        let ([all, left], [with, without]) = (one.events, one.cost.each_ref().map(exact));
+        let excluded = all.saturating_sub(left);
+        table.push(vec![
+            Cell::new(&one.name, Style::Bold),
+            Cell::new(short_id(id), Style::Accent),
+            format!("{excluded} of {all}").into(),
+            shortened(&with, DECIMALS).into(),
+            shortened(&without, DECIMALS).into(),
+        ]);
+        items.push(json!({ "container": id, "name": one.name, "events": all, "excluded": excluded, "with": with, "without": without }));
     }
-    lines
+    let columns = &["container", "name", "events", "excluded", "with", "without"];
+    Listing {
+        columns,
+        items: &items,
+        table,
+    }
+    .print(session.format())
+}
+
+/// Lines that name the exclusions in force, and those that wait for the other side.
+pub fn states(record: &Record) -> impl Iterator<Item = String> {
+    let in_force = record.exchange.exclusions.in_force();
+    let in_force = in_force.map(|exclusion| format!("excluded by both sides: the events of {exclusion}"));
+    in_force.chain(record.requested_exclusions().flat_map(|(exclusion, awaited)| {
+        let Exclusion {
+            recorded_by,
+            first,
+            last,
+        } = exclusion;
+        [
+            format!("requested, and waiting for {awaited} to run this (first with --dry-run):"),
+            format!(
+                "`e2l --actor {awaited} tariff exclude {} {recorded_by} {first}-{last}`",
+                record.name
+            ),
+        ]
+    }))
 }
