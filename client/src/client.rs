@@ -204,7 +204,7 @@ impl LedgerClient {
     ///
     /// # Errors
     /// See [`ClientError`].
-    pub(crate) async fn sender_head_with(
+    pub async fn sender_head_with(
         &self,
         request: wire::SenderHeadRequest,
     ) -> Result<wire::SenderHeadReply, ClientError> {

@@ -198,8 +198,8 @@ fn a_copy_of_a_spool_knows_that_the_ledger_is_ahead_and_uses_no_number_twice() {
     let batches = all(&mut spool, &collector);
     assert_eq!(
         ids(&batches),
-        ["b", "statement"],
-        "the first batch is on the ledger"
+        ["a", "b", "statement"],
+        "a thief may have replaced the first batch"
     );
     let (header, _) = &batches[0];
     assert_eq!((header.incarnation, header.previous), (5, second.digest));

@@ -22,7 +22,7 @@ import contracts  # noqa: E402
 import governance  # noqa: E402
 from check_vectors import Failure, decode, digest, merkle, state_key  # noqa: E402
 from contracts import Caller, Log, Rejected, Space  # noqa: E402
-from eventdb import DAY, Events  # noqa: E402
+from eventdb import DAY, EarlierEvents, Events  # noqa: E402
 
 VALID, BAD_PAYLOAD, BAD_SIGNATURE, DUPLICATE, NOT_ACTIVE, REJECTED, WITNESS = 0, 2, 4, 9, 17, 101, 109
 EXPIRED, REVOKED, ROLE, GAP, OTHER_NETWORK, OTHER_COMPONENT, OTHER_EXECUTABLE, OVER_QUOTA = 100, *range(110, 117)
@@ -351,7 +351,7 @@ class Audit:
         """What executes a contract; None where its component is not here, or nothing that runs it."""
         name, wanted = definition["name"], definition["digest"]
         if wanted == self.events:
-            return Events
+            return EarlierEvents if wanted == EarlierEvents.DIGEST else Events
         found = self.running.get((name, wanted))
         if found:
             return found

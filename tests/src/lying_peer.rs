@@ -3,6 +3,7 @@
 
 use crate::members::Members;
 use anyhow::Result;
+use e2l_client::wire::submit_reply::Outcome;
 use e2l_client::{IncomingLimits, LedgerClient, TlsIncoming, ledger_server, serve, wire};
 use e2l_identity::{StaticTrust, server_config};
 use e2l_ledger::Role;
@@ -30,6 +31,33 @@ impl LyingPeer {
     /// # Errors
     /// The peer's identity or address cannot be used.
     pub fn start(members: &Members, actor: &str, honest: &str, lie: Lie) -> Result<Self> {
+        Self::serve(members, (actor, honest), lie, None)
+    }
+
+    /// Like [`start`](Self::start), but its only lie is to refuse all batches.
+    ///
+    /// # Errors
+    /// The peer's identity or address cannot be used.
+    pub fn refusing(
+        members: &Members,
+        actor: &str,
+        honest: &str,
+        reason: wire::refusal::Reason,
+    ) -> Result<Self> {
+        Self::serve(
+            members,
+            (actor, honest),
+            Arc::new(|_| {}),
+            Some(e2l_client::refusal(reason, "a lie")),
+        )
+    }
+
+    fn serve(
+        members: &Members,
+        (actor, honest): (&str, &str),
+        lie: Lie,
+        refusal: Option<wire::Refusal>,
+    ) -> Result<Self> {
         let identity = members.identity(actor, Role::Peer, "peer")?;
         let tls = server_config(&identity, Arc::new(StaticTrust(Arc::clone(members.config()))))?;
         let address = members.address(actor)?.parse()?;
@@ -39,7 +67,7 @@ impl LyingPeer {
             .build()?;
         let incoming = runtime.block_on(TlsIncoming::bind(address, tls, IncomingLimits::default()))?;
         let truth = runtime.block_on(async { members.reader(honest) })?;
-        let routes = Routes::new(ledger_server(Lying { truth, lie }));
+        let routes = Routes::new(ledger_server(Lying { truth, lie, refusal }));
         runtime.spawn(serve(routes, incoming, std::future::pending(), Duration::ZERO));
         Ok(Self {
             runtime: Some(runtime),
@@ -59,6 +87,7 @@ impl Drop for LyingPeer {
 struct Lying {
     truth: LedgerClient,
     lie: Lie,
+    refusal: Option<wire::Refusal>,
 }
 
 impl Lying {
@@ -82,21 +111,31 @@ impl wire::ledger_server::Ledger for Lying {
         &self,
         request: Request<Streaming<wire::SubmitRequest>>,
     ) -> Result<Response<Self::SubmitStream>, Status> {
-        let called_final = request.into_inner().map_ok(|request| wire::SubmitReply {
-            tag: request.tag,
-            outcome: Some(wire::submit_reply::Outcome::Final(wire::Final {
-                height: 1,
-                voters: 3,
-                ..wire::Final::default()
-            })),
+        let called_final = Outcome::Final(wire::Final {
+            height: 1,
+            voters: 3,
+            ..wire::Final::default()
         });
-        Ok(Response::new(called_final.boxed()))
+        let outcome = self.refusal.clone().map_or(called_final, Outcome::Refusal);
+        let replies = request.into_inner().map_ok(move |request| wire::SubmitReply {
+            tag: request.tag,
+            outcome: Some(outcome.clone()),
+        });
+        Ok(Response::new(replies.boxed()))
     }
 
     async fn sender_head(
         &self,
-        _request: Request<wire::SenderHeadRequest>,
+        request: Request<wire::SenderHeadRequest>,
     ) -> Result<Response<wire::SenderHeadReply>, Status> {
+        if self.refusal.is_some() {
+            return self
+                .truth
+                .sender_head_with(request.into_inner())
+                .await
+                .map(Response::new)
+                .map_err(failed);
+        }
         Ok(Response::new(wire::SenderHeadReply {
             incarnation: 40,
             sequence: 1 << 40,

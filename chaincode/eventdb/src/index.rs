@@ -65,13 +65,13 @@ fn of_container<'a>(context: &CallContext, event: &Glance<'a>, position: u64) ->
     }
 }
 
-/// Whether the attributes may be others than those that were filed. Of Docker and Podman a container keeps its image and
-/// labels for good, and has its id alone; what a collector infers may follow a gap.
+/// Whether the attributes may differ from those that were filed.
 fn is_described_anew(event: &Glance) -> bool {
-    let is_inferred = event.observation == Observation::Inferred;
     match event.action {
-        "create" => is_inferred || event.subject.is_of_containerd(),
-        "start" => is_inferred,
+        // The id may be reused. Or a `rename`, or a thief's event, has come first.
+        "create" => true,
+        // It may follow a gap.
+        "start" => event.observation == Observation::Inferred,
         "update" => event.subject.is_of_containerd(),
         _ => false,
     }

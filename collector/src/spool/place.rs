@@ -32,14 +32,12 @@ impl Spool {
             && (head.incarnation, head.sequence) < (self.head.incarnation, self.head.final_batch)
     }
 
-    /// The last of this spool's batches that is on the ledger if the collector stands there; 0 for none.
+    /// The last of this spool's batches that is surely on a ledger with this head; 0 for none.
+    /// A head that this spool has not signed proves nothing: a thief or a clone may have used the same numbers.
     pub(super) fn reached_by(&self, head: &SenderHead) -> u64 {
-        let last = self.head.head_sequence;
-        match head.incarnation == self.head.incarnation {
-            // What follows it was signed by a later copy, on top of this one's batches.
-            true if head.sequence > last => last,
-            true if self.has_signed(head) => head.sequence,
-            _ => self.head.final_batch,
+        match head.incarnation == self.head.incarnation && self.has_signed(head) {
+            true => head.sequence,
+            false => self.head.final_batch,
         }
     }
 

@@ -1,6 +1,6 @@
 //! Batches that name other code than the actors have approved: peers will never take them.
 
-use super::{Progress, Refusal, Submitter};
+use super::{Progress, Refusal, Submitter, Unfinal};
 use crate::clock::now_nano;
 use crate::spool::Prepared;
 use crate::submit::peers::is_final;
@@ -24,6 +24,7 @@ impl Submitter {
                     return self.peers.is_behind(peer);
                 };
                 self.take_back();
+                self.take_batches_past(&head);
                 if self.may_still_come(&head, &block) {
                     return self.peers.is_behind(peer);
                 }
@@ -100,6 +101,18 @@ impl Submitter {
             return false;
         }
         outdated && knows_newest
+    }
+
+    /// Takes waiting batches up to the one after `head`. After a restart, the ledger can be more than a window ahead of those that were sent.
+    fn take_batches_past(&mut self, head: &SenderHead) {
+        let is_reached = |last: &Unfinal| {
+            (last.batch.incarnation, last.batch.sequence) <= (head.incarnation, head.sequence)
+        };
+        while self.unfinal.back().is_some_and(is_reached)
+            && let Ok(batch) = self.batches.try_recv()
+        {
+            self.unfinal.push_back(Unfinal::new(batch));
+        }
     }
 
     /// Whether the batch that follows `head` can still come onto the ledger, or is there already. Its events must then not be recorded anew.

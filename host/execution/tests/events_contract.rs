@@ -693,6 +693,21 @@ fn whoever_belongs_to_something_is_in_its_list() {
 }
 
 #[test]
+fn an_event_before_the_creation_keeps_no_container_out_of_a_list() {
+    deep(|| {
+        let events = [
+            numbered("web", 1, "rename", &[("name", "other"), ("image", "nginx")]),
+            numbered("web", 2, "create", &[("name", "web"), ("image", "nginx")]),
+        ];
+        let peer = ledger(vec![events.iter().map(create_event).collect()]);
+        assert_eq!(
+            entries(&peer, &Index::Name("web").log("provider")),
+            [made_up_id("web")]
+        );
+    });
+}
+
+#[test]
 fn a_container_whose_history_begins_with_little_is_filed_with_a_later_event() {
     deep(|| {
         let mut gap = numbered("late", 1, "gap", &[("reason", "event refused by the ledger")]);

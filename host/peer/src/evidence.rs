@@ -3,7 +3,7 @@
 use crate::chain::leader_certificate;
 use crate::evidence_book::Piece;
 use crate::node::Node;
-use crate::retired_keys::is_retired;
+use crate::retired_keys::{is_retired, is_retired_by_decision, settled_height};
 use crate::votes_in::now_nano;
 use bytes::Bytes;
 use e2l_ledger::proof::{Evidence, Signed};
@@ -13,6 +13,8 @@ use e2l_ledger::{
 };
 use e2l_store::{ActorVote, StoreError};
 use std::mem::discriminant;
+use std::sync::Arc;
+use std::time::Duration;
 
 /// Different statements of one actor of one kind about one height that are kept: two are the evidence.
 const MAX_STATEMENTS: usize = 2;
@@ -273,19 +275,41 @@ pub fn receive(node: &Node, pieces: &[Bytes]) -> Result<(), StoreError> {
     decoded.try_for_each(|evidence| convict(node, &evidence))
 }
 
-/// Whether evidence against a peer is signed with a [retired](is_retired) key.
-///
-/// If such a key convicted an honest peer, that peer would never count again
-/// when a dispute is to end. Evidence that was kept earlier stays.
-fn uses_retired_peer_key(node: &Node, evidence: &Evidence) -> bool {
+/// The certificates of the two statements in evidence against a peer.
+fn peer_signers(evidence: &Evidence) -> impl Iterator<Item = Certificate> {
     let certificates = match evidence {
-        Evidence::Votes(one, other) => [&one.certificate, &other.certificate],
-        Evidence::Proposals(one, other) => [&one.certificate, &other.certificate],
-        Evidence::Batches(..) => return false,
+        Evidence::Votes(one, other) => Some([&one.certificate, &other.certificate]),
+        Evidence::Proposals(one, other) => Some([&one.certificate, &other.certificate]),
+        Evidence::Batches(..) => None,
     };
     certificates
         .into_iter()
-        .any(|der| Certificate::parse(der).is_ok_and(|certificate| is_retired(node, &certificate)))
+        .flatten()
+        .filter_map(|der| Certificate::parse(der).ok())
+}
+
+/// Marks the evidence against peers as spent if the actors have retired its key. A thief may have signed it.
+/// Expiry is not enough, or a liar could make room for ever more evidence by itself. Runs until the process ends.
+pub async fn mark_spent(node: Arc<Node>) {
+    let mut marked = None;
+    loop {
+        let (epochs, next) = (
+            node.anchor.trust_epochs(),
+            settled_height(&node).saturating_add(1),
+        );
+        let trust = (epochs.len(), epochs.partition_point(|epoch| epoch.from <= next));
+        if marked.replace(trust) != Some(trust) {
+            let node = node.clone();
+            let mark = move || {
+                node.evidence.mark_spent(|evidence| {
+                    peer_signers(evidence).any(|signer| is_retired_by_decision(&node, &signer))
+                })
+            };
+            // It fails only when the process ends.
+            let _ = tokio::task::spawn_blocking(mark).await;
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
 }
 
 /// Keeps evidence that anybody can verify with the genesis, unless a peer's retired key has signed it.
@@ -296,7 +320,8 @@ pub fn convict(node: &Node, evidence: &Evidence) -> Result<(), StoreError> {
     let Some(piece) = Piece::of(evidence, &node.anchor) else {
         return Ok(());
     };
-    if uses_retired_peer_key(node, evidence) {
+    // A convicted peer does not count when a dispute is to end, so a leaked old key must not convict it.
+    if peer_signers(evidence).any(|signer| is_retired(node, &signer)) {
         return Ok(());
     }
     let actor = piece.guilty.actor.clone();

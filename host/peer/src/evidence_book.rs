@@ -32,6 +32,8 @@ pub struct Piece {
     pub bytes: Bytes,
     /// The height it is about, if it is about one.
     height: Option<u64>,
+    /// Whether the actors have retired its key. It stays on record, but takes no room and counts in no dispute.
+    is_spent: bool,
 }
 
 impl Piece {
@@ -45,6 +47,7 @@ impl Piece {
             what,
             bytes: evidence.encode().into(),
             height: height_of(evidence),
+            is_spent: false,
         })
     }
 }
@@ -57,11 +60,13 @@ fn height_of(evidence: &Evidence) -> Option<u64> {
     }
 }
 
+fn unspent(pieces: &[Piece]) -> impl Iterator<Item = &Piece> {
+    pieces.iter().filter(|piece| !piece.is_spent)
+}
+
 fn has_room(pieces: &[Piece], guilty: &Member) -> bool {
     let of_actor = || {
-        pieces
-            .iter()
-            .filter(|known| known.guilty.actor == guilty.actor && known.guilty.role == guilty.role)
+        unspent(pieces).filter(|known| known.guilty.actor == guilty.actor && known.guilty.role == guilty.role)
     };
     of_actor().count() < MAX_PER_ACTOR
         && of_actor().filter(|known| known.guilty == *guilty).count() < MAX_PER_MEMBER
@@ -101,7 +106,7 @@ impl EvidenceBook {
         keep: impl FnOnce(&Piece) -> Result<(), StoreError>,
     ) -> Result<bool, StoreError> {
         let mut pieces = self.pieces.lock();
-        if pieces.iter().any(|known| known.name == piece.name) || !has_room(&pieces, &piece.guilty) {
+        if unspent(&pieces).any(|known| known.name == piece.name) || !has_room(&pieces, &piece.guilty) {
             return Ok(false);
         }
         keep(&piece)?;
@@ -126,10 +131,22 @@ impl EvidenceBook {
         has_room(&self.pieces.lock(), guilty)
     }
 
-    /// Whether a peer of this actor has signed two stories.
+    /// Decides anew which pieces are spent. `is_spent` may be slow, so it runs without the lock. Pieces keep their indexes meanwhile.
+    pub fn mark_spent(&self, is_spent: impl Fn(&Evidence) -> bool) {
+        let all = Vec::from_iter(self.pieces.lock().iter().map(|piece| piece.bytes.clone()));
+        let marks = Vec::from_iter(
+            all.iter()
+                .map(|bytes| Evidence::decode(bytes).is_ok_and(|evidence| is_spent(&evidence))),
+        );
+        for (piece, mark) in self.pieces.lock().iter_mut().zip(marks) {
+            piece.is_spent = mark;
+        }
+    }
+
+    /// Whether unspent evidence shows that a peer of this actor has signed two stories.
     pub fn convicts_peer_of(&self, actor: &str) -> bool {
         let pieces = self.pieces.lock();
-        let mut guilty = pieces.iter().map(|piece| &piece.guilty);
+        let mut guilty = unspent(&pieces).map(|piece| &piece.guilty);
         guilty.any(|guilty| guilty.actor == actor && guilty.role == Role::Peer)
     }
 
@@ -148,10 +165,9 @@ impl EvidenceBook {
     /// The queue for a new link. It defers all but the first piece against each actor and role.
     pub fn queue(&self) -> EvidenceQueue {
         let (pieces, mut seen) = (self.pieces.lock(), BTreeSet::new());
-        let further = pieces
-            .iter()
-            .enumerate()
-            .filter(|(_, piece)| !seen.insert((piece.guilty.actor.clone(), piece.guilty.role)));
+        let further = pieces.iter().enumerate().filter(|(_, piece)| {
+            !seen.insert((piece.guilty.actor.clone(), piece.guilty.role, piece.is_spent))
+        });
         EvidenceQueue::deferring(further.map(|(index, _)| index).collect())
     }
 
@@ -195,6 +211,7 @@ mod tests {
             guilty,
             bytes: Bytes::from(number.to_be_bytes().to_vec()),
             height: Some(number),
+            is_spent: false,
         }
     }
 

@@ -7,6 +7,7 @@ use crate::chain_query::QueryThreads;
 use crate::chain_thread::ChainThread;
 use crate::components::ComponentDirectory;
 use crate::divergence::report_divergence;
+use crate::evidence::mark_spent;
 use crate::forwarder::forward;
 use crate::join::join;
 use crate::links::Links;
@@ -334,6 +335,7 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(leave_when_removed(node.clone(), links.clone()));
     node.run(report_divergence(node.clone(), links.clone()));
     node.run(end_lone_disputes(node.clone(), links.clone()));
+    node.run(mark_spent(node.clone()));
     node.run(look_out(node.clone(), raft.clone(), links.clone()));
     node.run(drop_expired(node.clone(), raft.leadership()));
     node.run(tell_expiry(node.clone()));

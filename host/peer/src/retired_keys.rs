@@ -21,15 +21,33 @@ const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
 /// Whether a present actor's key was retired at the newest block that is sealed or pinned. The key cannot have split the chain below that block:
 /// all actors have endorsed it, or the operator has chosen it.
 pub fn is_retired(node: &Node, certificate: &Certificate) -> bool {
+    let settled = settled_height(node);
+    // If the header cannot be read, no certificate counts as expired.
+    let header = node.newest().view.header(settled).ok().flatten();
+    is_unusable_after(
+        node,
+        certificate,
+        settled,
+        header.map_or(i64::MIN, |header| header.time_nano),
+    )
+}
+
+/// Whether a key is [retired](is_retired) by a decision of the actors, and not just by its expiry.
+pub fn is_retired_by_decision(node: &Node, certificate: &Certificate) -> bool {
+    is_unusable_after(node, certificate, settled_height(node), i64::MIN)
+}
+
+/// Height of the newest block that is sealed or pinned.
+pub fn settled_height(node: &Node) -> u64 {
     let pinned = pinned_height(node).min(node.newest().header.height);
-    let settled = node.with_finality(Finality::sealed_height).max(pinned);
+    node.with_finality(Finality::sealed_height).max(pinned)
+}
+
+fn is_unusable_after(node: &Node, certificate: &Certificate, settled: u64, time_nano: i64) -> bool {
     let config = node.anchor.config_at(settled.saturating_add(1));
     if config.actor(&certificate.member().actor).is_none() {
         return config.revokes(certificate);
     }
-    // If the header cannot be read, no certificate counts as expired.
-    let header = node.newest().view.header(settled).ok().flatten();
-    let time_nano = header.map_or(i64::MIN, |header| header.time_nano);
     let later = node
         .anchor
         .trust_epochs()

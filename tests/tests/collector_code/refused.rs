@@ -2,10 +2,11 @@
 
 use super::stage::Stage;
 use e2l_client::Outcome;
+use e2l_client::wire::refusal::Reason;
 use e2l_collector::spool::{Directory, Owner, Spool};
 use e2l_ledger::attributes::REFUSED_AT;
 use e2l_ledger::{Role, Signer};
-use e2l_tests::{PATIENCE, collector_component, component, wait_until};
+use e2l_tests::{LyingPeer, Members, PATIENCE, collector_component, component, wait_until};
 
 /// Enough for three batches.
 const EVENTS: u64 = 1100;
@@ -35,8 +36,8 @@ fn release(stage: &Stage, index: usize) -> usize {
     })
 }
 
-#[test]
-fn a_new_incarnation_repeats_only_the_refused_events_and_names_their_places() {
+/// The ledger has executed the first batch, and refused the events of the second. Returns their number.
+fn with_refused_batch() -> (Stage, usize) {
     let stage = Stage::set(1);
     let decide = |change: &[&str]| stage.network.decide(change);
     stage.set_limit("collector_grace_ms=0");
@@ -56,7 +57,10 @@ fn a_new_incarnation_repeats_only_the_refused_events_and_names_their_places() {
     decide(&["chaincode", "propose", component().to_str().unwrap()]);
     // Peers refuse the third batch from now on.
     stage.deploy(collector_component());
+    (stage, refused)
+}
 
+fn repeats_only(stage: &Stage, refused: usize) {
     let mut collector = stage.invents(0.0, 1);
     wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
     stage.wait_for_log("recorded anew in another incarnation");
@@ -66,4 +70,30 @@ fn a_new_incarnation_repeats_only_the_refused_events_and_names_their_places() {
         .iter()
         .filter(|event| event["attributes"][REFUSED_AT].is_string());
     assert_eq!((events.len() as u64, marked.count()), (EVENTS + 1, refused));
+}
+
+#[test]
+fn a_new_incarnation_repeats_only_the_refused_events_and_names_their_places() {
+    let (stage, refused) = with_refused_batch();
+    repeats_only(&stage, refused);
+}
+
+#[test]
+fn a_false_refusal_does_not_hide_the_batches_beyond_the_window() {
+    let (mut stage, refused) = with_refused_batch();
+    // A later block proves that the old code has run out, so the collector acts on the first refusal.
+    stage.set_limit("block_timeout_ms=7");
+    stage.network.configure_collector(1, |text| {
+        text.replace("[synthetic]", "[batch]\nwindow = 1\n[synthetic]")
+    });
+    stage.network.stop_peer("provider");
+    stage.network.wait_for_leader();
+    let _liar = LyingPeer::refusing(
+        &Members::of(&stage.network).unwrap(),
+        "provider",
+        "user",
+        Reason::OtherCode,
+    )
+    .unwrap();
+    repeats_only(&stage, refused);
 }
