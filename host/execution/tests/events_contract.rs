@@ -638,7 +638,7 @@ fn whoever_belongs_to_something_is_in_its_list() {
             with("web", "create", &web),
             // Says nothing new.
             with("web", "start", &web),
-            with("web", "create", &web),
+            with("web", "die", &web),
             with("web", "rename", &[("name", "old"), ("image", "nginx:1.27")]),
             gap,
             inferred,

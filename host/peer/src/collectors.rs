@@ -8,8 +8,8 @@ use e2l_store::{StoreError, View};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Most senders of one actor that are looked at: one that issues itself more hides none of another's.
-const MOST: usize = 10_000;
+/// Most senders of one actor that are read. Each actor has its own count, so it cannot hide another's collectors.
+pub const MOST_SENDERS: usize = 10_000;
 /// Keys read at a time.
 const STRIDE: usize = 1000;
 /// Most bytes of heartbeats that are read of one actor's collectors for an answer.
@@ -38,7 +38,7 @@ pub struct Seen {
 /// The store cannot be read, or what is read is damaged.
 pub fn collectors(node: &Node, at: &Executed, actor: &str) -> Result<Vec<Seen>, StoreError> {
     let (view, chaincodes) = (&at.view, chaincodes(node));
-    let mut heads = heads(view)?;
+    let mut heads = heads(view)?.collectors;
     heads.retain(|(member, _)| actor.is_empty() || member.actor == actor);
     let mut read: BTreeMap<String, usize> = BTreeMap::new();
     let seen = heads.into_iter().map(|(member, head)| {
@@ -71,12 +71,21 @@ pub fn chaincodes(node: &Node) -> Vec<String> {
     config.chaincodes.iter().map(|one| one.name.clone()).collect()
 }
 
-/// Where each collector stands, in the order of their names.
+/// The collectors' last batches.
+#[derive(Default)]
+pub struct Heads {
+    /// In the order of their names.
+    pub collectors: Vec<(Member, SenderHead)>,
+    /// The actors with more than [`MOST_SENDERS`]. Their further collectors are missing.
+    pub cut: Vec<String>,
+}
+
+/// Reads where each collector stands.
 ///
 /// # Errors
 /// The store cannot be read, or what is read is damaged.
-pub fn heads(view: &View) -> Result<Vec<(Member, SenderHead)>, StoreError> {
-    let mut heads = Vec::new();
+pub fn heads(view: &View) -> Result<Heads, StoreError> {
+    let mut heads = Heads::default();
     let (mut next, end) = (StateKey::senders(), StateKey::senders_end());
     let (mut actor, mut count) = (String::new(), 0);
     loop {
@@ -90,13 +99,14 @@ pub fn heads(view: &View) -> Result<Vec<(Member, SenderHead)>, StoreError> {
                 (actor, count) = (member.actor.clone(), 0);
             }
             count += 1;
-            if count > MOST {
+            if count > MOST_SENDERS {
+                heads.cut.push(actor.clone());
                 next = after_actor(&actor);
                 break;
             }
             next = StateKey::from_bytes([key.as_bytes(), &[0]].concat());
             if member.role == Role::Collector {
-                heads.push((member, head));
+                heads.collectors.push((member, head));
             }
         }
     }

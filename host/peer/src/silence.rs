@@ -1,6 +1,6 @@
 //! Collectors that have fallen silent: what happens on their hosts is on nobody's books.
 
-use crate::collectors::{chaincodes, heads, heartbeat, interval};
+use crate::collectors::{Heads, MOST_SENDERS, chaincodes, heads, heartbeat, interval};
 use crate::node::{Executed, Node};
 use e2l_ledger::{Certificate, Digest, Member, SenderHead, StateKey};
 use e2l_store::{StoreError, View};
@@ -52,7 +52,9 @@ impl Watch {
     /// leader's clock, or having been away, makes nobody silent.
     fn look(&mut self, node: &Node, at: &Executed, now: Instant) -> Result<(), StoreError> {
         let names = chaincodes(node);
-        let heads: BTreeMap<Member, SenderHead> = heads(&at.view)?.into_iter().collect();
+        let Heads { collectors, cut } = heads(&at.view)?;
+        cut.iter().for_each(|actor| tell_unwatched(node, actor));
+        let heads = BTreeMap::from_iter(collectors);
         self.0.retain(|member, _| heads.contains_key(member));
         for (member, head) in heads {
             if self.0.get(&member).is_some_and(|heard| heard.head == head) {
@@ -142,6 +144,18 @@ pub async fn watch_silence(node: Arc<Node>) {
             // Damage is the scrubber's to find and to report.
             Err(error) => tracing::debug!(%error, "it cannot be told which collectors are silent"),
         }
+    }
+}
+
+/// Raises an alarm for an actor that has too many senders. Senders stay for ever, so only the actor's removal ends it.
+fn tell_unwatched(node: &Node, actor: &str) {
+    let cause = format!("unwatched collectors of {actor}");
+    if node.config().actor(actor).is_none() {
+        node.alarms.end(&cause);
+    } else {
+        let why =
+            format!("only its first {MOST_SENDERS} senders by name are watched, and shown by e2l collectors");
+        node.alarms.tell(&cause, format!("{cause}: {why}"));
     }
 }
 
