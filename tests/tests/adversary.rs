@@ -25,5 +25,6 @@ mod stage;
 mod stalling;
 mod stuck;
 mod times;
+mod two_faced;
 mod unprovable;
 mod withholding;

@@ -287,6 +287,11 @@ impl Outlet {
         self.queue.recv().await
     }
 
+    /// Whether more than half of the limit of memory is used.
+    pub fn is_half_full(&self) -> bool {
+        self.intake.state.lock().bytes > self.intake.max_bytes / 2
+    }
+
     /// Frees the memory that was counted for it.
     pub fn release(&self, waiting: Waiting) -> Given {
         self.intake.release(waiting.bytes);

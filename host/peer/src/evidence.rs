@@ -115,7 +115,8 @@ pub fn hear(
     Ok(true)
 }
 
-fn signed_vote(vote: &SignedVote, certificate: &Certificate) -> Signed<Vote> {
+/// A vote in the form in which it is passed on.
+pub fn signed_vote(vote: &SignedVote, certificate: &Certificate) -> Signed<Vote> {
     Signed {
         statement: vote.vote.clone(),
         signature: vote.signature.clone(),

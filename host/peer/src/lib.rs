@@ -54,6 +54,7 @@ mod evidence_queue;
 mod fault;
 mod fetched;
 mod finality;
+mod finalizing_votes;
 mod first_good;
 mod forwarder;
 mod header_tree;

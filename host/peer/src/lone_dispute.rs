@@ -4,7 +4,6 @@
 //! A story that two honest peers were told has signatures of others on both sides. So this peer asks the other one which votes it has heard. Those
 //! who have signed something else there, too, are not counted on this peer's side.
 
-use crate::election::is_of_peer;
 use crate::finality::{Disputed, Divergence, Finality};
 use crate::inquiry::decode;
 use crate::links::Links;
@@ -12,7 +11,7 @@ use crate::node::Node;
 use crate::retired_keys::is_retired;
 use e2l_client::wire::FetchProposalRequest;
 use e2l_ledger::proof::Signed;
-use e2l_ledger::{Certificate, Vote};
+use e2l_ledger::{Certificate, Role, Vote};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -207,14 +206,15 @@ async fn heard_by(links: &Links, actor: &str, height: u64) -> Vec<Signed<Vote>> 
 fn contradictor(node: &Node, vote: &Signed<Vote>) -> Option<String> {
     let certificate = Certificate::parse(&vote.certificate).ok()?;
     let (signer, said) = (certificate.member(), &vote.statement);
-    // An unfinal block may have taken the signer's vote on this chain only.
-    let next_final = node.with_finality(Finality::final_height).saturating_add(1);
-    let votes_at = |height| node.anchor.config_at(height).is_voting_peer(signer);
+    // A replacement or a revocation may be on only one of the chains, even if it is final. So any name counts, and any key that is not retired.
     let is_other = !node.fits_chain(said)
         && *said.network() == node.network
-        && (votes_at(said.height()) || votes_at(next_final))
-        && is_of_peer(node, &certificate, |_| true)
-        && !node.anchor.newest().revokes(&certificate)
+        && signer.role == Role::Peer
+        && node
+            .anchor
+            .trust_epochs()
+            .iter()
+            .any(|epoch| certificate.check_issued(&epoch.config).is_ok())
         && !is_retired(node, &certificate)
         && node
             .signatures

@@ -134,7 +134,7 @@ fn hanging_inspections_do_not_hide_the_limits_of_other_containers() {
 
 /// Passes requests from `socket` to the engine. Those that contain a text of `delays` wait for its seconds.
 /// Returns each request, with the time at which it was passed on.
-fn slow_proxy(socket: &Path, engine: PathBuf, delays: [(String, u64); 2]) -> Receiver<(String, i64)> {
+fn slow_proxy(socket: &Path, engine: PathBuf, delays: Vec<(String, u64)>) -> Receiver<(String, i64)> {
     let (listener, (passed, requests)) = (UnixListener::bind(socket).unwrap(), channel());
     let serve = move |mut caller: UnixStream| -> std::io::Result<()> {
         let mut engine = UnixStream::connect(engine)?;
@@ -173,7 +173,7 @@ fn what_waits_in_a_slow_queue_keeps_the_time_of_its_inspection() {
     let (removed, late) = (create(&engine, &[]), create(&engine, &[]));
     engine.run(&["rm", &removed]);
     let socket = engine.socket().with_file_name("slow.sock");
-    let requests = slow_proxy(&socket, engine.socket(), [(removed, 6), (late.clone(), 1)]);
+    let requests = slow_proxy(&socket, engine.socket(), vec![(removed, 6), (late.clone(), 1)]);
     let _collector = CollectorProcess::of_engine(&network, 1, &socket);
 
     let created = first_event(&network, &late);
@@ -198,4 +198,26 @@ fn what_waits_in_a_slow_queue_keeps_the_time_of_its_inspection() {
         inventory["time_nano"].as_i64().unwrap() < times("/events").max().unwrap(),
         "{inventory}"
     );
+}
+
+#[test]
+fn large_events_behind_a_hanging_inspection_are_not_lost() {
+    let Some(engine) = PrivateEngine::start("large events behind a hanging inspection") else {
+        return;
+    };
+    let network = Network::start(1);
+    network.configure_collector(1, |text| format!("memory_max_bytes = 2097152\n{text}"));
+    let slow = create(&engine, &[]);
+    let large = create(&engine, &[&format!("--label=a={}", "x".repeat(100_000))]);
+    let socket = engine.socket().with_file_name("slow.sock");
+    let _requests = slow_proxy(&socket, engine.socket(), vec![(slow.clone(), 6)]);
+    let _collector = CollectorProcess::of_engine(&network, 1, &socket);
+    wait_for_log(&network, "submitting");
+    engine.run(&["update", "--cpu-shares=100", &slow, &slow]);
+    for number in 0..30 {
+        engine.run(&["rename", &large, &format!("large-{number}")]);
+        sleep(Duration::from_millis(50));
+    }
+    first_event(&network, &create(&engine, &[]));
+    assert!(!network.collector_log(1).contains("memory is full"));
 }

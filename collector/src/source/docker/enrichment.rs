@@ -29,20 +29,26 @@ pub async fn run(engine: Endpoint, unknown: Unknown, mut outlet: Outlet, events:
         while let Some(id) = queue.start(now) {
             inspections.push(inspect(&engine, &unknown, id));
         }
-        let next_start = queue.next_start();
+        let next_pop = queue.next_pop(outlet.is_half_full());
+        let can_pop = next_pop.is_some_and(|at| at <= now);
+        let wake = queue
+            .next_start()
+            .into_iter()
+            .chain(next_pop.filter(|_| !can_pop))
+            .min();
         tokio::select! {
-            Some(waiting) = outlet.take() => queue.push(to_inspect(&waiting.given), waiting),
+            Some(waiting) = outlet.take() => queue.push(to_inspect(&waiting.given), waiting, Instant::now()),
             Some((id, seen)) = inspections.next() => queue.finish(&id, |waiting| {
                 if let (Given::Event(sourced), Some(seen)) = (&mut waiting.given, &seen) {
                     add_facts(sourced, seen);
                 }
             }),
-            Ok(room) = events.reserve(), if queue.can_pop() => {
+            Ok(room) = events.reserve(), if can_pop => {
                 if let Some(waiting) = queue.pop() {
                     room.send(outlet.release(waiting));
                 }
             }
-            () = sleep_until(next_start.unwrap_or(now)), if next_start.is_some() => {}
+            () = sleep_until(wake.unwrap_or(now)), if wake.is_some() => {}
             () = events.closed() => return,
         }
     }

@@ -14,10 +14,16 @@ const PLACES: usize = 16;
 /// An inspection is slow after this time. Each ends within five seconds, so about 320 can be open.
 const SLOW: Duration = Duration::from_millis(250);
 
+struct Queued<T> {
+    event: T,
+    /// Id of the container whose inspection it waits for.
+    awaited: Option<String>,
+    since: Instant,
+}
+
 /// A queue of events of the type `T`. They are numbered in the order in which they came.
 pub struct InspectionQueue<T> {
-    /// Each event, with the id of the container whose inspection it waits for.
-    events: VecDeque<(Option<String>, T)>,
+    events: VecDeque<Queued<T>>,
     /// Number of the first event.
     first: u64,
     /// Container and number of each event whose inspection has not started.
@@ -45,14 +51,18 @@ impl<T> Default for InspectionQueue<T> {
 
 impl<T> InspectionQueue<T> {
     /// Appends an event, which waits for an inspection if `container` names one.
-    pub fn push(&mut self, container: Option<String>, event: T) {
+    pub fn push(&mut self, container: Option<String>, event: T, now: Instant) {
         let number = self.first + self.events.len() as u64;
         if let Some(id) = &container {
             self.unserved.insert((id.clone(), number));
             self.due
                 .extend((!self.running.contains_key(id)).then_some(number));
         }
-        self.events.push_back((container, event));
+        self.events.push_back(Queued {
+            event,
+            awaited: container,
+            since: now,
+        });
     }
 
     /// The next container to inspect, if a place is free. The caller must [`finish`](Self::finish) it.
@@ -62,7 +72,7 @@ impl<T> InspectionQueue<T> {
         if self.places.len() >= PLACES {
             return None;
         }
-        let id = self.event(number)?.0.clone()?;
+        let id = self.event(number)?.awaited.clone()?;
         let served = self.unserved_of(&id);
         for number in &served {
             self.unserved.remove(&(id.clone(), *number));
@@ -85,7 +95,7 @@ impl<T> InspectionQueue<T> {
     pub fn finish(&mut self, id: &str, mut serve: impl FnMut(&mut T)) {
         self.places.retain(|(holder, _)| holder != id);
         for number in self.running.remove(id).unwrap_or_default() {
-            if let Some((awaited, event)) = self.event(number) {
+            if let Some(Queued { awaited, event, .. }) = self.event(number) {
                 *awaited = None;
                 serve(event);
             }
@@ -93,14 +103,19 @@ impl<T> InspectionQueue<T> {
         self.due.extend(self.unserved_of(id));
     }
 
-    /// Whether the first event may go on.
-    pub fn can_pop(&self) -> bool {
-        self.events.len() > BACKLOG || matches!(self.events.front(), Some((None, _)))
+    /// When the first event may go on. `None` while it must wait for its inspection.
+    /// If memory is short, it does not wait for a slow one, because later events would be lost.
+    pub fn next_pop(&self, is_memory_short: bool) -> Option<Instant> {
+        let first = self.events.front()?;
+        match first.awaited.is_none() || self.events.len() > BACKLOG {
+            true => Some(first.since),
+            false => is_memory_short.then_some(first.since + SLOW),
+        }
     }
 
     /// Takes out the first event, with or without its facts.
     pub fn pop(&mut self) -> Option<T> {
-        let (awaited, event) = self.events.pop_front()?;
+        let Queued { awaited, event, .. } = self.events.pop_front()?;
         if let Some(id) = awaited {
             self.unserved.remove(&(id, self.first));
             self.due.remove(&self.first);
@@ -109,7 +124,7 @@ impl<T> InspectionQueue<T> {
         Some(event)
     }
 
-    fn event(&mut self, number: u64) -> Option<&mut (Option<String>, T)> {
+    fn event(&mut self, number: u64) -> Option<&mut Queued<T>> {
         self.events
             .get_mut(usize::try_from(number.checked_sub(self.first)?).ok()?)
     }
@@ -130,7 +145,7 @@ mod tests {
     fn queue(containers: impl IntoIterator<Item: ToString>) -> InspectionQueue<usize> {
         let mut queue = InspectionQueue::default();
         for (index, id) in containers.into_iter().enumerate() {
-            queue.push(Some(id.to_string()), index);
+            queue.push(Some(id.to_string()), index, Instant::now());
         }
         queue
     }
@@ -149,12 +164,12 @@ mod tests {
     fn an_inspection_serves_only_the_events_that_were_read_before_it() {
         let (mut queue, now) = (queue(["a", "b", "a"]), Instant::now());
         assert_eq!(started(&mut queue, now), ["a", "b"]);
-        queue.push(Some("a".to_owned()), 3);
+        queue.push(Some("a".to_owned()), 3, now);
         assert_eq!(queue.start(now), None);
         assert_eq!(served(&mut queue, "b"), [1]);
-        assert!(!queue.can_pop());
+        assert!(queue.next_pop(false).is_none());
         assert_eq!(served(&mut queue, "a"), [0, 2]);
-        assert!(queue.can_pop());
+        assert!(queue.next_pop(false).is_some());
         assert_eq!(started(&mut queue, now), ["a"]);
         assert_eq!(served(&mut queue, "a"), [3]);
     }
@@ -172,7 +187,7 @@ mod tests {
     fn a_backlog_goes_on_without_facts_and_is_not_inspected_afterwards() {
         let (mut queue, now) = (queue(0..BACKLOG + 2), Instant::now());
         assert_eq!(queue.start(now).unwrap(), "0");
-        while queue.can_pop() {
+        while queue.next_pop(false).is_some() {
             queue.pop();
         }
         assert!(served(&mut queue, "0").is_empty());

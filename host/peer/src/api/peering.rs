@@ -6,6 +6,7 @@ use super::ledger::{block_reply, unsound};
 use crate::admission::{self, Brought};
 use crate::cross_check;
 use crate::evidence::{check_ledger_batch, hear_all, told};
+use crate::finalizing_votes::finalizing_votes;
 use crate::inquiry;
 use crate::node::Node;
 use crate::pool::{MAX_FORWARDED, Pooled, Taken};
@@ -359,12 +360,16 @@ impl Peering for PeeringApi {
         let node = self.node.clone();
         let found = blocking(move || {
             // What this peer was told is shown as it was before: what the caller passes on, it has.
-            let found = (told(&node, height)?, standpoint(&node, height)?);
+            let found = (
+                told(&node, height)?,
+                standpoint(&node, height)?,
+                finalizing_votes(&node)?,
+            );
             hear_all(&node, height, &passed_on)?;
             Ok::<_, StoreError>(found)
         });
         let found = found.await.map_err(|error| Status::internal(error.to_string()))?;
-        let (told, standpoint) = found.map_err(|error| Status::unavailable(error.to_string()))?;
+        let (told, standpoint, finalizing) = found.map_err(|error| Status::unavailable(error.to_string()))?;
         let told = told.ok_or_else(|| {
             Status::not_found(format!(
                 "this peer has no block of height {height} with a proposal"
@@ -372,7 +377,7 @@ impl Peering for PeeringApi {
         })?;
         Ok(Response::new(FetchProposalReply {
             proposal: told.proposal.encode().into(),
-            votes: inquiry::encode(&told.votes),
+            votes: inquiry::encode(&[finalizing, told.votes].concat()),
             standpoint,
         }))
     }

@@ -1,0 +1,90 @@
+//! An actor that has endorsed two chains must not count when a dispute between them is to end.
+
+use super::leaving::decide;
+use super::outgoing::revocation;
+use super::stage::{HONEST, Stage};
+use super::unprovable::{endorsement_of, tell};
+use e2l_client::wire::FetchProposalRequest;
+use e2l_identity::Validity;
+use e2l_ledger::proof::Signed;
+use e2l_ledger::{Acknowledgement, Canonical, Digest, Endorsement, Member, SignedVote, Signer, Vote};
+use std::time::Duration;
+
+fn of_other_chain(stage: &Stage, height: u64) -> Vote {
+    Vote::Endorsement(Endorsement {
+        network: stage.members.digest(),
+        height,
+        header: Digest([7; 32]),
+    })
+}
+
+/// The roles are swapped here: the test's peer stands on the other chain, and the second real peer's actor has endorsed both.
+#[tokio::test(flavor = "multi_thread")]
+async fn neither_another_name_nor_a_revocation_on_one_chain_hides_an_endorsement() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    let key = stage.another_identity(
+        Member::peer(HONEST[1], "other"),
+        Validity::days(time::OffsetDateTime::now_utc(), 1),
+    );
+    let mut story = decide(&stage, revocation(&key), &HONEST).await;
+    let height = story.height;
+    stage
+        .until_one(0, "it is revoked", |status| status.final_height == height)
+        .await;
+
+    let SignedVote { vote, signature } = SignedVote::sign(of_other_chain(&stage, height), &key);
+    let shown = Signed {
+        statement: vote,
+        signature,
+        certificate: key.certificate().der().to_vec(),
+    };
+    stage.liar.show_votes(vec![shown.encode().into()]);
+    let disputed = Acknowledgement {
+        network: stage.members.digest(),
+        height: 1,
+        proposal: Digest([7; 32]),
+    };
+    tell(
+        &stage,
+        HONEST[0],
+        &stage.liar.identity,
+        &Vote::Acknowledgement(disputed),
+    )
+    .await;
+    stage.order(&mut story, 1).await;
+    // Without that endorsement the dispute would end after 20 s.
+    tokio::time::sleep(Duration::from_secs(25)).await;
+    let status = stage.status(0).await;
+    assert_eq!((status.applied_height, status.final_height), (height + 1, height));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_higher_vote_does_not_hide_the_endorsement_that_has_made_a_chain_final() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    stage.network.stop_peer(HONEST[1]);
+    stage.order(&mut stage.liar.beginning.clone(), 2).await;
+    let (liar, finalizing) = (&stage.liar, endorsement_of(&stage, HONEST[0], 2));
+    tell(&stage, HONEST[0], &liar.identity, &finalizing).await;
+    stage
+        .until_one(0, "it is final", |status| status.final_height == 2)
+        .await;
+    tell(&stage, HONEST[0], &liar.identity, &of_other_chain(&stage, 3)).await;
+
+    let request = FetchProposalRequest {
+        height: 1,
+        votes: Vec::new(),
+    };
+    let reply = liar
+        .stub(HONEST[0])
+        .fetch_proposal(request)
+        .await
+        .unwrap()
+        .into_inner();
+    let mut shown = reply
+        .votes
+        .iter()
+        .map(|vote| Signed::<Vote>::decode(vote).unwrap());
+    assert!(shown.any(|vote| vote.statement == finalizing && vote.certificate == liar.identity.certificate().der()));
+}
