@@ -115,6 +115,15 @@ impl DisputeBook {
         Ok(actors)
     }
 
+    /// The disputes that [`go_on_without`](Self::go_on_without) has ended. After an operator's decision, the actor is heard from the disputed height on.
+    pub fn ended_without_operator(&self) -> Vec<Divergence> {
+        let known = self.0.lock();
+        let ended = known
+            .values()
+            .filter(|dispute| dispute.heard_from > dispute.divergence.height);
+        ended.map(|dispute| dispute.divergence.clone()).collect()
+    }
+
     /// Ends the dispute about proposals with an actor that stands alone: it is heard again from a height on. Says whether there was one.
     ///
     /// # Errors

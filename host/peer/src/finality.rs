@@ -133,6 +133,13 @@ impl Finality {
         self.accepted.insert(actor.to_owned(), height);
     }
 
+    /// Undoes [`accept`](Self::accept), unless that actor has come back to this peer's chain meanwhile.
+    pub fn reopen(&mut self, divergence: Divergence) {
+        if self.accepted.remove(&divergence.actor).is_some() {
+            self.diverged(divergence);
+        }
+    }
+
     /// Disputes with this actor about proposals no longer hold back the era that ends at this height. Later heights still wait.
     /// `None` withdraws that.
     pub fn release(&mut self, actor: &str, era_end: Option<u64>) {

@@ -29,6 +29,8 @@ const ANSWERS_WITHIN: Duration = Duration::from_secs(4);
 /// How long an acknowledgement counts after the other peer has last shown it. That peer may be restarting, or it is the liar and has gone.
 /// After a crash an honest peer may have acknowledged a block that it has not executed. It never endorses one, so endorsements do not lapse.
 const REMEMBERED: Duration = Duration::from_secs(30);
+/// How often an actor that was found alone is asked again.
+const REVIEW: Duration = Duration::from_secs(5);
 /// For how many heights what the other says about proposals stops nothing more. Twice as many each time.
 const HEIGHTS: u64 = 1000;
 /// How often that doubles.
@@ -47,15 +49,17 @@ pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
     let mut ended: BTreeMap<String, u32> = BTreeMap::new();
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut reviewed = Instant::now();
     loop {
         ticks.tick().await;
+        if watched.is_empty() && reviewed.elapsed() >= REVIEW {
+            watched = reopen_forks(&node, &links).await;
+            reviewed = Instant::now();
+        }
         let disputes = open_disputes(&node);
         watched.retain(|actor, _| disputes.contains_key(actor));
         for (actor, dispute) in disputes {
-            let watched = watched.entry(actor.clone()).or_insert_with(|| Watched {
-                began: Instant::now(),
-                two_faced: BTreeMap::new(),
-            });
+            let watched = watched.entry(actor.clone()).or_insert_with(Watched::new);
             watched
                 .learn(&node, heard_by(&links, &actor, dispute.height).await)
                 .await;
@@ -83,6 +87,25 @@ pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
     }
 }
 
+/// Opens ended disputes again if the other peer now shows that it was not alone. It may have been out of reach before.
+async fn reopen_forks(node: &Arc<Node>, links: &Links) -> BTreeMap<String, Watched> {
+    let mut reopened = BTreeMap::new();
+    let ended = node.ended_lone_disputes().into_iter();
+    for dispute in ended.filter(|dispute| node.heard_peers.is_linked(&dispute.actor)) {
+        let mut heard = heard_by(links, &dispute.actor, dispute.height).await;
+        // A liar can get honest peers' acknowledgements of abandoned blocks, and their votes above this peer's height. Those prove no fork.
+        heard.retain(|vote| is_endorsement(vote) && node.own_at(vote.statement.height()).is_some());
+        let mut watched = Watched::new();
+        watched.learn(node, heard).await;
+        let has_company = watched.two_faced.keys().any(|(actor, _)| *actor != dispute.actor);
+        if has_company && !watched.is_alone(node, dispute.height).await {
+            reopened.insert(dispute.actor.clone(), watched);
+            node.reopen_dispute(dispute);
+        }
+    }
+    reopened
+}
+
 /// The disputes about proposals, one for each actor.
 fn open_disputes(node: &Node) -> BTreeMap<String, Divergence> {
     node.with_finality(|finality| {
@@ -96,6 +119,13 @@ fn open_disputes(node: &Node) -> BTreeMap<String, Divergence> {
 }
 
 impl Watched {
+    fn new() -> Self {
+        Self {
+            began: Instant::now(),
+            two_faced: BTreeMap::new(),
+        }
+    }
+
     /// Adds the votes that the other peer has heard. All are judged anew, because a vote above this peer's chain may fit it later.
     async fn learn(&mut self, node: &Arc<Node>, heard: Vec<Signed<Vote>>) {
         let newest = heard.iter().map(|vote| vote.statement.height()).max();

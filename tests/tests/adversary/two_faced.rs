@@ -8,7 +8,6 @@ use e2l_client::wire::FetchProposalRequest;
 use e2l_identity::Validity;
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Acknowledgement, Canonical, Digest, Endorsement, Member, SignedVote, Signer, Vote};
-use std::time::Duration;
 
 fn of_other_chain(stage: &Stage, height: u64) -> Vote {
     Vote::Endorsement(Endorsement {
@@ -20,7 +19,7 @@ fn of_other_chain(stage: &Stage, height: u64) -> Vote {
 
 /// The roles are swapped here: the test's peer stands on the other chain, and the second real peer's actor has endorsed both.
 #[tokio::test(flavor = "multi_thread")]
-async fn neither_another_name_nor_a_revocation_on_one_chain_hides_an_endorsement() {
+async fn an_endorsement_of_the_other_chain_counts_late_and_with_any_name_or_unretired_key() {
     let mut stage = Stage::set("majority").await;
     stage.liar.sign_no_votes();
     let key = stage.another_identity(
@@ -39,7 +38,6 @@ async fn neither_another_name_nor_a_revocation_on_one_chain_hides_an_endorsement
         signature,
         certificate: key.certificate().der().to_vec(),
     };
-    stage.liar.show_votes(vec![shown.encode().into()]);
     let disputed = Acknowledgement {
         network: stage.members.digest(),
         height: 1,
@@ -53,10 +51,25 @@ async fn neither_another_name_nor_a_revocation_on_one_chain_hides_an_endorsement
     )
     .await;
     stage.order(&mut story, 1).await;
-    // Without that endorsement the dispute would end after 20 s.
-    tokio::time::sleep(Duration::from_secs(25)).await;
-    let status = stage.status(0).await;
-    assert_eq!((status.applied_height, status.final_height), (height + 1, height));
+    stage
+        .until_one(0, "it goes on without an answer", |status| {
+            status.final_height == height + 1
+        })
+        .await;
+
+    stage.liar.show_votes(vec![shown.encode().into()]);
+    stage
+        .until_one(0, "it stops again", |status| {
+            status.alarms.concat().contains("--accept-dispute")
+        })
+        .await;
+    stage.order(&mut story, 1).await;
+    stage
+        .until_one(1, "the other peer goes on", |status| {
+            status.final_height == height + 2
+        })
+        .await;
+    assert_eq!(stage.status(0).await.final_height, height + 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

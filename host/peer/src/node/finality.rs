@@ -205,6 +205,17 @@ impl Node {
         Ok(())
     }
 
+    /// The disputes that [`go_on_without`](Self::go_on_without) has ended, until their actors are heard again.
+    pub fn ended_lone_disputes(&self) -> Vec<Divergence> {
+        self.disputes.ended_without_operator()
+    }
+
+    /// Lets a dispute that had ended stop finality again.
+    pub fn reopen_dispute(&self, divergence: Divergence) {
+        self.finality.lock().reopen(divergence);
+        self.advance();
+    }
+
     /// Lets the era that ends at this height become final, although a dispute with this actor goes on. `None` withdraws that.
     pub fn release(&self, actor: &str, era_end: Option<u64>) {
         self.finality.lock().release(actor, era_end);
