@@ -12,7 +12,7 @@ use e2l_store::StoreError;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-/// Most changes of authorities or revoked keys whose endorsements are shown in a dispute.
+/// Most changes of authorities whose endorsements are shown in a dispute.
 const SHOWN_CHANGES: usize = 4;
 
 /// Endorsements of the final blocks above the settled height. No fork can begin below that.
@@ -25,7 +25,7 @@ pub fn finalizing_votes(node: &Node) -> Result<Vec<Signed<Vote>>, StoreError> {
         return Ok(Vec::new());
     }
     let mut votes = covering(node, *unsettled.end())?;
-    votes.extend(of_trust_changes(node, unsettled));
+    votes.extend(of_authority_changes(node, unsettled));
     Ok(votes)
 }
 
@@ -53,13 +53,14 @@ fn covering(node: &Node, height: u64) -> Result<Vec<Signed<Vote>>, StoreError> {
 }
 
 /// A peer on another chain does not know this chain's newest authorities. It can still check the endorsements of the blocks that have brought them.
-fn of_trust_changes(node: &Node, heights: RangeInclusive<u64>) -> impl Iterator<Item = Signed<Vote>> {
-    let changes = node
-        .anchor
-        .trust_epochs()
-        .into_iter()
-        .rev()
-        .map(|epoch| epoch.from.saturating_sub(1));
+fn of_authority_changes(node: &Node, heights: RangeInclusive<u64>) -> impl Iterator<Item = Signed<Vote>> {
+    let mut epochs = node.anchor.trust_epochs();
+    epochs.dedup_by(|epoch, before| {
+        let [now, before] =
+            [&*epoch, &*before].map(|epoch| epoch.config.actors.iter().map(|actor| &actor.authorities));
+        now.eq(before)
+    });
+    let changes = epochs.into_iter().rev().map(|epoch| epoch.from.saturating_sub(1));
     let changes = changes
         .filter(move |height| heights.contains(height))
         .take(SHOWN_CHANGES);

@@ -38,6 +38,8 @@ const MOST_DOUBLINGS: u32 = 20;
 
 /// What is known of a dispute since this process has seen it.
 struct Watched {
+    /// The actor with the other story.
+    actor: String,
     began: Instant,
     /// The lowest vote for the other story, and when the other peer last showed it. By actor, and by whether it is an endorsement.
     two_faced: BTreeMap<(String, bool), (Signed<Vote>, Instant)>,
@@ -59,7 +61,9 @@ pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
         let disputes = open_disputes(&node);
         watched.retain(|actor, _| disputes.contains_key(actor));
         for (actor, dispute) in disputes {
-            let watched = watched.entry(actor.clone()).or_insert_with(Watched::new);
+            let watched = watched
+                .entry(actor.clone())
+                .or_insert_with(|| Watched::new(&actor));
             watched
                 .learn(&node, heard_by(&links, &actor, dispute.height).await)
                 .await;
@@ -95,10 +99,9 @@ async fn reopen_forks(node: &Arc<Node>, links: &Links) -> BTreeMap<String, Watch
         let mut heard = heard_by(links, &dispute.actor, dispute.height).await;
         // A liar can get honest peers' acknowledgements of abandoned blocks, and their votes above this peer's height. Those prove no fork.
         heard.retain(|vote| is_endorsement(vote) && node.own_at(vote.statement.height()).is_some());
-        let mut watched = Watched::new();
+        let mut watched = Watched::new(&dispute.actor);
         watched.learn(node, heard).await;
-        let has_company = watched.two_faced.keys().any(|(actor, _)| *actor != dispute.actor);
-        if has_company && !watched.is_alone(node, dispute.height).await {
+        if watched.has_company() && !watched.is_alone(node, dispute.height).await {
             reopened.insert(dispute.actor.clone(), watched);
             node.reopen_dispute(dispute);
         }
@@ -119,8 +122,9 @@ fn open_disputes(node: &Node) -> BTreeMap<String, Divergence> {
 }
 
 impl Watched {
-    fn new() -> Self {
+    fn new(actor: &str) -> Self {
         Self {
+            actor: actor.to_owned(),
             began: Instant::now(),
             two_faced: BTreeMap::new(),
         }
@@ -158,12 +162,17 @@ impl Watched {
         }
     }
 
+    /// Whether a third actor has signed the other story.
+    fn has_company(&self) -> bool {
+        self.two_faced.keys().any(|(actor, _)| *actor != self.actor)
+    }
+
     /// Whether so many are on this peer's side, and there alone, that the height can be final without the other actor.
     async fn is_alone(&self, node: &Arc<Node>, height: u64) -> bool {
-        let (node, two_faced) = (
-            node.clone(),
-            Vec::from_iter(self.two_faced.keys().map(|(actor, _)| actor.clone())),
-        );
+        let node = node.clone();
+        let mut two_faced = Vec::from_iter(self.two_faced.keys().map(|(actor, _)| actor.clone()));
+        // The chains may have split above the disputed height, where the other actor's earlier endorsement says nothing.
+        two_faced.extend(self.has_company().then(|| self.actor.clone()));
         let judged = spawn_blocking(move || {
             // The liar chooses the height, and its voters may be gone. An endorsement of a later height covers it too.
             let final_height = node.with_finality(Finality::final_height);

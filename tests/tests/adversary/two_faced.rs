@@ -1,6 +1,7 @@
 //! An actor that has endorsed two chains must not count when a dispute between them is to end.
 
-use super::leaving::decide;
+use super::leaving::deciding_blocks;
+use super::malicious_peer::ACTOR;
 use super::outgoing::revocation;
 use super::stage::{HONEST, Stage};
 use super::unprovable::{endorsement_of, tell};
@@ -26,7 +27,19 @@ async fn an_endorsement_of_the_other_chain_counts_late_and_with_any_name_or_unre
         Member::peer(HONEST[1], "other"),
         Validity::days(time::OffsetDateTime::now_utc(), 1),
     );
-    let mut story = decide(&stage, revocation(&key), &HONEST).await;
+    // Both chains have the first block, although the dispute will name it.
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, 1).await;
+    tell(
+        &stage,
+        HONEST[0],
+        &stage.liar.identity,
+        &endorsement_of(&stage, HONEST[0], 1),
+    )
+    .await;
+    for block in deciding_blocks(&stage, &mut story, ACTOR, vec![revocation(&key)], &HONEST) {
+        stage.liar.raft.propose(block).await.unwrap();
+    }
     let height = story.height;
     stage
         .until_one(0, "it is revoked", |status| status.final_height == height)
