@@ -400,8 +400,11 @@ async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
             _ => {}
         }
     }
-    for line in exclusions::states(&record) {
-        writeln!(out, "# {line}")?;
+    let in_force = record.exchange.exclusions.in_force();
+    let in_force = in_force.map(|exclusion| format!("excluded by both sides: the events of {exclusion}"));
+    let lines = Vec::from_iter(in_force.chain(exclusions::requests(&record)));
+    if !lines.is_empty() {
+        writeln!(out, "\n# {}", lines.join("\n# "))?;
     }
     Ok(())
 }

@@ -178,7 +178,6 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
         added("Rounding, included above".to_owned(), &by, false);
     }
     added(format!("Total, {}", shown.currency), &shown.total, false);
-    notes.extend(shown.exclusions_in_words());
     notes.push(shown.events_in_words());
     for reporting in &shown.reporting {
         let state = reporting
@@ -197,6 +196,7 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
         };
         notes.push(format!("{} has {state}{awaited}", reporting.collector));
     }
+    notes.extend(shown.exclusions_in_words());
     let notes = notes
         .iter()
         .map(|note| terminal.paint(Style::Dim, &terminal.wrap(&sanitise(note), "  ")) + "\n");

@@ -63,12 +63,22 @@ pub async fn exclude(session: &Session, args: &ExclusionArgs, is_dry_run: bool) 
     if preview.containers.is_empty() {
         session.note("this changes NO container so far: check the collector's name and the heights");
     }
-    if is_dry_run {
+    let record = if is_dry_run {
         session.note("dry run: nothing was sent");
-        return Ok(());
+        record
+    } else {
+        say(session, &args.tariff, Deed::Exclude(exclusion.clone())).await?;
+        biller.record().await?
+    };
+    if record
+        .exchange
+        .exclusions
+        .in_force()
+        .any(|agreed| *agreed == exclusion)
+    {
+        session.note("both sides agree: the next statement corrects what was billed for these events");
     }
-    say(session, &args.tariff, Deed::Exclude(exclusion)).await?;
-    states(&biller.record().await?).for_each(|line| session.note(&line));
+    requests(&record).for_each(|line| session.note(&line));
     Ok(())
 }
 
@@ -109,11 +119,9 @@ fn show(session: &Session, preview: &Preview) -> CliResult<()> {
     .print(session.format())
 }
 
-/// Lines that name the exclusions in force, and those that wait for the other side.
-pub fn states(record: &Record) -> impl Iterator<Item = String> {
-    let in_force = record.exchange.exclusions.in_force();
-    let in_force = in_force.map(|exclusion| format!("excluded by both sides: the events of {exclusion}"));
-    in_force.chain(record.requested_exclusions().flat_map(|(exclusion, awaited)| {
+/// Lines that name the exclusions which wait for the other side.
+pub fn requests(record: &Record) -> impl Iterator<Item = String> {
+    record.requested_exclusions().flat_map(|(exclusion, awaited)| {
         let Exclusion {
             recorded_by,
             first,
@@ -126,5 +134,5 @@ pub fn states(record: &Record) -> impl Iterator<Item = String> {
                 record.name
             ),
         ]
-    }))
+    })
 }
