@@ -322,3 +322,20 @@ fn the_second_form_of_a_signature_brings_no_revoked_key_back() {
         );
     }
 }
+
+/// A cached certificate is shared, so the address of its bytes shows whether it is still cached.
+#[test]
+fn an_actor_cannot_fill_the_memory_with_valid_certificates() {
+    let members = Members::new();
+    let config = members.genesis.genesis.in_force();
+    let checked = |number: usize| {
+        let member = members.one("user", Role::Client, &format!("client-{number}"));
+        member.certificate().check(&config, START).unwrap();
+        member.certificate().clone()
+    };
+    let first = checked(0);
+    let is_cached = || std::ptr::eq(Certificate::parse(first.der()).unwrap().der(), first.der());
+    assert!(is_cached());
+    (1..=300).for_each(|number| drop(checked(number)));
+    assert!(!is_cached());
+}

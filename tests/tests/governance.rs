@@ -1,5 +1,6 @@
 //! Actors change the network together, with the command line, while events flow.
 
+mod compiler_bomb;
 mod deception;
 mod deployment;
 mod engines;

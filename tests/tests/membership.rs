@@ -45,7 +45,7 @@ fn status(network: &Network, actor: &str) -> Value {
 }
 
 /// What a peer says of another actor's peer.
-fn other(network: &Network, actor: &str, named: &str) -> Option<Value> {
+pub fn other(network: &Network, actor: &str, named: &str) -> Option<Value> {
     let peers = status(network, actor)["peers"].as_array()?.clone();
     peers.into_iter().find(|peer| peer["actor"] == named)
 }

@@ -1,14 +1,11 @@
 //! A proposer tries to get an approval for something that the approver has not seen.
 
-use super::steps::{refused, text};
+use super::steps::{propose_with_components, refused, text};
 use e2l_identity::read_certificate;
 use e2l_ledger::governance::{
-    Change, GOVERNANCE, GovernanceProposal, NewActor, ProposalRecord, ProposalStatus, ProposedChange,
-    Proposing, function,
+    Change, GovernanceProposal, NewActor, ProposalRecord, ProposalStatus, ProposedChange,
 };
-use e2l_ledger::{
-    Call, Canonical, ChaincodeDefinition, Domain, Envelope, Policy, Role, SignedRequest, Signer,
-};
+use e2l_ledger::{Canonical, ChaincodeDefinition, Domain, Policy, Role, Signer};
 use e2l_tests::{LyingPeer, Members, Network, Newcomer, PATIENCE, said, wait_until};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -29,33 +26,8 @@ fn approvers(network: &Network, id: &str) -> serde_json::Value {
     network.json("user", &["proposal", "show", id])["approved_by"].clone()
 }
 
-/// The provider proposes changes without the checks of `e2l`. Returns the proposal's id.
 async fn propose_unchecked(members: &Members, changes: &[Change]) -> String {
-    let proposed = |change: &Change| ProposedChange::of(members.config(), change.clone());
-    let proposal = GovernanceProposal {
-        changes: changes.iter().map(proposed).collect(),
-        expires_at: 1000,
-        note: String::new(),
-    };
-    let id = proposal.id().to_string();
-    let components = Vec::new();
-    let call = Call {
-        chaincode: GOVERNANCE.to_owned(),
-        function: function::PROPOSE.to_owned(),
-        argument: Proposing { proposal, components }.encode(),
-    };
-    let admin = members.identity("provider", Role::Admin, "admin").unwrap();
-    let request = SignedRequest::sign(
-        members.digest(),
-        fastrand::u128(..).to_le_bytes(),
-        1000,
-        call,
-        &*admin,
-    );
-    let client = members.client(&admin, "provider").unwrap();
-    let envelope = Envelope::Request(request).encode();
-    client.submit(envelope.into()).await.unwrap();
-    id
+    propose_with_components(members, changes, Vec::new()).await.0
 }
 
 /// Two proposals whose ids share 12 digits are found in a minute, so these digits do not say which one was read.

@@ -1,7 +1,9 @@
 //! What several of these tests do.
 
-use e2l_ledger::{Digest, Domain};
-use e2l_tests::{Network, PATIENCE, component, event, made_up_id, said, wait_until};
+use e2l_client::wire::Final;
+use e2l_ledger::governance::{Change, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function};
+use e2l_ledger::{Call, Canonical, Digest, Domain, Envelope, Role, SignedRequest};
+use e2l_tests::{Members, Network, PATIENCE, component, event, made_up_id, said, wait_until};
 use serde_json::Value;
 use std::path::Path;
 use std::process::Child;
@@ -22,6 +24,32 @@ pub fn refused(network: &Network, actor: &str, arguments: &[&str]) -> String {
     let output = network.e2l(actor, arguments);
     assert_eq!(output.status.code(), Some(1), "{}", said(&output));
     said(&output)
+}
+
+/// The provider proposes changes without the checks of `e2l`. Returns the proposal's id and the ledger's answer.
+pub async fn propose_with_components(
+    members: &Members,
+    changes: &[Change],
+    components: Vec<Vec<u8>>,
+) -> (String, Final) {
+    let proposed = |change: &Change| ProposedChange::of(members.config(), change.clone());
+    let proposal = GovernanceProposal {
+        changes: changes.iter().map(proposed).collect(),
+        expires_at: 1000,
+        note: String::new(),
+    };
+    let id = proposal.id().to_string();
+    let call = Call {
+        chaincode: GOVERNANCE.to_owned(),
+        function: function::PROPOSE.to_owned(),
+        argument: Proposing { proposal, components }.encode(),
+    };
+    let admin = members.identity("provider", Role::Admin, "admin").unwrap();
+    let nonce = fastrand::u128(..).to_le_bytes();
+    let request = SignedRequest::sign(members.digest(), nonce, 1000, call, &*admin);
+    let client = members.client(&admin, "provider").unwrap();
+    let envelope = Envelope::Request(request).encode();
+    (id, client.submit(envelope.into()).await.unwrap())
 }
 
 pub fn text(path: &Path) -> &str {

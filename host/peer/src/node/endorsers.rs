@@ -143,6 +143,27 @@ impl Endorsers {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use e2l_identity::{Authority, Validity};
+    use e2l_ledger::Member;
+    use e2l_store::StoreOptions;
+
+    #[test]
+    fn only_an_actors_newest_certificates_stay_in_memory() {
+        let directory = tempfile::tempdir().unwrap();
+        let endorsers =
+            Endorsers::new(LedgerStore::open(directory.path(), &StoreOptions::default()).unwrap());
+        let validity = Validity::days(time::OffsetDateTime::now_utc(), 1);
+        let authority = Authority::create("user", validity).unwrap();
+        let digests = Vec::from_iter((0..3 * IN_MEMORY).map(|_| {
+            let issued = authority.issue("test", &Member::peer("user", "peer"), validity, &[]);
+            let certificate = Certificate::parse(&issued.unwrap().certificate_der).unwrap();
+            assert!(endorsers.remember(&certificate).unwrap());
+            certificate.digest()
+        }));
+        let in_memory = digests.iter().filter_map(|digest| endorsers.in_memory(digest));
+        assert_eq!(in_memory.count(), IN_MEMORY);
+        assert!(endorsers.get(&digests[0]).unwrap().is_some(), "it is on disk");
+    }
 
     #[test]
     fn an_actor_that_changes_its_certificate_every_hour_is_never_refused() {
