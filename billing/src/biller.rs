@@ -96,6 +96,15 @@ impl<'a, S: Source> Biller<'a, S> {
         }
     }
 
+    /// A biller that fails with [`BillingError::OverReadLimit`] when all its work together exceeds `limit`.
+    pub fn within(&self, limit: ReadLimit) -> Self {
+        Self {
+            budget: Budget::new(limit),
+            name: self.name.clone(),
+            ..*self
+        }
+    }
+
     /// Computes the next statement.
     ///
     /// # Errors
@@ -209,11 +218,7 @@ impl<'a, S: Source> Biller<'a, S> {
     /// # Errors
     /// There is no answer, or it is not proven.
     pub async fn corrected(&self, record: &Record, limit: &ReadLimit) -> Result<Corrected, S::Error> {
-        let limited = Self {
-            budget: Budget::new(limit.clone()),
-            name: self.name.clone(),
-            ..*self
-        };
+        let limited = self.within(limit.clone());
         let has_corrections = |number: u32| {
             record.before(number)?;
             let (issued, versions) = (record.issued(number)?.0, record.agreed(number).ok()?);

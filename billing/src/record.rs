@@ -121,6 +121,18 @@ impl Record {
         })
     }
 
+    /// The exclusions that `actor` wants and a statement does not apply. The other side may have ended them just for this statement.
+    pub fn unapplied_exclusions<'a>(&'a self, actor: &str, statement: &'a Statement) -> Vec<&'a Exclusion> {
+        let wanted = &self.exchange.exclusions;
+        let wanted = match actor {
+            _ if actor == self.name.issuer => &wanted.of_issuer,
+            _ if actor == self.exchange.customer => &wanted.of_customer,
+            _ => return Vec::new(),
+        };
+        let unapplied = wanted.difference(&statement.excluded);
+        unapplied.filter(|one| one.first <= statement.height).collect()
+    }
+
     /// The exclusions that were in force after the block at this height.
     pub(crate) fn exclusions_at(&self, height: u64) -> BTreeSet<Exclusion> {
         let mut in_force = BTreeSet::new();

@@ -74,9 +74,7 @@ impl Session {
             anchor,
             network: material.genesis.genesis.digest(),
             genesis: material.genesis,
-            read_limit: settings
-                .read_limit
-                .trusting(&identity.certificate().member().actor),
+            read_limit: settings.read_limit,
             identity: Arc::new(identity),
             format: settings.format,
             chaincode_dir,
@@ -167,6 +165,12 @@ impl Session {
 
     /// How much memory each actor's recordings may take. The caller's own actor has no limit, unless the caller has set one.
     pub fn read_limit(&self) -> ReadLimit {
+        self.read_limit_for_all()
+            .trusting(&self.identity.certificate().member().actor)
+    }
+
+    /// Like [`read_limit`](Self::read_limit), but it applies to the caller's own actor too.
+    pub fn read_limit_for_all(&self) -> ReadLimit {
         self.read_limit.clone()
     }
 

@@ -35,15 +35,19 @@ impl View {
     }
 }
 
+/// An exclusion in the form that readers take.
+pub(super) fn events_of(exclusion: &Exclusion) -> Excluded {
+    Excluded {
+        recorded_by: exclusion.recorded_by.clone(),
+        heights: exclusion.first..=exclusion.last,
+    }
+}
+
 impl<'a, S: Source> Biller<'a, S> {
     pub(super) fn gatherer(&self, height: u64, excluded: &BTreeSet<Exclusion>) -> Gatherer<'a, S> {
-        let excluded = excluded.iter().map(|one| Excluded {
-            recorded_by: one.recorded_by.clone(),
-            heights: one.first..=one.last,
-        });
         Gatherer::new(self.verifier, self.events, None, &|_, _, _| {})
             .up_to(height)
-            .excluding(excluded.collect())
+            .excluding(excluded.iter().map(events_of).collect())
     }
 
     /// All that was recorded of the customer's containers up to a height, for each version's selectors.

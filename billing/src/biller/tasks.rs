@@ -1,5 +1,6 @@
 //! Compares billed containers with the tasks that Swarm managers have recorded. Tariffs select a service by a label, which any container can set.
 
+use super::reading::events_of;
 use super::{Biller, View};
 use crate::error::BillingError;
 use crate::lines::{Book, parts, scopes};
@@ -8,7 +9,7 @@ use crate::statement::Statement;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::{Index, Recording};
 use e2l_ledger::swarm::SERVICE_ID;
-use e2l_reader::{Container, Gathered, Interval, Key, Metering, ReadLimit, Source, SwarmLog};
+use e2l_reader::{Container, Excluded, Gathered, Interval, Key, Metering, Source};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl<S: Source> Biller<'_, S> {
@@ -54,10 +55,12 @@ impl<S: Source> Biller<'_, S> {
                     .push(container);
             }
         }
+        // The managers' lists are read as of now, and so are the exclusions.
+        let excluded = Vec::from_iter(record.exchange.exclusions.in_force().map(events_of));
         let mut unconfirmed = BTreeMap::new();
         for ((actor, service), containers) in claimants {
             let tasks = self
-                .tasks_of((actor, service), &containers)
+                .tasks_of((actor, service), &containers, &excluded)
                 .await
                 .map_err(BillingError::Source)?;
             let Some(tasks) = tasks else { continue };
@@ -76,6 +79,7 @@ impl<S: Source> Biller<'_, S> {
         &self,
         (actor, name): (&str, &str),
         claimants: &[&Container],
+        excluded: &[Excluded],
     ) -> Result<Option<BTreeSet<String>>, S::Error> {
         let listed = self
             .verifier
@@ -84,6 +88,7 @@ impl<S: Source> Biller<'_, S> {
         let by_name = listed
             .entries
             .iter()
+            .filter(|entry| !excluded.iter().any(|one| one.covers(&entry.provenance)))
             .filter_map(|entry| std::str::from_utf8(&entry.value).ok());
         let is_listed = by_name
             .clone()
@@ -98,18 +103,8 @@ impl<S: Source> Biller<'_, S> {
             .filter_map(Subject::of)
             .filter(|subject| matches!(subject, Subject::Service(_)));
         let logs = Vec::from_iter(services.map(|service| Recording::by(actor, "", service).log()));
-        // A made-up id must not cost a request of its own.
-        let short = self.verifier.short_logs(self.events, &logs).await?;
         let mut containers: Option<BTreeSet<String>> = None;
-        for (log, short) in logs.iter().zip(short) {
-            let read = match short.and_then(SwarmLog::of) {
-                Some(read) => read,
-                None => {
-                    self.verifier
-                        .swarm_log(self.events, log, &ReadLimit::NONE, None)
-                        .await?
-                }
-            };
+        for read in self.verifier.swarm_logs(self.events, &logs, excluded).await? {
             let tasks = read.tasks(actor);
             if tasks.has_statements() {
                 containers

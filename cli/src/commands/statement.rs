@@ -7,6 +7,7 @@ mod reconcile;
 mod show;
 mod state;
 mod tasks;
+mod unexcluded;
 
 pub use file::verify_file;
 pub use reconcile::{
@@ -23,12 +24,13 @@ use e2l_billing::contract::Deed;
 use e2l_billing::{Biller, BillingError, Statement, TariffName};
 use e2l_ledger::Role;
 use e2l_reader::EVENTS_CONTRACT;
-use issue::{DraftArgs, draft, reader, write};
+use issue::{DraftArgs, Purpose, draft, reader, write};
 use list::list;
 use state::{answered_lines, check_earlier, computed, is_as_issued, state, state_of};
 use std::path::PathBuf;
 use std::str::FromStr;
 use tasks::{not_accepted, warn_of_unconfirmed};
+use unexcluded::{check_excluded, warn_of_unexcluded};
 
 /// What to do with statements.
 #[derive(Debug, Clone, clap::Subcommand)]
@@ -36,7 +38,14 @@ pub enum StatementCommand {
     /// Compute the next statement of a tariff, without issuing it
     Draft(DraftArgs),
     /// Compute the next statement and put its digest on the ledger, as the tariff's issuer
-    Issue(DraftArgs),
+    Issue {
+        /// What it bills.
+        #[command(flatten)]
+        draft: DraftArgs,
+        /// Issue it even if it counts events that you have asked to exclude
+        #[arg(long)]
+        allow_unexcluded: bool,
+    },
     /// Compute a statement again from the ledger, and see what was said of it
     Show(ShowArgs),
     /// Check a statement's file with no peer, as `e2l verify` does
@@ -55,6 +64,9 @@ pub enum StatementCommand {
         /// Accept it even if it bills containers that no Swarm manager confirms as tasks
         #[arg(long)]
         allow_unconfirmed: bool,
+        /// Accept it even if it counts events that you have asked to exclude
+        #[arg(long)]
+        allow_unexcluded: bool,
     },
     /// Object to a line of a statement, as the customer
     Dispute {
@@ -141,8 +153,14 @@ impl StatementCommand {
 /// There is no such tariff or statement, the ledger refuses what is said, or no peer answers.
 pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()> {
     let (name, deed) = match command {
-        StatementCommand::Draft(args) => return draft(session, args, false).await,
-        StatementCommand::Issue(args) => return draft(session, args, true).await,
+        StatementCommand::Draft(args) => return draft(session, args, Purpose::Draft).await,
+        StatementCommand::Issue {
+            draft: args,
+            allow_unexcluded,
+        } => {
+            let allow_unexcluded = *allow_unexcluded;
+            return draft(session, args, Purpose::Issue { allow_unexcluded }).await;
+        }
         StatementCommand::Show(args) => return show_one(session, args).await,
         StatementCommand::Verify(_) => unreachable!("`dispatch` runs it without a session"),
         StatementCommand::List(whose) => return list(session, *whose).await,
@@ -183,9 +201,13 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
         }
     };
     let mut said = None;
-    match &deed {
+    match command {
         // Nobody accepts a statement that the ledger does not give.
-        Deed::Accept { .. } => {
+        StatementCommand::Accept {
+            allow_unconfirmed,
+            allow_unexcluded,
+            ..
+        } => {
             let computed = computed(session, name).await?;
             is_as_issued(name, &computed)?;
             biller(session)?
@@ -193,14 +215,10 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
                 .check_height(&computed.0, &computed.1)
                 .await?;
             check_earlier(session, name, &computed.0).await?;
-            let is_allowed = matches!(
-                command,
-                StatementCommand::Accept {
-                    allow_unconfirmed: true,
-                    ..
-                }
-            );
-            if !is_allowed && warn_of_unconfirmed(session, &computed.0, &computed.1).await? {
+            if !allow_unexcluded {
+                check_excluded(session, &computed.0, &computed.1)?;
+            }
+            if !allow_unconfirmed && warn_of_unconfirmed(session, &computed.0, &computed.1).await? {
                 return Err(not_accepted());
             }
             said = Some(amounts(&computed.1));
@@ -210,7 +228,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
                 session.note(&format!("the objection to line {line} is withdrawn"));
             }
         }
-        Deed::Dispute { line, .. } => check_line(session, name, *line).await?,
+        StatementCommand::Dispute { line, .. } => check_line(session, name, line.line).await?,
         _ => {}
     }
     say(session, &name.tariff, deed).await?;
@@ -294,6 +312,7 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
     let state = state(&record, name.number);
     write(session, &statement, &verifier, (args.out.as_ref(), &state))?;
     show::statement(session, &statement, Some(&record))?;
+    warn_of_unexcluded(session, &record, &statement);
     warn_of_unconfirmed(session, &record, &statement).await?;
     if let Some(later) = corrected(session, &biller, &record).await?.by.get(&name.number) {
         session.note(&format!("{name} is corrected by statement {later}"));

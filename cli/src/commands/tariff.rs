@@ -49,6 +49,9 @@ pub enum TariffCommand {
         /// Only show how the cost would change
         #[arg(long)]
         dry_run: bool,
+        /// Do not compute how the cost would change. Use this if the events are too large to read
+        #[arg(long, conflicts_with = "dry_run")]
+        no_preview: bool,
     },
     /// Take back your `exclude`, so that those events count again
     Include(ExclusionArgs),
@@ -93,7 +96,11 @@ pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
         TariffCommand::Retract { tariff } => {
             close(session, tariff, "retracted", |version| Deed::Retract { version }).await
         }
-        TariffCommand::Exclude { events, dry_run } => exclusions::exclude(session, events, *dry_run).await,
+        TariffCommand::Exclude {
+            events,
+            dry_run,
+            no_preview,
+        } => exclusions::exclude(session, events, *dry_run, !no_preview).await,
         TariffCommand::Include(events) => exclusions::include(session, events).await,
         TariffCommand::List(whose) => list(session, *whose).await,
         TariffCommand::Show(wanted) => show(session, wanted).await,
@@ -394,6 +401,20 @@ async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
                 writeln!(
                     out,
                     "# version {version}: {} retracted it at {when} UTC\n",
+                    said.by
+                )?;
+            }
+            Deed::Exclude(exclusion) => {
+                writeln!(
+                    out,
+                    "# {when} UTC, {}:\n#   asked to exclude {exclusion}",
+                    said.by
+                )?;
+            }
+            Deed::Include(exclusion) => {
+                writeln!(
+                    out,
+                    "# {when} UTC, {}:\n#   took back the exclusion of {exclusion}",
                     said.by
                 )?;
             }

@@ -586,7 +586,17 @@ impl Finality {
         endorsed.map(|(actor, _)| actor.to_owned()).collect()
     }
 
-    /// How many of them make a height final.
+    /// The highest height of this peer's chain that each actor has endorsed, with any of its peers.
+    pub fn highest_endorsed(&self) -> BTreeMap<String, u64> {
+        let mut highest = BTreeMap::new();
+        for ((actor, _), height) in &self.endorsed {
+            let known = highest.entry(actor.clone()).or_default();
+            *known = *height.max(known);
+        }
+        highest
+    }
+
+    /// How many endorsements make a height final.
     pub fn required(&self, height: u64) -> usize {
         self.eras.at(height).required()
     }

@@ -1,55 +1,67 @@
-//! The endorsements that have made this peer's chain final. In a dispute they show who has helped with a fork.
+//! The endorsements that have made this peer's chain final, or could do so. In a dispute they show who has helped with a fork.
 //! A liar can replace its newest vote by one for the other chain, but it cannot replace these.
 
 use crate::config_changes::final_change;
 use crate::evidence::signed_vote;
-use crate::finality::Finality;
+use crate::finality::{Disputed, Finality};
 use crate::node::Node;
 use crate::retired_keys::settled_height;
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Certificate, Vote};
-use e2l_store::StoreError;
+use e2l_store::{ActorVote, StoreError};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 /// Most changes of authorities whose endorsements are shown in a dispute.
 const SHOWN_CHANGES: usize = 4;
 
-/// Endorsements of the final blocks above the settled height. No fork can begin below that.
+/// The endorsements that this peer shows to a peer on another chain.
 ///
 /// # Errors
 /// The store cannot be read.
 pub fn finalizing_votes(node: &Node) -> Result<Vec<Signed<Vote>>, StoreError> {
-    let unsettled = settled_height(node).saturating_add(1)..=node.with_finality(Finality::final_height);
-    if unsettled.is_empty() {
-        return Ok(Vec::new());
+    let mut votes = Vec::new();
+    for (_, vote) in highest_endorsements(node)? {
+        let certificate = node.endorsers.get(&vote.signature.certificate)?;
+        votes.extend(certificate.map(|certificate| signed_vote(&vote, &certificate)));
     }
-    let mut votes = covering(node, *unsettled.end())?;
+    // No fork can begin at the settled height or below.
+    let unsettled = settled_height(node).saturating_add(1)..=node.with_finality(Finality::final_height);
     votes.extend(of_authority_changes(node, unsettled));
     Ok(votes)
 }
 
-/// One endorsement of this chain by each actor that has endorsed `height` or a later one. They need not make a proof together.
-fn covering(node: &Node, height: u64) -> Result<Vec<Signed<Vote>>, StoreError> {
-    let heights = node.with_finality(|finality| {
-        let reached = finality
-            .endorsed_by(height)
-            .into_iter()
-            .map(|actor| finality.reached(&actor).1);
-        BTreeSet::from_iter(reached.chain([height]))
+/// Up to two endorsements of this peer's chain by each actor: the highest that finality counts, and the highest that can help to end a dispute.
+/// Their blocks need not be final.
+///
+/// # Errors
+/// The store cannot be read.
+pub fn highest_endorsements(node: &Node) -> Result<Vec<ActorVote>, StoreError> {
+    let (counted, mut heights) = node.with_finality(|finality| {
+        let disputes = finality
+            .disputes()
+            .filter(|found| found.what == Disputed::Proposal);
+        let last_final = finality.final_height();
+        let mut heights = BTreeSet::from([last_final, last_final.saturating_add(1), finality.era_end()]);
+        heights.extend(disputes.map(|found| found.height));
+        (finality.highest_endorsed(), heights)
     });
-    let mut votes = BTreeMap::new();
+    heights.extend(counted.values());
+    let mut stored = Vec::from_iter(node.store.newest_votes());
     for height in heights {
-        for (actor, vote) in node.store.votes(height)? {
-            if matches!(vote.vote, Vote::Endorsement(_))
-                && node.fits_chain(&vote.vote)
-                && let Some(certificate) = node.endorsers.get(&vote.signature.certificate)?
-            {
-                votes.insert(actor, signed_vote(&vote, &certificate));
-            }
-        }
+        stored.extend(node.store.votes(height)?);
     }
-    Ok(votes.into_values().collect())
+    stored.retain(|(_, vote)| matches!(vote.vote, Vote::Endorsement(_)) && node.fits_chain(&vote.vote));
+    stored.sort_by_key(|(_, vote)| vote.vote.height());
+    // The last vote with a key wins.
+    let highest = BTreeMap::from_iter(stored.into_iter().map(|(actor, vote)| {
+        let is_counted = counted.get(&actor) >= Some(&vote.vote.height());
+        ((actor, is_counted), vote)
+    }));
+    Ok(highest
+        .into_iter()
+        .map(|((actor, _), vote)| (actor, vote))
+        .collect())
 }
 
 /// A peer on another chain does not know this chain's newest authorities. It can still check the endorsements of the blocks that have brought them.

@@ -47,6 +47,7 @@ mod dispute_book;
 mod divergence;
 mod downloads;
 mod election;
+mod endorsement_history;
 mod engine;
 mod evidence;
 mod evidence_book;

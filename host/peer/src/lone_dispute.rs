@@ -4,7 +4,9 @@
 //! A story that two honest peers were told has signatures of others on both sides. So this peer asks the other one which votes it has heard. Those
 //! who have signed something else there, too, are not counted on this peer's side.
 
+use crate::endorsement_history::{Endorsed, EndorsementHistory};
 use crate::finality::{Disputed, Divergence, Finality};
+use crate::finalizing_votes::highest_endorsements;
 use crate::inquiry::decode;
 use crate::links::Links;
 use crate::node::Node;
@@ -18,7 +20,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::spawn_blocking;
 
-/// How long a dispute lasts before it can end so. Peers pass on in less what they have heard.
+/// How long this peer must have held an endorsement during a dispute, before that helps to end it.
 const PATIENCE: Duration = Duration::from_secs(20);
 /// How often it looks.
 const TICK: Duration = Duration::from_secs(1);
@@ -40,7 +42,9 @@ const MOST_DOUBLINGS: u32 = 20;
 struct Watched {
     /// The actor with the other story.
     actor: String,
-    began: Instant,
+    /// The height that was disputed first.
+    first_height: u64,
+    history: EndorsementHistory,
     /// The lowest vote for the other story, and when the other peer last showed it. By actor, and by whether it is an endorsement.
     two_faced: BTreeMap<(String, bool), (Signed<Vote>, Instant)>,
 }
@@ -63,21 +67,25 @@ pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
         for (actor, dispute) in disputes {
             let watched = watched
                 .entry(actor.clone())
-                .or_insert_with(|| Watched::new(&actor));
+                .or_insert_with(|| Watched::new(&dispute));
+            // Read before asking, so that the other peer's answer is newer than every endorsement that counts.
+            let endorsed = endorsed(&node).await;
+            let held = watched.history.advance(Instant::now(), endorsed);
             watched
                 .learn(&node, heard_by(&links, &actor, dispute.height).await)
                 .await;
-            if watched.began.elapsed() < PATIENCE {
-                continue;
-            }
-            if !watched.is_alone(&node, dispute.height).await {
+            let Some(held) = held else { continue };
+            if !watched.is_alone(&node, dispute.height, &held).await {
                 // The disputed height may need a new voter, and that voter waits until the block that admits it is final.
                 let era_end = node.with_finality(Finality::era_end);
                 if era_end < dispute.height {
                     watched
                         .learn(&node, heard_by(&links, &actor, era_end).await)
                         .await;
-                    node.release(&actor, watched.is_alone(&node, era_end).await.then_some(era_end));
+                    node.release(
+                        &actor,
+                        watched.is_alone(&node, era_end, &held).await.then_some(era_end),
+                    );
                 }
                 continue;
             }
@@ -99,9 +107,13 @@ async fn reopen_forks(node: &Arc<Node>, links: &Links) -> BTreeMap<String, Watch
         let mut heard = heard_by(links, &dispute.actor, dispute.height).await;
         // A liar can get honest peers' acknowledgements of abandoned blocks, and their votes above this peer's height. Those prove no fork.
         heard.retain(|vote| is_endorsement(vote) && node.own_at(vote.statement.height()).is_some());
-        let mut watched = Watched::new(&dispute.actor);
+        let mut watched = Watched::new(&dispute);
         watched.learn(node, heard).await;
-        if watched.has_company() && !watched.is_alone(node, dispute.height).await {
+        if watched.has_company()
+            && !watched
+                .is_alone(node, dispute.height, &endorsed(node).await)
+                .await
+        {
             reopened.insert(dispute.actor.clone(), watched);
             node.reopen_dispute(dispute);
         }
@@ -122,10 +134,11 @@ fn open_disputes(node: &Node) -> BTreeMap<String, Divergence> {
 }
 
 impl Watched {
-    fn new(actor: &str) -> Self {
+    fn new(dispute: &Divergence) -> Self {
         Self {
-            actor: actor.to_owned(),
-            began: Instant::now(),
+            actor: dispute.actor.clone(),
+            first_height: dispute.height,
+            history: EndorsementHistory::new(PATIENCE),
             two_faced: BTreeMap::new(),
         }
     }
@@ -168,18 +181,27 @@ impl Watched {
     }
 
     /// Whether so many are on this peer's side, and there alone, that the height can be final without the other actor.
-    async fn is_alone(&self, node: &Arc<Node>, height: u64) -> bool {
+    /// An actor counts only if it was on this side in `endorsed` already.
+    async fn is_alone(&self, node: &Arc<Node>, height: u64, endorsed: &Endorsed) -> bool {
         let node = node.clone();
-        let mut two_faced = Vec::from_iter(self.two_faced.keys().map(|(actor, _)| actor.clone()));
+        // A liar must not prolong the dispute by moving it to newer blocks.
+        let needed = height.min(self.first_height);
+        let supporters = endorsed.iter().filter(|(_, highest)| **highest >= needed);
+        let mut supporters = BTreeSet::from_iter(supporters.map(|(actor, _)| actor.clone()));
+        for (actor, _) in self.two_faced.keys() {
+            supporters.remove(actor);
+        }
         // The chains may have split above the disputed height, where the other actor's earlier endorsement says nothing.
-        two_faced.extend(self.has_company().then(|| self.actor.clone()));
+        if self.has_company() {
+            supporters.remove(&self.actor);
+        }
         let judged = spawn_blocking(move || {
             // The liar chooses the height, and its voters may be gone. An endorsement of a later height covers it too.
             let final_height = node.with_finality(Finality::final_height);
             let heights = [height, final_height, final_height.saturating_add(1)];
             heights
                 .into_iter()
-                .any(|later| later >= height && has_quorum(&node, later, &two_faced))
+                .any(|later| later >= height && has_quorum(&node, later, &supporters))
         });
         // It fails only when the process ends.
         judged.await.unwrap_or(false)
@@ -190,8 +212,24 @@ fn is_endorsement(vote: &Signed<Vote>) -> bool {
     matches!(vote.statement, Vote::Endorsement(_))
 }
 
-/// Whether enough actors have endorsed this peer's block at a height, without those that have signed both stories.
-fn has_quorum(node: &Node, height: u64, two_faced: &[String]) -> bool {
+/// How far each actor has endorsed this peer's chain. That includes stored endorsements which finality does not count yet.
+async fn endorsed(node: &Arc<Node>) -> Endorsed {
+    let node = node.clone();
+    let read = spawn_blocking(move || {
+        let mut endorsed = node.with_finality(Finality::highest_endorsed);
+        // What cannot be read is damage, and is repaired elsewhere.
+        for (actor, vote) in highest_endorsements(&node).unwrap_or_default() {
+            let highest = endorsed.entry(actor).or_default();
+            *highest = vote.vote.height().max(*highest);
+        }
+        endorsed
+    });
+    // It fails only when the process ends.
+    read.await.unwrap_or_default()
+}
+
+/// Whether enough of these actors have endorsed this peer's block at a height.
+fn has_quorum(node: &Node, height: u64, supporters: &BTreeSet<String>) -> bool {
     let (agree, voters, required) = node.with_finality(|finality| {
         (
             finality.endorsed_by(height),
@@ -202,7 +240,7 @@ fn has_quorum(node: &Node, height: u64, two_faced: &[String]) -> bool {
     let agree: BTreeSet<String> = agree.into_iter().chain(stored_endorsers(node, height)).collect();
     let only_here = agree
         .iter()
-        .filter(|actor| !two_faced.contains(actor) && !node.evidence.convicts_peer_of(actor));
+        .filter(|actor| supporters.contains(*actor) && !node.evidence.convicts_peer_of(actor));
     // Where all must endorse, all the others are enough to end the dispute. They can then remove the actor.
     let all_others = voters.saturating_sub(1).max(voters / 2 + 1);
     only_here.count() >= all_others.min(required)

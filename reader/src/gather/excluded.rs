@@ -1,8 +1,9 @@
 //! Leaves out what a collector has recorded in some ranges of blocks. The history then reads as if it had never had those events.
 
 use super::Recorder;
-use e2l_ledger::LogEntry;
+use crate::verify::is_sender;
 use e2l_ledger::event::Stretch;
+use e2l_ledger::{LogEntry, Provenance};
 use std::ops::RangeInclusive;
 
 /// Events that a [`Gatherer`](super::Gatherer) leaves out.
@@ -12,6 +13,14 @@ pub struct Excluded {
     pub recorded_by: String,
     /// Heights of the blocks.
     pub heights: RangeInclusive<u64>,
+}
+
+impl Excluded {
+    /// Whether a log's entry with this origin is left out.
+    pub fn covers(&self, origin: &Provenance) -> bool {
+        self.heights.contains(&origin.height)
+            && is_sender(&self.recorded_by, &origin.sender.actor, &origin.sender.name)
+    }
 }
 
 /// The excluded heights of one collector.

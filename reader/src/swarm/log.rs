@@ -1,6 +1,7 @@
 //! What a Swarm check needs of a history: the managers' statements about tasks, and when a container was there.
 
 use crate::budget::{ENTRY, ReadLimit};
+use crate::gather::Excluded;
 use crate::verify::{LogRead, Selection, Shelf, Source, Summary, Unproven, Verifier};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Role;
@@ -111,10 +112,18 @@ impl SwarmLog {
     /// From a short log that was read whole; `None` if it holds something else than events.
     pub fn of(read: LogRead) -> Option<Self> {
         let mut log = Self::default();
-        for entry in read.proofs.into_iter().flat_map(|page| page.entries) {
-            log.push(0, entry).ok()?;
+        for page in read.proofs {
+            log.extend(page.entries, &[]).ok()?;
         }
         Some(log)
+    }
+
+    fn extend(&mut self, entries: Vec<PageEntry>, excluded: &[Excluded]) -> Result<(), Unproven> {
+        let counts = |entry: &PageEntry| !excluded.iter().any(|one| one.covers(&entry.provenance));
+        entries
+            .into_iter()
+            .filter(counts)
+            .try_for_each(|entry| self.push(0, entry).map(drop))
     }
 
     /// Bytes of memory that it takes to remember this log. Empty logs are forgotten again, and count as nothing.
@@ -157,6 +166,34 @@ impl<S: Source> Verifier<S> {
     ) -> Result<SwarmLog, S::Error> {
         let of = Selection { sent_by: None, limit };
         Ok(self.summary(chaincode, log, of, shelf).await?.0.summary)
+    }
+
+    /// Reads several histories without the excluded events, and without a limit. Short histories share their requests.
+    ///
+    /// # Errors
+    /// As for [`swarm_log`](Self::swarm_log).
+    pub async fn swarm_logs(
+        &self,
+        chaincode: &str,
+        logs: &[Vec<u8>],
+        excluded: &[Excluded],
+    ) -> Result<Vec<SwarmLog>, S::Error> {
+        let mut all = Vec::new();
+        for (log, short) in logs.iter().zip(self.short_logs(chaincode, logs).await?) {
+            let mut read = SwarmLog::default();
+            if let Some(short) = short {
+                for page in short.proofs {
+                    read.extend(page.entries, excluded)?;
+                }
+            } else {
+                let mut pages = self.log_pages(chaincode, log);
+                while let Some(page) = pages.next().await? {
+                    read.extend(page.proof.entries, excluded)?;
+                }
+            }
+            all.push(read);
+        }
+        Ok(all)
     }
 }
 

@@ -8,7 +8,8 @@ use super::unprovable::{endorsement_of, tell};
 use e2l_client::wire::FetchProposalRequest;
 use e2l_identity::Validity;
 use e2l_ledger::proof::Signed;
-use e2l_ledger::{Acknowledgement, Canonical, Digest, Endorsement, Member, SignedVote, Signer, Vote};
+use e2l_ledger::{Acknowledgement, Canonical, Digest, Endorsement, Member, Role, SignedVote, Signer, Vote};
+use std::time::Duration;
 
 fn of_other_chain(stage: &Stage, height: u64) -> Vote {
     Vote::Endorsement(Endorsement {
@@ -16,6 +17,34 @@ fn of_other_chain(stage: &Stage, height: u64) -> Vote {
         height,
         header: Digest([7; 32]),
     })
+}
+
+/// The test's peer disputes the first block at the first real peer.
+async fn dispute_first_block(stage: &Stage) {
+    let disputed = Acknowledgement {
+        network: stage.members.digest(),
+        height: 1,
+        proposal: Digest([7; 32]),
+    };
+    tell(
+        stage,
+        HONEST[0],
+        &stage.liar.identity,
+        &Vote::Acknowledgement(disputed),
+    )
+    .await;
+}
+
+/// Whether the first real peer shows this vote of the test's peer to a peer on another chain.
+async fn is_shown(stage: &Stage, wanted: &Vote) -> bool {
+    let request = FetchProposalRequest {
+        height: 1,
+        votes: Vec::new(),
+    };
+    let reply = stage.liar.stub(HONEST[0]).fetch_proposal(request).await.unwrap();
+    let votes = reply.into_inner().votes;
+    let mut shown = votes.iter().map(|vote| Signed::<Vote>::decode(vote).unwrap());
+    shown.any(|vote| vote.statement == *wanted && vote.certificate == stage.liar.identity.certificate().der())
 }
 
 /// The roles are swapped here: the test's peer stands on the other chain, and the second real peer's actor has endorsed both.
@@ -51,18 +80,7 @@ async fn an_endorsement_of_the_other_chain_counts_late_and_with_any_name_or_unre
         signature,
         certificate: key.certificate().der().to_vec(),
     };
-    let disputed = Acknowledgement {
-        network: stage.members.digest(),
-        height: 1,
-        proposal: Digest([7; 32]),
-    };
-    tell(
-        &stage,
-        HONEST[0],
-        &stage.liar.identity,
-        &Vote::Acknowledgement(disputed),
-    )
-    .await;
+    dispute_first_block(&stage).await;
     stage.order(&mut story, 1).await;
     stage
         .until_one(0, "it goes on without an answer", |status| {
@@ -97,20 +115,41 @@ async fn a_higher_vote_does_not_hide_the_endorsement_that_has_made_a_chain_final
         .until_one(0, "it is final", |status| status.final_height == 2)
         .await;
     tell(&stage, HONEST[0], &liar.identity, &of_other_chain(&stage, 3)).await;
+    assert!(is_shown(&stage, &finalizing).await);
+}
 
-    let request = FetchProposalRequest {
-        height: 1,
-        votes: Vec::new(),
-    };
-    let reply = liar
-        .stub(HONEST[0])
-        .fetch_proposal(request)
-        .await
-        .unwrap()
-        .into_inner();
-    let mut shown = reply
-        .votes
-        .iter()
-        .map(|vote| Signed::<Vote>::decode(vote).unwrap());
-    assert!(shown.any(|vote| vote.statement == finalizing && vote.certificate == liar.identity.certificate().der()));
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_shows_an_endorsement_that_a_dispute_keeps_from_making_a_block_final() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    stage.network.stop_peer(HONEST[1]);
+    stage.order(&mut stage.liar.beginning.clone(), 3).await;
+    dispute_first_block(&stage).await;
+    let (liar, held_back) = (&stage.liar, endorsement_of(&stage, HONEST[0], 2));
+    tell(&stage, HONEST[0], &liar.identity, &held_back).await;
+    tell(&stage, HONEST[0], &liar.identity, &of_other_chain(&stage, 4)).await;
+    assert_eq!(stage.status(0).await.final_height, 0);
+    assert!(is_shown(&stage, &held_back).await);
+}
+
+/// The roles are swapped here too. If a late endorsement ended a dispute at once, a liar could end it on both chains at the same moment.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_late_endorsement_does_not_end_a_dispute_at_once() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    stage.network.stop_peer(HONEST[1]);
+    stage.order(&mut stage.liar.beginning.clone(), 1).await;
+    dispute_first_block(&stage).await;
+    // The dispute must be older than the 20 s after which it can end.
+    tokio::time::sleep(Duration::from_secs(22)).await;
+
+    let key = stage.members.identity(HONEST[1], Role::Peer, "peer").unwrap();
+    tell(&stage, HONEST[0], &key, &endorsement_of(&stage, HONEST[0], 1)).await;
+    let ended = || stage.until_one(0, "it goes on", |status| status.final_height == 1);
+    assert!(
+        tokio::time::timeout(Duration::from_secs(4), ended())
+            .await
+            .is_err()
+    );
+    ended().await;
 }

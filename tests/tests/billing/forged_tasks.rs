@@ -40,3 +40,60 @@ fn a_true_task_of_another_service_is_not_confirmed() {
         "{draft}"
     );
 }
+
+#[test]
+fn an_excluded_list_of_tasks_confirms_nothing() {
+    let scene = Scene::set();
+    let lives = [
+        service(&scene, "shop", "honest"),
+        service(&scene, "other", "forged"),
+    ];
+    // A thief lists the forged container as a task of the true service.
+    let false_list = service(&scene, "shop", "forged").remove(1);
+    let mut office = Office::set(&lives, scene);
+    office.agree_on(&TARIFF.replace("project=", "service="));
+    // The first time the service's log is short, and then it is read page by page.
+    for copies in [1, 20] {
+        let first = office.height() + 1;
+        office.record(vec![false_list.clone(); copies]);
+        assert_eq!(unconfirmed(&office), 0);
+        exclude_since(&office, first);
+        assert_eq!(unconfirmed(&office), 1);
+    }
+}
+
+#[test]
+fn an_excluded_service_does_not_cast_doubt_on_its_namesake() {
+    let scene = Scene::set();
+    // The true service is older than its collector, so it is known only by its id.
+    let lives = [service(&scene, "shop", "honest").split_off(1)];
+    let mut invented = service(&scene, "shop", "nobody");
+    invented.truncate(2);
+    invented
+        .iter_mut()
+        .for_each(|event| event.actor_id = "f".repeat(25));
+    let mut office = Office::set(&lives, scene);
+    office.agree_on(&TARIFF.replace("project=", "service="));
+    let first = office.height() + 1;
+    office.record(invented);
+    assert_eq!(unconfirmed(&office), 1);
+    exclude_since(&office, first);
+    assert_eq!(unconfirmed(&office), 0);
+}
+
+fn unconfirmed(office: &Office) -> usize {
+    office
+        .does("provider", &["statement", "draft"])
+        .matches("NOT CONFIRMED")
+        .count()
+}
+
+fn exclude_since(office: &Office, first: u64) {
+    let heights = format!("{first}-{}", office.height());
+    for actor in ["user", "provider"] {
+        office.does(
+            actor,
+            &["tariff", "exclude", "provider/shop", "provider", &heights],
+        );
+    }
+}

@@ -5,7 +5,7 @@ use super::{Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 use e2l_billing::Statement;
 use e2l_event::Event;
-use e2l_tests::{Members, TestCollector, now_nano};
+use e2l_tests::{Members, TestCollector, now_nano, said};
 use serde_json::{Value, json};
 
 /// The next statement, after another heartbeat.
@@ -62,7 +62,11 @@ fn both_sides_can_exclude_what_a_thief_has_said_about_another_host() {
     assert_eq!(costs[0]["without"], "18.105");
     assert_ne!(costs[0]["with"], "18.105");
     // One side's wish changes nothing, so this statement refunds the first one.
-    let refund = office.0.network.json("provider", &["statement", "issue"])["statement"].take();
+    let refund = office
+        .0
+        .network
+        .json("provider", &["statement", "issue", "--allow-unexcluded"])["statement"]
+        .take();
     let refunded = refund["total"].as_str().unwrap().strip_prefix('-').unwrap();
 
     office.does("user", &exclude);
@@ -73,7 +77,7 @@ fn both_sides_can_exclude_what_a_thief_has_said_about_another_host() {
     let [out, genesis] = [&out, &genesis].map(|path| path.to_str().unwrap());
     for (name, is_excluded) in [("provider/shop/2", false), ("provider/shop/3", true)] {
         let shown = office.does("user", &["statement", "show", name, "--out", out]);
-        assert_eq!(shown.contains("excluded"), is_excluded, "{shown}");
+        assert_eq!(shown.contains("have excluded"), is_excluded, "{shown}");
         office.does("developer", &["verify", out, "--genesis", genesis]);
     }
 }
@@ -127,6 +131,65 @@ fn an_exclusion_keeps_the_collectors_other_events_and_binds_the_issuer() {
         &["tariff", "include", "provider/shop", "provider", &heights],
     );
     assert_eq!(next(&mut office, "draft")["events"]["counted"], 6);
+}
+
+/// An office with one true run, and then one invented run. Returns the height of the second.
+fn office_with_invented_run() -> (Office, String) {
+    let scene = Scene::set();
+    let invented = scene.life("invented", 3600, 100, &[PROJECT]);
+    let mut office = Office::set(&[scene.life("web", 3600, 1800, &[PROJECT])], scene);
+    office.agree_on(TARIFF);
+    let first = office.height() + 1;
+    office.record(invented);
+    let heights = format!("{first}-{}", office.height());
+    office.record(Vec::new());
+    (office, heights)
+}
+
+#[test]
+fn neither_side_can_suspend_an_exclusion_unseen() {
+    let (office, heights) = office_with_invented_run();
+    let say = |actor, verb| office.does(actor, &["tariff", verb, "provider/shop", "provider", &heights]);
+    say("user", "exclude");
+    say("provider", "exclude");
+    say("provider", "include");
+    office.does("provider", &["statement", "issue"]);
+    say("provider", "exclude");
+    let accept = ["statement", "accept", "provider/shop/1"];
+    office.is_refused("user", &accept, "NOT EXCLUDED");
+    let shown = office.does("user", &["tariff", "show", "provider/shop"]);
+    assert!(shown.contains("took back the exclusion"), "{shown}");
+
+    office.does("provider", &["statement", "cancel", "provider/shop/1"]);
+    say("user", "include");
+    office.is_refused("provider", &["statement", "issue"], "NOT EXCLUDED");
+    office.does("provider", &["statement", "issue", "--allow-unexcluded"]);
+    say("user", "exclude");
+    office.does(
+        "user",
+        &["statement", "accept", "provider/shop/2", "--allow-unexcluded"],
+    );
+}
+
+#[test]
+fn events_that_are_too_large_to_read_can_be_excluded() {
+    let (office, heights) = office_with_invented_run();
+    let exclude = [
+        "tariff",
+        "exclude",
+        "provider/shop",
+        "provider",
+        &heights,
+        "--read-limit",
+        "1KiB",
+    ];
+    for actor in ["provider", "user"] {
+        let refused = office.0.network.e2l(actor, &exclude);
+        assert_eq!(refused.status.code(), Some(3), "{}", said(&refused));
+        office.does(actor, &[&exclude[..], &["--no-preview"]].concat());
+    }
+    let draft = office.0.network.json("user", &["statement", "draft"]);
+    assert_eq!(draft["statement"]["total"], "18.11");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use super::file::write_file;
 use super::state::{is_as_issued, state};
 use super::tasks::warn_of_unconfirmed;
+use super::unexcluded::{check_excluded, warn_of_unexcluded};
 use super::{StatementName, show};
 use crate::commands::billing::{Wanted, caller, only, say};
 use crate::commands::events::moment;
@@ -68,7 +69,15 @@ pub(super) fn reader(session: &Session) -> CliResult<Verifier<Source>> {
     session.since_checkpoint(Verifier::new(Keeping::new(session.client().clone()), anchor))
 }
 
-pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) -> CliResult<()> {
+/// What becomes of a new statement.
+#[derive(Clone, Copy)]
+pub(super) enum Purpose {
+    Draft,
+    Issue { allow_unexcluded: bool },
+}
+
+pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose) -> CliResult<()> {
+    let is_issued = matches!(purpose, Purpose::Issue { .. });
     let name = match &args.customer {
         Some(customer) => only(session, Some(customer)).await?,
         None => args.tariff.find(session).await?,
@@ -104,7 +113,10 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) 
              If the collector is gone for good, try again a day after that end",
         ));
     }
-    if is_issued {
+    if let Purpose::Issue { allow_unexcluded } = purpose {
+        if !allow_unexcluded {
+            check_excluded(session, &record, &statement)?;
+        }
         // If the file cannot be written, nothing is issued.
         put(
             session,
@@ -152,6 +164,7 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, is_issued: bool) 
             (args.out.as_ref(), "draft, not issued"),
         )?;
         show::statement(session, &statement, None)?;
+        warn_of_unexcluded(session, &record, &statement);
         warn_of_unconfirmed(session, &record, &statement).await.map(drop)
     }
 }

@@ -7,7 +7,8 @@ use crate::output::{Cell, Column, Listing, Style, Table, short_id};
 use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_billing::contract::{Deed, Exclusion};
-use e2l_billing::{Preview, Record, TariffName, exact, shortened};
+use e2l_billing::{Biller, BillingError, Preview, Record, TariffName, exact, shortened};
+use e2l_client::LedgerClient;
 use serde_json::json;
 
 /// Decimals of a container's cost that people see.
@@ -44,7 +45,12 @@ fn heights(text: &str) -> Result<(u64, u64), String> {
 }
 
 /// Shows what an exclusion changes, and asks for it unless this is a dry run.
-pub async fn exclude(session: &Session, args: &ExclusionArgs, is_dry_run: bool) -> CliResult<()> {
+pub async fn exclude(
+    session: &Session,
+    args: &ExclusionArgs,
+    is_dry_run: bool,
+    is_previewed: bool,
+) -> CliResult<()> {
     let (exclusion, live) = (args.exclusion(), biller(session)?);
     let biller = live.of(&args.tariff);
     let record = biller.record().await?;
@@ -54,14 +60,8 @@ pub async fn exclude(session: &Session, args: &ExclusionArgs, is_dry_run: bool) 
             "`e2l collectors` shows names, and `e2l events --collector NAME` shows heights",
         )
     })?;
-    let preview = biller.preview(&record, &exclusion, unix_now_nano()).await?;
-    show(session, &preview)?;
-    let ([with, without], currency) = (&preview.total, &record.exchange.currency);
-    session.note(&format!(
-        "all usage so far costs {with} {currency} with these events, {without} {currency} without"
-    ));
-    if preview.containers.is_empty() {
-        session.note("this changes NO container so far: check the collector's name and the heights");
+    if is_previewed {
+        preview(session, &biller, &record, &exclusion).await?;
     }
     let record = if is_dry_run {
         session.note("dry run: nothing was sent");
@@ -79,6 +79,39 @@ pub async fn exclude(session: &Session, args: &ExclusionArgs, is_dry_run: bool) 
         session.note("both sides agree: the next statement corrects what was billed for these events");
     }
     requests(&record).for_each(|line| session.note(&line));
+    Ok(())
+}
+
+/// Shows the cost with and without the events.
+async fn preview(
+    session: &Session,
+    biller: &Biller<'_, LedgerClient>,
+    record: &Record,
+    exclusion: &Exclusion,
+) -> CliResult<()> {
+    // A thief of the caller's own collector may have recorded gigabytes.
+    let limited = biller.within(session.read_limit_for_all());
+    let preview = match limited.preview(record, exclusion, unix_now_nano()).await {
+        Err(BillingError::OverReadLimit(actor)) => {
+            return Err(CliError::not_proven(
+                format!(
+                    "what {actor} has recorded is over the read limit, so the cost cannot be shown; nothing was sent"
+                ),
+                format!(
+                    "allow more with `--read-limit {actor}=SIZE`, or exclude the events unseen with --no-preview"
+                ),
+            ));
+        }
+        other => other?,
+    };
+    show(session, &preview)?;
+    let ([with, without], currency) = (&preview.total, &record.exchange.currency);
+    session.note(&format!(
+        "all usage so far costs {with} {currency} with these events, {without} {currency} without"
+    ));
+    if preview.containers.is_empty() {
+        session.note("this changes NO container so far: check the collector's name and the heights");
+    }
     Ok(())
 }
 
