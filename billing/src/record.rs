@@ -4,7 +4,7 @@ use crate::statement::Statement;
 use crate::terms::Terms;
 use billing_terms::{Deed, Exchange, Exclusion, Issued, Message, Place, StatementState};
 use e2l_ledger::{Digest, LogEntry, Member, Role};
-use e2l_reader::DAY;
+use e2l_reader::{DAY, actor_of};
 use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
@@ -69,6 +69,12 @@ pub struct Record {
     exclusion_changes: Vec<(u64, Exclusion)>,
 }
 
+/// Whether `wide` excludes every event that `narrow` does.
+fn covers(wide: &Exclusion, narrow: &Exclusion) -> bool {
+    let names = [narrow.recorded_by.as_str(), actor_of(&narrow.recorded_by)];
+    names.contains(&wide.recorded_by.as_str()) && wide.first <= narrow.first && narrow.last <= wide.last
+}
+
 impl Record {
     /// From the entries of its log. What breaks the rules counts for nothing: another version of the contract may have taken it.
     pub fn of(name: TariffName, entries: &[LogEntry], height: u64) -> Self {
@@ -129,7 +135,9 @@ impl Record {
             _ if actor == self.exchange.customer => &wanted.of_customer,
             _ => return Vec::new(),
         };
-        let unapplied = wanted.difference(&statement.excluded);
+        let unapplied = wanted
+            .iter()
+            .filter(|one| !statement.excluded.iter().any(|applied| covers(applied, one)));
         unapplied.filter(|one| one.first <= statement.height).collect()
     }
 

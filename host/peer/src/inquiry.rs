@@ -6,9 +6,10 @@ use crate::evidence::{Told, compare, told};
 use crate::links::Link;
 use crate::node::Node;
 use crate::standpoint::compare_standpoint;
+use crate::vote_list::VoteList;
 use e2l_client::wire::{FetchProposalReply, FetchProposalRequest};
 use e2l_ledger::proof::Signed;
-use e2l_ledger::{Canonical, DecodeError, Vote};
+use e2l_ledger::{Canonical, DecodeError};
 use e2l_store::StoreError;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,8 +20,6 @@ use tonic::{Code, Status};
 const TICK: Duration = Duration::from_millis(200);
 /// Pause after a question that got no answer.
 const RETRY: Duration = Duration::from_millis(500);
-/// Most votes of a message that are looked at: two of each kind for each of a few actors.
-const MAX_VOTES: usize = 64;
 
 /// Why an answer is of no use.
 #[derive(Debug, thiserror::Error)]
@@ -80,7 +79,7 @@ async fn ask(node: &Arc<Node>, link: &Link, height: u64) -> bool {
     let (shared, actor) = (node.clone(), link.actor.clone());
     let known = tokio::task::spawn_blocking(move || told(&shared, height)).await;
     let votes = match known {
-        Ok(Ok(told)) => told.map_or_else(Vec::new, |told| encode(&told.votes)),
+        Ok(Ok(told)) => told.map_or_else(Vec::new, |told| VoteList::of(node).encode(&told.votes)),
         // It is asked about again, when it can be read.
         Ok(Err(_)) | Err(_) => return false,
     };
@@ -107,26 +106,11 @@ fn is_final(status: &Status, link: &Link, height: u64) -> bool {
     false
 }
 
-/// Votes as they are passed on.
-pub fn encode(votes: &[Signed<Vote>]) -> Vec<bytes::Bytes> {
-    let votes = votes.iter().take(MAX_VOTES);
-    votes.map(|vote| vote.encode().into()).collect()
-}
-
-/// Votes that are passed on.
-///
-/// # Errors
-/// One is none.
-pub fn decode(votes: &[bytes::Bytes]) -> Result<Vec<Signed<Vote>>, DecodeError> {
-    let votes = votes.iter().take(MAX_VOTES);
-    votes.map(|vote| Signed::decode(vote)).collect()
-}
-
 fn take(node: &Node, actor: &str, height: u64, reply: &FetchProposalReply) -> Result<(), Useless> {
     if let Some(theirs) = &reply.standpoint {
         compare_standpoint(node, actor, theirs)?;
     }
     let proposal = Signed::decode(&reply.proposal)?;
-    let votes = decode(&reply.votes)?;
+    let votes = VoteList::of(node).decode(&reply.votes)?;
     Ok(compare(node, height, Told { proposal, votes })?)
 }

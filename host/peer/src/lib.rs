@@ -122,6 +122,7 @@ mod unfinal;
 mod unfinal_changes;
 mod unproven_blocks;
 mod vote_copies;
+mod vote_list;
 mod vote_log;
 mod votes_in;
 mod waiters;

@@ -7,10 +7,10 @@
 use crate::endorsement_history::{Endorsed, EndorsementHistory};
 use crate::finality::{Disputed, Divergence, Finality};
 use crate::finalizing_votes::highest_endorsements;
-use crate::inquiry::decode;
 use crate::links::Links;
 use crate::node::Node;
 use crate::retired_keys::is_retired;
+use crate::vote_list::VoteList;
 use e2l_client::wire::FetchProposalRequest;
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Certificate, Role, Vote};
@@ -72,7 +72,7 @@ pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
             let endorsed = endorsed(&node).await;
             let held = watched.history.advance(Instant::now(), endorsed);
             watched
-                .learn(&node, heard_by(&links, &actor, dispute.height).await)
+                .learn(&node, heard_by(&node, &links, &actor, dispute.height).await)
                 .await;
             let Some(held) = held else { continue };
             if !watched.is_alone(&node, dispute.height, &held).await {
@@ -80,7 +80,7 @@ pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
                 let era_end = node.with_finality(Finality::era_end);
                 if era_end < dispute.height {
                     watched
-                        .learn(&node, heard_by(&links, &actor, era_end).await)
+                        .learn(&node, heard_by(&node, &links, &actor, era_end).await)
                         .await;
                     node.release(
                         &actor,
@@ -104,7 +104,7 @@ async fn reopen_forks(node: &Arc<Node>, links: &Links) -> BTreeMap<String, Watch
     let mut reopened = BTreeMap::new();
     let ended = node.ended_lone_disputes().into_iter();
     for dispute in ended.filter(|dispute| node.heard_peers.is_linked(&dispute.actor)) {
-        let mut heard = heard_by(links, &dispute.actor, dispute.height).await;
+        let mut heard = heard_by(node, links, &dispute.actor, dispute.height).await;
         // A liar can get honest peers' acknowledgements of abandoned blocks, and their votes above this peer's height. Those prove no fork.
         heard.retain(|vote| is_endorsement(vote) && node.own_at(vote.statement.height()).is_some());
         let mut watched = Watched::new(&dispute);
@@ -266,7 +266,7 @@ fn stored_endorsers(node: &Node, height: u64) -> Vec<String> {
 }
 
 /// Votes that the other actor's peer has heard; none if it does not answer.
-async fn heard_by(links: &Links, actor: &str, height: u64) -> Vec<Signed<Vote>> {
+async fn heard_by(node: &Node, links: &Links, actor: &str, height: u64) -> Vec<Signed<Vote>> {
     let link = links.all().into_iter().find(|link| link.actor == actor);
     let Some(link) = link else { return Vec::new() };
     let request = FetchProposalRequest {
@@ -274,7 +274,7 @@ async fn heard_by(links: &Links, actor: &str, height: u64) -> Vec<Signed<Vote>> 
         votes: Vec::new(),
     };
     match tokio::time::timeout(ANSWERS_WITHIN, link.fetch_proposal(request, 1)).await {
-        Ok(Ok(reply)) => decode(&reply.votes).unwrap_or_default(),
+        Ok(Ok(reply)) => VoteList::of(node).decode(&reply.votes).unwrap_or_default(),
         _ => Vec::new(),
     }
 }

@@ -148,7 +148,7 @@ fn office_with_invented_run() -> (Office, String) {
 
 #[test]
 fn neither_side_can_suspend_an_exclusion_unseen() {
-    let (office, heights) = office_with_invented_run();
+    let (mut office, heights) = office_with_invented_run();
     let say = |actor, verb| office.does(actor, &["tariff", verb, "provider/shop", "provider", &heights]);
     say("user", "exclude");
     say("provider", "exclude");
@@ -169,6 +169,15 @@ fn neither_side_can_suspend_an_exclusion_unseen() {
         "user",
         &["statement", "accept", "provider/shop/2", "--allow-unexcluded"],
     );
+
+    // The agreed exclusion covers this narrower one.
+    office.does(
+        "user",
+        &["tariff", "exclude", "provider/shop", "provider/host-1", &heights],
+    );
+    office.record(Vec::new());
+    let draft = office.does("user", &["statement", "draft"]);
+    assert!(!draft.contains("NOT EXCLUDED"), "{draft}");
 }
 
 #[test]

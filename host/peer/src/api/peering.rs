@@ -7,7 +7,6 @@ use crate::admission::{self, Brought};
 use crate::cross_check;
 use crate::evidence::{check_ledger_batch, hear_all, told};
 use crate::finalizing_votes::finalizing_votes;
-use crate::inquiry;
 use crate::node::Node;
 use crate::pool::{MAX_FORWARDED, Pooled, Taken};
 use crate::proofs::NoProof;
@@ -15,6 +14,7 @@ use crate::soundness::{Unsound, verified_proof};
 use crate::standing;
 use crate::standpoint::standpoint;
 use crate::told_standing::without_generation;
+use crate::vote_list::VoteList;
 use e2l_client::wire::peering_server::Peering;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::wire::{
@@ -350,8 +350,10 @@ impl Peering for PeeringApi {
     ) -> Result<Response<FetchProposalReply>, Status> {
         endorsing_peer(&self.node, &caller(&request)?)?;
         let FetchProposalRequest { height, votes } = request.into_inner();
-        let passed_on =
-            inquiry::decode(&votes).map_err(|error| Status::invalid_argument(error.to_string()))?;
+        let list = VoteList::of(&self.node);
+        let passed_on = list
+            .decode(&votes)
+            .map_err(|error| Status::invalid_argument(error.to_string()))?;
         if height > self.node.newest().header.height {
             return Err(Status::unavailable(format!(
                 "this peer has not executed height {height} yet: ask again"
@@ -377,7 +379,7 @@ impl Peering for PeeringApi {
         })?;
         Ok(Response::new(FetchProposalReply {
             proposal: told.proposal.encode().into(),
-            votes: inquiry::encode(&[finalizing, told.votes].concat()),
+            votes: list.encode(&[finalizing, told.votes].concat()),
             standpoint,
         }))
     }
