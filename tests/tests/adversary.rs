@@ -9,6 +9,7 @@ mod claims;
 mod copies;
 mod engine_change;
 mod equivocation;
+mod lagging_dispute;
 mod leaving;
 mod leftovers;
 mod malicious_peer;

@@ -55,11 +55,20 @@ impl DisputeBook {
         }
     }
 
-    /// Keeps what has stopped finality, and forgets those accepted ones whose actors are not in `accepted` any more.
+    /// Saves what stops finality. Forgets accepted disputes whose actors are no longer in `accepted`, and disputes about results that a fork explains.
     pub fn keep(&self, node: &Node, found: Vec<Divergence>, accepted: &BTreeSet<String>) {
         let mut known = self.0.lock();
+        let is_outvoted = found.iter().any(|found| found.what == Disputed::Header);
         known.retain(|name, dispute| {
-            let over = dispute.accepted_nano.is_some() && !accepted.contains(&dispute.divergence.actor);
+            let over = match dispute.divergence.what {
+                Disputed::Proposal => {
+                    dispute.accepted_nano.is_some() && !accepted.contains(&dispute.divergence.actor)
+                }
+                Disputed::Header => !is_outvoted,
+            };
+            if over && dispute.accepted_nano.is_none() {
+                node.alarms.end(name);
+            }
             if over && let Err(error) = node.store.end_dispute(name) {
                 tracing::error!(%error, name, "that a dispute is over cannot be noted");
             }

@@ -195,10 +195,12 @@ impl Watched {
         if self.has_company() {
             supporters.remove(&self.actor);
         }
+        // After an outage even the voters of this peer's final height may be gone.
+        let mut heights = BTreeSet::from_iter(supporters.iter().map(|actor| endorsed[actor]));
         let judged = spawn_blocking(move || {
             // The liar chooses the height, and its voters may be gone. An endorsement of a later height covers it too.
             let final_height = node.with_finality(Finality::final_height);
-            let heights = [height, final_height, final_height.saturating_add(1)];
+            heights.extend([height, final_height, final_height.saturating_add(1)]);
             heights
                 .into_iter()
                 .any(|later| later >= height && has_quorum(&node, later, &supporters))
@@ -212,11 +214,16 @@ fn is_endorsement(vote: &Signed<Vote>) -> bool {
     matches!(vote.statement, Vote::Endorsement(_))
 }
 
-/// How far each actor has endorsed this peer's chain. That includes stored endorsements which finality does not count yet.
+/// How far each actor has endorsed this peer's chain. Above the sealed height, only the endorsements count that this peer shows to others.
 async fn endorsed(node: &Arc<Node>) -> Endorsed {
     let node = node.clone();
     let read = spawn_blocking(move || {
-        let mut endorsed = node.with_finality(Finality::highest_endorsed);
+        let (mut endorsed, sealed) =
+            node.with_finality(|finality| (finality.highest_endorsed(), finality.sealed_height()));
+        let others = endorsed
+            .iter_mut()
+            .filter(|(actor, _)| **actor != node.me.member().actor);
+        others.for_each(|(_, height)| *height = sealed.min(*height));
         // What cannot be read is damage, and is repaired elsewhere.
         for (actor, vote) in highest_endorsements(&node).unwrap_or_default() {
             let highest = endorsed.entry(actor).or_default();

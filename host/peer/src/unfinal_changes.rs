@@ -40,16 +40,23 @@ pub fn unfinal_changes(node: &Node, final_height: u64) -> impl Iterator<Item = u
 /// Endorsements of different heights usually add up, because each honest peer has endorsed all those heights. That proves no change if a
 /// peer has signed the higher one with its new authority.
 pub fn first_unprovable(node: &Node, final_height: u64) -> Option<u64> {
+    needing_proof(node, final_height).find(|height| !has_proof(node, *height))
+}
+
+/// Like [`first_unprovable`], but it uses only the proofs that were found before. So it is cheap.
+pub fn first_unproven(node: &Node, final_height: u64) -> Option<u64> {
+    needing_proof(node, final_height).find(|height| node.change_proofs.end_of(*height).is_none())
+}
+
+/// The executed changes above the final height, up to the last change of a voter's authorities.
+fn needing_proof(node: &Node, final_height: u64) -> impl Iterator<Item = u64> + use<> {
     let executed =
         unfinal_changes(node, final_height).take_while(|height| *height <= node.newest().header.height);
     let changes: Vec<u64> = executed.collect();
     let last = changes
         .iter()
-        .rposition(|height| changes_authorities(node, *height))?;
-    changes
-        .into_iter()
-        .take(last + 1)
-        .find(|height| !has_proof(node, *height))
+        .rposition(|height| changes_authorities(node, *height));
+    changes.into_iter().take(last.map_or(0, |last| last + 1))
 }
 
 /// Whether the block of this height gives a voter other authorities.
@@ -87,11 +94,12 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
         tokio::time::sleep(PAUSE).await;
         let change = unfinal_changes(&node, known).next();
         let change = change.filter(|height| *height <= node.newest().header.height);
-        if change.is_some() && final_height() == known && !node.with_finality(Finality::is_held_back) {
+        if node.with_finality(Finality::is_held_back) {
+            prove_during_dispute(&node, &links, known).await;
+        } else if change.is_some() && final_height() == known {
             count_known_proofs(&node);
             seek_proof(&node, &links).await;
-            let links = links.all();
-            off_workers(join_all(links.iter().map(|link| learn_from(&node, link, known)))).await;
+            learn_from_all(&node, &links, known).await;
         }
         known = final_height();
         if change.is_some_and(|height| height <= known) {
@@ -99,6 +107,18 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
             // Endorsements with certificates of a new authority were ignored, and count now.
             node.count_stored_endorsements();
         }
+    }
+}
+
+/// Finds the proofs of new authorities. Their endorsements cannot help to end a dispute before that.
+async fn prove_during_dispute(node: &Arc<Node>, links: &Links, final_height: u64) {
+    let Some(height) = off_workers(async { first_unprovable(node, final_height) }).await else {
+        return;
+    };
+    count_known_proofs(node);
+    learn_from_all(node, links, height - 1).await;
+    if let Err(error) = collect_endorsements(node, links, height).await {
+        tracing::error!(%error, "endorsements cannot be kept");
     }
 }
 
@@ -131,9 +151,14 @@ fn count_known_proofs(node: &Node) {
     }
 }
 
-/// Counts the endorsements with which another peer proves the changes above the final height.
-async fn learn_from(node: &Node, link: &Link, final_height: u64) {
-    let Ok(reply) = link.config_changes(final_height.saturating_add(1)).await else {
+/// Counts the endorsements with which the other peers prove the changes above a height.
+async fn learn_from_all(node: &Node, links: &Links, above: u64) {
+    let links = links.all();
+    off_workers(join_all(links.iter().map(|link| learn_from(node, link, above)))).await;
+}
+
+async fn learn_from(node: &Node, link: &Link, above: u64) {
+    let Ok(reply) = link.config_changes(above.saturating_add(1)).await else {
         return;
     };
     let changes = reply
@@ -150,7 +175,9 @@ async fn learn_from(node: &Node, link: &Link, final_height: u64) {
 fn count(node: &Node, change: &ConfigChange) -> Result<(), StoreError> {
     let proof = &change.finality;
     let unfinal = node.with_finality(Finality::final_height).saturating_add(1)..=node.newest().header.height;
-    if !unfinal.contains(&proof.header.height) || proof.verify(&node.anchor).is_err() {
+    // In a dispute, the other peer's proofs are about its own chain.
+    let is_foreign = node.is_disputed() && !proof.endorsements.iter().all(|vote| node.fits_chain(&vote.vote));
+    if !unfinal.contains(&proof.header.height) || is_foreign || proof.verify(&node.anchor).is_err() {
         return Ok(());
     }
     keep_endorsements(node, proof)?;

@@ -1,10 +1,11 @@
 //! An actor that has endorsed two chains must not count when a dispute between them is to end.
 
 use super::leaving::deciding_blocks;
-use super::malicious_peer::ACTOR;
+use super::malicious_peer::{ACTOR, now_nano};
 use super::outgoing::revocation;
 use super::stage::{HONEST, Stage};
-use super::unprovable::{endorsement_of, tell};
+use super::unprovable::{add_authority, endorsement_of, tell};
+use crate::hostile_input::issue;
 use e2l_client::wire::FetchProposalRequest;
 use e2l_identity::Validity;
 use e2l_ledger::proof::Signed;
@@ -20,7 +21,7 @@ fn of_other_chain(stage: &Stage, height: u64) -> Vote {
 }
 
 /// The test's peer disputes the first block at the first real peer.
-async fn dispute_first_block(stage: &Stage) {
+pub async fn dispute_first_block(stage: &Stage) {
     let disputed = Acknowledgement {
         network: stage.members.digest(),
         height: 1,
@@ -152,4 +153,57 @@ async fn a_late_endorsement_does_not_end_a_dispute_at_once() {
             .is_err()
     );
     ended().await;
+}
+
+/// The roles are swapped here too. A peer on another chain would not hold these endorsements against their signer.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_expired_key_or_an_unproven_authority_ends_no_dispute() {
+    let mut stage = Stage::set_with(&["--limit", "clock_drift_ms=60000"]).await;
+    stage.liar.sign_no_votes();
+    stage.network.stop_peer(HONEST[1]);
+    let (authority, mut story) = add_authority(&stage, HONEST[1]).await;
+    let now = time::OffsetDateTime::now_utc();
+    let mut validity = Validity::days(now, 1);
+    let unproven = issue(
+        &authority,
+        &stage.members.config().network,
+        Member::peer(HONEST[1], "peer"),
+        validity,
+    );
+    validity.not_after = now + time::Duration::seconds(50);
+    let expired = stage.peer_identity(HONEST[1], validity);
+    story.time_nano = now_nano() + 55_000_000_000;
+    stage.order(&mut story, 1).await;
+    dispute_first_block(&stage).await;
+    for (key, height) in [(&expired, story.height), (&unproven, 1)] {
+        tell(&stage, HONEST[0], key, &endorsement_of(&stage, HONEST[0], height)).await;
+    }
+    // A dispute can end after 20 s.
+    tokio::time::sleep(Duration::from_secs(25)).await;
+    let alarms = stage.status(0).await.alarms.concat();
+    assert!(alarms.contains("--accept-dispute"), "{alarms}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_operator_can_end_a_fork_although_the_liar_has_endorsed_another_result() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    stage.network.stop_peer(HONEST[1]);
+    stage.order(&mut stage.liar.beginning.clone(), 2).await;
+    let endorsement = endorsement_of(&stage, HONEST[0], 2);
+    let other = stage.members.identity(HONEST[1], Role::Peer, "peer").unwrap();
+    for key in [&other, &stage.liar.identity] {
+        tell(&stage, HONEST[0], key, &of_other_chain(&stage, 1)).await;
+    }
+    dispute_first_block(&stage).await;
+    stage.network.stop_peer(HONEST[0]);
+    stage
+        .network
+        .try_start_peer(HONEST[0], &["--accept-dispute", "1"])
+        .unwrap();
+    // The peer of the other chain is restored.
+    tell(&stage, HONEST[0], &stage.liar.identity, &endorsement).await;
+    stage
+        .until_one(0, "it goes on", |status| status.final_height == 2)
+        .await;
 }

@@ -459,7 +459,7 @@ async fn peers_that_each_lack_the_others_endorsement_put_a_proof_together() {
 }
 
 /// Orders the first blocks, which give an actor a second authority.
-async fn add_authority(stage: &Stage, actor: &str) -> (Authority, Story) {
+pub async fn add_authority(stage: &Stage, actor: &str) -> (Authority, Story) {
     let validity = Validity::days(OffsetDateTime::now_utc(), 1);
     let authority = Authority::create(actor, validity).unwrap();
     let mut authorities = stage.members.config().actor(actor).unwrap().authorities.to_vec();

@@ -463,3 +463,27 @@ fn eras_that_are_never_sealed_do_not_slow_down_votes() {
         assert_eq!(finality.sealed_height(), height);
     }
 }
+
+#[test]
+fn a_liar_and_a_peer_on_another_chain_do_not_outvote_this_peer() {
+    let (mut finality, now) = (three(Policy::Majority), Instant::now());
+    execute(&mut finality, 1..=1);
+    for actor in ["one", "two"] {
+        finality.voted(actor, &endorsed(1, header(9)), None);
+    }
+    finality.voted("one", &acknowledged(1, proposal(9)), None);
+    assert!(
+        finality
+            .disputes()
+            .map(|found| found.what)
+            .eq([Disputed::Proposal])
+    );
+    finality.accept("one", 1);
+    assert_eq!(finality.outvoted(), None);
+
+    // The other honest peer is restored, and the liar has gone.
+    finality.linked("two", false);
+    execute(&mut finality, 2..=2);
+    finality.voted("one", &endorsed(2, header(2)), None);
+    assert_eq!((finality.advance(now), finality.outvoted()), (2, None));
+}

@@ -181,6 +181,8 @@ impl Node {
     /// # Errors
     /// There is none, or this peer alone is on its side.
     pub fn accept_dispute(&self, height: u64) -> Result<(), AcceptError> {
+        // This drops saved disputes that are over.
+        self.advance();
         let mut finality = self.finality.lock();
         for actor in self.disputes.accept(self, height)? {
             finality.accept(&actor, height);
