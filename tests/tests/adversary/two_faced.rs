@@ -6,7 +6,7 @@ use super::outgoing::revocation;
 use super::stage::{HONEST, Stage};
 use super::unprovable::{add_authority, endorsement_of, tell};
 use crate::hostile_input::issue;
-use e2l_client::wire::FetchProposalRequest;
+use e2l_client::wire::{FetchProposalReply, FetchProposalRequest};
 use e2l_identity::Validity;
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Acknowledgement, Canonical, Digest, Endorsement, Member, Role, SignedVote, Signer, Vote};
@@ -36,14 +36,18 @@ pub async fn dispute_first_block(stage: &Stage) {
     .await;
 }
 
-/// Whether the first real peer shows this vote of the test's peer to a peer on another chain.
-async fn is_shown(stage: &Stage, wanted: &Vote) -> bool {
+async fn ask_about_first_block(stage: &Stage) -> FetchProposalReply {
     let request = FetchProposalRequest {
         height: 1,
         votes: Vec::new(),
     };
-    let reply = stage.liar.stub(HONEST[0]).fetch_proposal(request).await.unwrap();
-    let votes = reply.into_inner().votes;
+    let reply = stage.liar.stub(HONEST[0]).fetch_proposal(request).await;
+    reply.unwrap().into_inner()
+}
+
+/// Whether the first real peer shows this vote of the test's peer to a peer on another chain.
+async fn is_shown(stage: &Stage, wanted: &Vote) -> bool {
+    let votes = ask_about_first_block(stage).await.votes;
     let mut shown = votes.iter().map(|vote| Signed::<Vote>::decode(vote).unwrap());
     shown.any(|vote| vote.statement == *wanted && vote.certificate == stage.liar.identity.certificate().der())
 }
@@ -175,9 +179,25 @@ async fn an_expired_key_or_an_unproven_authority_ends_no_dispute() {
     story.time_nano = now_nano() + 55_000_000_000;
     stage.order(&mut story, 1).await;
     dispute_first_block(&stage).await;
-    for (key, height) in [(&expired, story.height), (&unproven, 1)] {
-        tell(&stage, HONEST[0], key, &endorsement_of(&stage, HONEST[0], height)).await;
-    }
+    tell(
+        &stage,
+        HONEST[0],
+        &expired,
+        &endorsement_of(&stage, HONEST[0], story.height),
+    )
+    .await;
+    let first = ask_about_first_block(&stage)
+        .await
+        .standpoint
+        .unwrap()
+        .endorsement;
+    tell(
+        &stage,
+        HONEST[0],
+        &unproven,
+        &SignedVote::decode(&first).unwrap().vote,
+    )
+    .await;
     // A dispute can end after 20 s.
     tokio::time::sleep(Duration::from_secs(25)).await;
     let alarms = stage.status(0).await.alarms.concat();

@@ -175,7 +175,7 @@ fn neither_side_can_suspend_an_exclusion_unseen() {
         "user",
         &["tariff", "exclude", "provider/shop", "provider/host-1", &heights],
     );
-    office.record(Vec::new());
+    next(&mut office, "draft");
     let draft = office.does("user", &["statement", "draft"]);
     assert!(!draft.contains("NOT EXCLUDED"), "{draft}");
 }
