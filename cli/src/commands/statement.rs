@@ -302,7 +302,8 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
                 format!("line {line} of {name} is not computed from runs"),
                 format!(
                     "name a line from 1 to {}. For a correction, compare the corrected \
-                     statement's line with `e2l usage --runs`. `e2l tariff exclude --dry-run` shows what an exclusion changes",
+                     statement's line with `e2l usage --runs`. \
+                     If events are excluded, use `e2l tariff exclude --dry-run` instead",
                     statement.lines.len()
                 ),
             )

@@ -192,7 +192,18 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
         ));
     };
     let version = tariff.version;
-    // Nobody agrees to what came after he had looked.
+    if record
+        .exchange
+        .versions
+        .last()
+        .is_some_and(|last| last.is_retracted)
+    {
+        return Err(CliError::refused(
+            format!("version {version} of {name} was retracted, and earlier ones are closed"),
+            format!("ask {} to propose a new version", name.issuer),
+        ));
+    }
+    // The customer must not agree to a version that it has not seen.
     if args.version.unwrap_or(1) != version {
         return Err(CliError::usage(
             format!("version {version} of {name} is the newest"),

@@ -137,7 +137,7 @@ fn verify_statement(args: &VerifyArgs, file: &StatementFile, format: Format) -> 
     writeln!(
         out,
         "\nThe file shows the ledger up to height {height}.\n\
-         Before you pay, check with `e2l statement list` that it was not cancelled.\n\
+         Before you pay, see in `e2l statement list` if it was cancelled or corrected.\n\
          Genesis: {}",
         file.statement.network
     )?;

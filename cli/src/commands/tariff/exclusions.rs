@@ -77,6 +77,8 @@ pub async fn exclude(
         .any(|agreed| *agreed == exclusion)
     {
         session.note("both sides agree: the next statement corrects what was billed for these events");
+    } else {
+        session.note("it applies when both sides have named the same collector and the same heights");
     }
     requests(&record).for_each(|line| session.note(&line));
     Ok(())
@@ -119,6 +121,7 @@ async fn preview(
 pub async fn include(session: &Session, args: &ExclusionArgs) -> CliResult<()> {
     say(session, &args.tariff, Deed::Include(args.exclusion())).await?;
     session.note(&format!("the exclusion of {} is taken back", args.exclusion()));
+    session.note("the next statement may count these events again: see `e2l statement draft`");
     Ok(())
 }
 
