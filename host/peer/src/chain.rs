@@ -312,11 +312,6 @@ impl Chain {
         let begun = Instant::now();
         let execution = self.executor.execute(inspected, &self.tip, &self.config, base)?;
         self.quick = begun.elapsed() < QUICK;
-        // After a restore this block may get no endorsement. The next start would take an unsigned tip for damage.
-        let signed = self.node.store.signed().endorsement;
-        if signed.is_some_and(|(last, _)| last >= execution.block.header.height) {
-            sign_receipt(&self.node, &execution.block.header)?;
-        }
         self.write(execution, votes && together)
     }
 
@@ -334,6 +329,10 @@ impl Chain {
         }
         report_signed_ahead(&self.node, height, &self.config)?;
         let vote = self.endorse(height, header)?;
+        if vote.is_none() {
+            // The next start would take an unsigned tip for damage.
+            sign_receipt(&self.node, &block.header)?;
+        }
         let mut write = BlockWrite {
             block: &block,
             state: writes.state,
@@ -462,7 +461,6 @@ impl Chain {
             self.is_spoiled = true;
             return Err(ChainError::Stopped);
         }
-        sign_receipt(&self.node, &block.header)?;
         self.node.heights.on_proven(height);
         self.write(execution, false)
     }

@@ -345,7 +345,7 @@ impl Finality {
         let others: BTreeSet<&str> = self
             .other_results()
             .map(|found| found.actor.as_str())
-            .filter(|actor| era.has(actor) && !self.has_other_proposals(actor))
+            .filter(|actor| era.has(actor))
             .collect();
         let outvoted = others.len() >= era.required();
         self.divergences.iter().filter(move |found| match found.what {
@@ -356,18 +356,20 @@ impl Finality {
 
     /// Whether an actor stands on another chain. Its headers then differ, although this peer computes correctly.
     fn has_other_proposals(&self, actor: &str) -> bool {
-        self.divergences
-            .iter()
-            .any(|found| found.actor == actor && found.what == Disputed::Proposal)
+        self.accepted.contains_key(actor)
+            || self
+                .divergences
+                .iter()
+                .any(|found| found.actor == actor && found.what == Disputed::Proposal)
     }
 
     /// Endorsements of other headers above the sealed height. Up to that height every actor has endorsed this peer's result.
-    /// Actors that this peer [goes on without](Self::accept) are left out.
+    /// Actors on another chain are left out.
     fn other_results(&self) -> impl Iterator<Item = &Divergence> {
         self.divergences
             .iter()
             .filter(|found| found.what == Disputed::Header && found.height > self.sealed_height())
-            .filter(|found| !self.accepted.contains_key(&found.actor))
+            .filter(|found| !self.has_other_proposals(&found.actor))
     }
 
     /// The lowest height at which so many others have one other result that it can be final without this peer: its own

@@ -7,7 +7,7 @@ use e2l_store::StoreError;
 
 /// Notes that this peer has checked the block that it writes next.
 ///
-/// A peer that restores its ledger must not endorse old heights again, and the proof may rest on later blocks that it does not have yet.
+/// A peer endorses nothing while it restores its ledger, has no vote, or is outvoted. The block may have no proof yet.
 /// So it signs an import receipt for itself. Unlike a transaction's receipt, it is never sent to anybody.
 ///
 /// # Errors

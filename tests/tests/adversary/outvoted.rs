@@ -138,4 +138,11 @@ async fn an_outvoted_peer_names_the_first_transaction_and_endorses_nothing_more(
     let endorses = |vote: &Vote| matches!(vote, Vote::Endorsement(_)) && vote.height() > 1;
     assert!(!heard.iter().any(endorses), "{heard:?}");
     assert_eq!(stage.status(1).await.final_height, 0);
+
+    // After a fork, a liar can make both honest peers seem outvoted. They must keep their ledgers.
+    stage.network.stop_peer(victim);
+    let started = stage.network.try_start_peer(victim, &[]);
+    assert!(!stage.members.home(victim, "peer").join("data/damaged").exists());
+    started.unwrap();
+    victim_executes(&stage, 2).await;
 }

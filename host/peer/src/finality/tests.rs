@@ -478,8 +478,8 @@ fn a_liar_and_a_peer_on_another_chain_do_not_outvote_this_peer() {
             .map(|found| found.what)
             .eq([Disputed::Proposal])
     );
-    finality.accept("one", 1);
     assert_eq!(finality.outvoted(), None);
+    finality.accept("one", 1);
 
     // The other honest peer is restored, and the liar has gone.
     finality.linked("two", false);
