@@ -3,7 +3,7 @@
 mod clocks;
 mod lines;
 
-use e2l_tests::{Network, wait_until};
+use e2l_tests::{Network, PATIENCE, free_addresses, wait_until};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -95,4 +95,25 @@ fn each_follower_may_crash() {
         network.wait_for_agreement(200 * round as u64);
     }
     same_ledgers(&network, 400);
+}
+
+/// The developer's peer has the lowest Raft id, and so would start the first election.
+#[test]
+fn a_new_network_starts_although_its_first_peer_never_runs() {
+    let mut network = Network::laid_out(&free_addresses(), 1, &[]);
+    let running = ["provider", "user"];
+    running.iter().for_each(|actor| network.start_peer(actor));
+    wait_until("one of the two leads", 3 * PATIENCE, || {
+        let mut views = running.iter().filter_map(|actor| network.view(actor));
+        views.find(|view| view.role == "leader")
+    });
+    network.configure_synthetic(1, 0.0, 20);
+    let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
+    assert!(
+        collector.wait().unwrap().success(),
+        "{}",
+        network.collector_log(1)
+    );
+    network.start_peer("developer");
+    network.wait_for_agreement(20);
 }

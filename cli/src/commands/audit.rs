@@ -76,6 +76,7 @@ const FIELDS: [&str; 7] = [
 /// # Errors
 /// Exit 1 when a ledger is false or two differ, 2 when a peer does not answer.
 pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
+    session.keep_change_proofs();
     let anchor = session.anchor();
     let known = session
         .checkpoint()

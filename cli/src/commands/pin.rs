@@ -18,7 +18,6 @@ use e2l_reader::{Checkpoint, learn_changes};
 use serde_json::json;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
-use std::sync::Arc;
 
 /// Most blocks of one pin. Each takes about 75 bytes in a file that every command reads.
 const MAX_BLOCKS: u64 = 200_000;
@@ -111,7 +110,7 @@ async fn own_peer(session: &Session, actor: &str) -> CliResult<Verifier> {
         )
     })?;
     // The session may have learned an abandoned change from another peer.
-    let anchor = Arc::new(session.anchor().afresh());
+    let anchor = session.fresh_anchor();
     learn_changes(&peer, &anchor).await?;
     Ok(Verifier::new(peer, anchor))
 }

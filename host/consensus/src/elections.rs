@@ -34,6 +34,9 @@ const HOLD_BACK: Duration = Duration::from_secs(3);
 /// How many election timeouts longer a node waits after it has stepped aside.
 const STEP_ASIDE_TIMEOUTS: u32 = 4;
 
+/// How long the other nodes leave a new group's first election to its founder. The founder may never run.
+const FOUNDER_FIRST: Duration = Duration::from_secs(30);
+
 /// How long a leader waits for a majority to follow it. Then it asks for another election.
 const UNFOLLOWED: Duration = Duration::from_secs(5);
 /// How long nothing may become final while a follower refuses its leader. Then the leader gives up the lead.
@@ -176,7 +179,8 @@ pub(crate) struct Candidate {
 impl Candidate {
     /// Runs until ordering stops.
     pub async fn run(self) {
-        let (mut stood, mut stall) = (Instant::now(), Stall::default());
+        let started = Instant::now();
+        let (mut stood, mut stall) = (started, Stall::default());
         loop {
             self.elections.due().await;
             let metrics = self.raft.metrics().borrow().clone();
@@ -203,7 +207,8 @@ impl Candidate {
             let is_founded = metrics.current_term > 0
                 || metrics.last_log_index > Some(0)
                 || self.application.newest_block().height > 0;
-            if !is_founded || !self.may_stand() || self.is_bloated(metrics.last_log_index) {
+            let waits_for_founder = !is_founded && started.elapsed() < FOUNDER_FIRST;
+            if waits_for_founder || !self.may_stand() || self.is_bloated(metrics.last_log_index) {
                 self.elections.wait(Duration::ZERO);
                 continue;
             }

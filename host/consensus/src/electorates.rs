@@ -36,7 +36,7 @@ impl Electorates {
         self.0.last().is_some_and(|known| known.voters.contains(&id))
     }
 
-    /// The node that stands in the first election: the lowest id of the genesis.
+    /// The node that may start the first election at once: the lowest id of the genesis.
     pub(crate) fn founder(&self) -> Option<u64> {
         self.0.first()?.voters.first().copied()
     }

@@ -151,6 +151,7 @@ impl RaftNode {
     }
 
     /// Starts the group's first election. Does nothing unless this node has the lowest id of the genesis, a new log and no block.
+    /// If that node does not run, the others hold the election 30 s after their start.
     ///
     /// # Errors
     /// Ordering has stopped.

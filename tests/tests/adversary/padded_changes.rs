@@ -1,14 +1,13 @@
 //! A liar pads the proofs of changes with later headers, and shows them to a peer that lags.
 
 use super::leaving::decide;
-use super::malicious_peer::now_nano;
 use super::proven_change::{proof_of_change, unproven_block};
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::GetBlockReply;
 use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{ConfigChange, FinalHeaderProof};
-use e2l_ledger::{Canonical, Domain, Endorsement, Header, NetworkConfig, Role, SignedVote, Signer, Vote};
-use e2l_tests::{PATIENCE, wait_until};
+use e2l_ledger::{Canonical, Domain, Header, NetworkConfig, Role};
+use e2l_tests::{PATIENCE, chain_from, padded_proof, wait_until};
 
 const VICTIM: &str = HONEST[1];
 
@@ -22,37 +21,10 @@ fn moves(config: &NetworkConfig, count: usize) -> Vec<NetworkConfig> {
     (1..=count).map(moved).collect()
 }
 
-/// A chain of `count` headers that begins with `first`. The next blocks each put one of these configurations in force.
-fn chain_from(first: Header, configs: &[NetworkConfig], count: usize) -> Vec<Header> {
-    let (mut roots, time_nano) = (configs.iter().map(NetworkConfig::root), now_nano());
-    let headers = std::iter::successors(Some(first), |below| {
-        Some(Header {
-            height: below.height + 1,
-            previous: below.digest(),
-            time_nano,
-            config_root: below.next_config_root,
-            next_config_root: roots.next().unwrap_or(below.next_config_root),
-            ..below.clone()
-        })
-    });
-    headers.take(count).collect()
-}
-
-/// Proves the first header by endorsements of the last one. The test signs for an honest peer, because ordering so many blocks takes minutes.
+/// Proves the first header by endorsements of the last one, by the liar and an honest peer.
 fn longest_proof(stage: &Stage, headers: &[Header]) -> FinalHeaderProof {
     let honest = stage.members.identity(HONEST[0], Role::Peer, "peer").unwrap();
-    let (signers, last) = ([&*stage.liar.identity, &*honest], headers.last().unwrap());
-    let vote = Vote::Endorsement(Endorsement {
-        network: last.network,
-        height: last.height,
-        header: last.digest(),
-    });
-    FinalHeaderProof {
-        header: headers[0].clone(),
-        descendants: headers[1..].to_vec(),
-        endorsements: signers.map(|key| SignedVote::sign(vote.clone(), key)).into(),
-        certificates: signers.map(|key| key.certificate().der().to_vec()).into(),
-    }
+    padded_proof([&stage.liar.identity, &honest], headers)
 }
 
 /// Makes the victim learn these changes from the liar. `newest` is a header above all of them.

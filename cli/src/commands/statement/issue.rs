@@ -19,7 +19,6 @@ use e2l_billing::{
 };
 use e2l_reader::{EVENTS_CONTRACT, Keeping, Verifier};
 use std::path::PathBuf;
-use std::sync::Arc;
 
 /// A new statement.
 #[derive(Debug, Clone, clap::Args)]
@@ -65,7 +64,7 @@ pub(super) type Source = Keeping<e2l_client::LedgerClient>;
 
 /// Begins with the genesis alone, because that is all that the reader of the file has.
 pub(super) fn reader(session: &Session) -> CliResult<Verifier<Source>> {
-    let anchor = Arc::new(session.anchor().afresh());
+    let anchor = session.fresh_anchor();
     session.since_checkpoint(Verifier::new(Keeping::new(session.client().clone()), anchor))
 }
 
