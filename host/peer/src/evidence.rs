@@ -3,6 +3,7 @@
 use crate::chain::leader_certificate;
 use crate::evidence_book::Piece;
 use crate::node::Node;
+use crate::obsolete_votes::discard_obsolete;
 use crate::retired_keys::{is_retired, is_retired_by_decision, settled_height};
 use crate::votes_in::now_nano;
 use bytes::Bytes;
@@ -36,10 +37,11 @@ pub fn check_vote(
     let digest = vote.vote.digest();
     // Honest peers vote upwards: there is nothing to read for what is above all that is kept.
     let newest = node.store.newest_vote_height(actor, &vote.vote);
-    let stored = match newest {
+    let mut stored = match newest {
         Some(newest) if newest >= vote.vote.height() => node.store.votes(vote.vote.height())?,
         _ => Vec::new(),
     };
+    discard_obsolete(node, (actor, vote), &mut stored)?;
     let alike = stored.iter().chain(heard).filter(|(other_actor, other)| {
         other_actor == actor
             && other.vote.height() == vote.vote.height()

@@ -83,6 +83,7 @@ mod metrics;
 mod missed_proofs;
 mod moved_peers;
 mod node;
+mod obsolete_votes;
 mod off_workers;
 pub mod offline;
 mod open_ledger;

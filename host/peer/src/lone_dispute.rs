@@ -2,7 +2,7 @@
 //! peers until their operators have looked (docs/decisions/0016-disputes.md).
 //!
 //! A story that two honest peers were told has signatures of others on both sides. So this peer asks the other one which votes it has heard. Those
-//! who have signed something else there, too, are not counted on this peer's side.
+//! who have signed something else there, too, are not counted on this peer's side. That lasts until the other peer is on this chain itself.
 
 use crate::endorsement_history::{Endorsed, EndorsementHistory};
 use crate::finality::{Disputed, Divergence, Finality};
@@ -71,17 +71,13 @@ pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
             // Read before asking, so that the other peer's answer is newer than every endorsement that counts.
             let endorsed = endorsed(&node).await;
             let held = watched.history.advance(Instant::now(), endorsed);
-            watched
-                .learn(&node, heard_by(&node, &links, &actor, dispute.height).await)
-                .await;
+            watched.ask(&node, &links, &dispute, dispute.height).await;
             let Some(held) = held else { continue };
             if !watched.is_alone(&node, dispute.height, &held).await {
                 // The disputed height may need a new voter, and that voter waits until the block that admits it is final.
                 let era_end = node.with_finality(Finality::era_end);
                 if era_end < dispute.height {
-                    watched
-                        .learn(&node, heard_by(&node, &links, &actor, era_end).await)
-                        .await;
+                    watched.ask(&node, &links, &dispute, era_end).await;
                     node.release(
                         &actor,
                         watched.is_alone(&node, era_end, &held).await.then_some(era_end),
@@ -105,6 +101,9 @@ async fn reopen_forks(node: &Arc<Node>, links: &Links) -> BTreeMap<String, Watch
     let ended = node.ended_lone_disputes().into_iter();
     for dispute in ended.filter(|dispute| node.heard_peers.is_linked(&dispute.actor)) {
         let mut heard = heard_by(node, links, &dispute.actor, dispute.height).await;
+        if is_on_this_chain(node, &dispute, &heard).await {
+            continue;
+        }
         // A liar can get honest peers' acknowledgements of abandoned blocks, and their votes above this peer's height. Those prove no fork.
         heard.retain(|vote| is_endorsement(vote) && node.own_at(vote.statement.height()).is_some());
         let mut watched = Watched::new(&dispute);
@@ -143,15 +142,20 @@ impl Watched {
         }
     }
 
+    /// Asks the other peer which votes it has heard about a height.
+    async fn ask(&mut self, node: &Arc<Node>, links: &Links, dispute: &Divergence, height: u64) {
+        let heard = heard_by(node, links, &self.actor, height).await;
+        match is_on_this_chain(node, dispute, &heard).await {
+            true => self.two_faced.clear(),
+            false => self.learn(node, heard).await,
+        }
+    }
+
     /// Adds the votes that the other peer has heard. All are judged anew, because a vote above this peer's chain may fit it later.
     async fn learn(&mut self, node: &Arc<Node>, heard: Vec<Signed<Vote>>) {
         let newest = heard.iter().map(|vote| vote.statement.height()).max();
         let began = Instant::now();
-        while newest.is_some_and(|newest| node.newest().header.height < newest)
-            && began.elapsed() < EXECUTES_WITHIN
-        {
-            tokio::time::sleep(EXECUTES_WITHIN / 50).await;
-        }
+        wait_for_height(node, newest.unwrap_or(0)).await;
         let kept = self
             .two_faced
             .values()
@@ -207,6 +211,31 @@ impl Watched {
         });
         // It fails only when the process ends.
         judged.await.unwrap_or(false)
+    }
+}
+
+/// Whether the other peer's own newest endorsement in `heard` fits this peer's chain, at the disputed height or above.
+///
+/// That peer then has no other chain, so the votes that it has heard prove no fork. Any liar can send it a false one.
+/// If that peer lies about its endorsement, it could as well have shown no votes.
+async fn is_on_this_chain(node: &Node, dispute: &Divergence, heard: &[Signed<Vote>]) -> bool {
+    let is_own = |vote: &&Signed<Vote>| {
+        Certificate::parse(&vote.certificate).is_ok_and(|signer| signer.member().actor == dispute.actor)
+    };
+    let own = heard.iter().filter(|vote| is_endorsement(vote)).filter(is_own);
+    let newest = own.map(|vote| &vote.statement).max_by_key(|vote| vote.height());
+    let Some(newest) = newest.filter(|vote| vote.height() >= dispute.height) else {
+        return false;
+    };
+    wait_for_height(node, newest.height()).await;
+    node.fits_chain(newest)
+}
+
+/// Waits until this peer has executed a height, for at most [`EXECUTES_WITHIN`].
+async fn wait_for_height(node: &Node, height: u64) {
+    let began = Instant::now();
+    while node.newest().header.height < height && began.elapsed() < EXECUTES_WITHIN {
+        tokio::time::sleep(EXECUTES_WITHIN / 50).await;
     }
 }
 

@@ -402,3 +402,18 @@ async fn a_revocation_undoes_a_thiefs_vote_that_the_peer_has_taken_for_its_own()
     assert!(stage.network.peer_log(VICTIM).contains(&remedy));
     assert!(!stage.status(1).await.alarms.concat().contains(&remedy));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_early_vote_with_a_retired_key_hides_no_contradiction() {
+    let stage = Stage::set("majority").await;
+    let (key, liar) = (stage.peer_identity(ACTOR, one_day()), &stage.liar);
+    let planted = endorsement(&stage, &key, 100, 1);
+    liar.announce(VICTIM, &key, &planted).await;
+    until_sealed(&stage, decide(&stage, revocation(&key), &HONEST).await.height).await;
+    // The first one repeats the planted statement, so it must replace that copy.
+    for byte in [1, 2] {
+        let vote = endorsement(&stage, &liar.identity, 100, byte);
+        liar.announce(VICTIM, &liar.identity, &vote).await;
+    }
+    stage.only_the_guilty_is_convicted(&[VICTIM]);
+}

@@ -6,8 +6,9 @@ use super::outgoing::revocation;
 use super::stage::{HONEST, Stage};
 use super::unprovable::{add_authority, endorsement_of, tell};
 use crate::hostile_input::issue;
+use bytes::Bytes;
 use e2l_client::wire::{FetchProposalReply, FetchProposalRequest};
-use e2l_identity::Validity;
+use e2l_identity::{Identity, Validity};
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Acknowledgement, Canonical, Digest, Endorsement, Member, Role, SignedVote, Signer, Vote};
 use std::time::Duration;
@@ -18,6 +19,17 @@ fn of_other_chain(stage: &Stage, height: u64) -> Vote {
         height,
         header: Digest([7; 32]),
     })
+}
+
+/// A vote in the form in which peers show it to each other.
+fn passed_on(vote: Vote, key: &Identity) -> Bytes {
+    let SignedVote { vote, signature } = SignedVote::sign(vote, key);
+    let signed = Signed {
+        statement: vote,
+        signature,
+        certificate: key.certificate().der().to_vec(),
+    };
+    signed.encode().into()
 }
 
 /// The test's peer disputes the first block at the first real peer.
@@ -79,12 +91,7 @@ async fn an_endorsement_of_the_other_chain_counts_late_and_with_any_name_or_unre
         .until_one(0, "it is revoked", |status| status.final_height == height)
         .await;
 
-    let SignedVote { vote, signature } = SignedVote::sign(of_other_chain(&stage, height), &key);
-    let shown = Signed {
-        statement: vote,
-        signature,
-        certificate: key.certificate().der().to_vec(),
-    };
+    let shown = passed_on(of_other_chain(&stage, height), &key);
     dispute_first_block(&stage).await;
     stage.order(&mut story, 1).await;
     stage
@@ -93,7 +100,7 @@ async fn an_endorsement_of_the_other_chain_counts_late_and_with_any_name_or_unre
         })
         .await;
 
-    stage.liar.show_votes(vec![shown.encode().into()]);
+    stage.liar.show_votes(vec![shown]);
     stage
         .until_one(0, "it stops again", |status| {
             status.alarms.concat().contains("--accept-dispute")
@@ -226,4 +233,27 @@ async fn the_operator_can_end_a_fork_although_the_liar_has_endorsed_another_resu
     stage
         .until_one(0, "it goes on", |status| status.final_height == 2)
         .await;
+}
+
+/// The roles are swapped here too. The test's peer has acknowledged an abandoned block, and the second real peer's actor has sent it a false vote.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_false_vote_keeps_no_dispute_open_with_a_peer_that_is_back_on_this_chain() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, 2).await;
+    let key = stage.members.identity(HONEST[1], Role::Peer, "peer").unwrap();
+    let own = passed_on(endorsement_of(&stage, HONEST[0], 2), &stage.liar.identity);
+    let shown = vec![own, passed_on(of_other_chain(&stage, 2), &key)];
+    stage.liar.show_votes(shown);
+    dispute_first_block(&stage).await;
+    stage.order(&mut story, 1).await;
+    stage
+        .until_one(0, "the dispute ends", |status| status.final_height == 3)
+        .await;
+
+    // An ended dispute is reviewed every 5 s.
+    tokio::time::sleep(Duration::from_secs(7)).await;
+    let alarms = stage.status(0).await.alarms.concat();
+    assert!(!alarms.contains("--accept-dispute"), "{alarms}");
 }

@@ -32,7 +32,7 @@ fn padded_proofs_of_changes_do_not_stay_in_the_consoles_memory() {
     let mut network = Network::start(1);
     let members = Members::of(&network).unwrap();
     for count in 1..=CHANGES {
-        let limit = format!("batch_max_transactions={}", 100 + count);
+        let limit = format!("batch_max_transactions={}", 500 + count);
         network.decide(&["proposal", "create", "limits", &limit]);
     }
     let height = network.view("provider").unwrap().final_height;
