@@ -442,6 +442,8 @@ impl Link {
         sharing: usize,
     ) -> Result<FetchProposalReply, Status> {
         let first = patience(request.votes.iter().map(Bytes::len).sum(), sharing);
+        // On a long line, a new connection needs seconds before the answer begins.
+        let first = first.max(BLOCK_TIMEOUT);
         self.long_answer(first, self.bulk().fetch_proposal(request)).await
     }
 }

@@ -26,8 +26,6 @@ const PATIENCE: Duration = Duration::from_secs(20);
 const TICK: Duration = Duration::from_secs(1);
 /// How long this peer waits until it has executed what the other has heard votes about.
 const EXECUTES_WITHIN: Duration = Duration::from_secs(5);
-/// Longest wait for the other peer's answer. All disputes wait meanwhile.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(4);
 /// How long an acknowledgement counts after the other peer has last shown it. That peer may be restarting, or it is the liar and has gone.
 /// After a crash an honest peer may have acknowledged a block that it has not executed. It never endorses one, so endorsements do not lapse.
 const REMEMBERED: Duration = Duration::from_secs(30);
@@ -302,6 +300,8 @@ fn stored_endorsers(node: &Node, height: u64) -> Vec<String> {
 }
 
 /// Votes that the other actor's peer has heard; none if it does not answer.
+///
+/// The link waits while bytes arrive, for about 35 s at most. A shorter limit would let a liar hide a fork by padding its votes.
 async fn heard_by(node: &Node, links: &Links, actor: &str, height: u64) -> Vec<Signed<Vote>> {
     let link = links.all().into_iter().find(|link| link.actor == actor);
     let Some(link) = link else { return Vec::new() };
@@ -309,9 +309,9 @@ async fn heard_by(node: &Node, links: &Links, actor: &str, height: u64) -> Vec<S
         height,
         votes: Vec::new(),
     };
-    match tokio::time::timeout(ANSWERS_WITHIN, link.fetch_proposal(request, 1)).await {
-        Ok(Ok(reply)) => VoteList::of(node).decode(&reply.votes).unwrap_or_default(),
-        _ => Vec::new(),
+    match link.fetch_proposal(request, 1).await {
+        Ok(reply) => VoteList::of(node).decode(&reply.votes).unwrap_or_default(),
+        Err(_) => Vec::new(),
     }
 }
 
