@@ -17,6 +17,7 @@ mod messages;
 mod outgoing;
 mod outvoted;
 mod padded_changes;
+mod padded_votes;
 mod proven_change;
 mod quotas;
 mod restarts;

@@ -9,17 +9,20 @@ use crate::standpoint::compare_standpoint;
 use crate::vote_list::VoteList;
 use e2l_client::wire::{FetchProposalReply, FetchProposalRequest};
 use e2l_ledger::proof::Signed;
-use e2l_ledger::{Canonical, DecodeError};
+use e2l_ledger::{Canonical, Certificate, DecodeError, Vote};
 use e2l_store::StoreError;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tonic::{Code, Status};
 
 /// How often it looks for heights to ask about.
 const TICK: Duration = Duration::from_millis(200);
-/// Pause after a question that got no answer.
+/// Further pause after a question that got no answer.
 const RETRY: Duration = Duration::from_millis(500);
+/// The pause after a question, as a multiple of the time that it took, for each peer that shares the line.
+/// A liar chooses the number and the size of the questions, and all peers ask each other at the same time.
+const PAUSE_FACTOR: u32 = 8;
 
 /// Why an answer is of no use.
 #[derive(Debug, thiserror::Error)]
@@ -47,7 +50,11 @@ pub async fn inquire(node: Arc<Node>, link: Arc<Link>) {
         let heights = heights(&node);
         asked.retain(|height| heights.contains(height));
         for height in &heights - &asked {
-            if !ask(&node, &link, height).await {
+            let began = Instant::now();
+            let is_answered = ask(&node, &link, height).await;
+            let sharing = u32::try_from(node.sharing_peers()).unwrap_or(u32::MAX);
+            tokio::time::sleep((began.elapsed() * PAUSE_FACTOR).saturating_mul(sharing)).await;
+            if !is_answered {
                 // Each question reads the store, and this peer may never answer.
                 tokio::time::sleep(RETRY).await;
                 break;
@@ -77,9 +84,9 @@ fn heights(node: &Node) -> BTreeSet<u64> {
 /// Asks about one height; says whether it was answered for good.
 async fn ask(node: &Arc<Node>, link: &Link, height: u64) -> bool {
     let (shared, actor) = (node.clone(), link.actor.clone());
-    let known = tokio::task::spawn_blocking(move || told(&shared, height)).await;
+    let known = tokio::task::spawn_blocking(move || votes_to_show(&shared, height)).await;
     let votes = match known {
-        Ok(Ok(told)) => told.map_or_else(Vec::new, |told| VoteList::of(node).encode(&told.votes)),
+        Ok(Ok(votes)) => VoteList::of(node).encode(&votes),
         // It is asked about again, when it can be read.
         Ok(Err(_)) | Err(_) => return false,
     };
@@ -95,6 +102,16 @@ async fn ask(node: &Arc<Node>, link: &Link, height: u64) -> bool {
         }
         Err(status) => is_final(&status, link, height),
     }
+}
+
+/// The votes that this peer has heard about a height, except those of convicted peers. The evidence against those is passed on anyway.
+fn votes_to_show(node: &Node, height: u64) -> Result<Vec<Signed<Vote>>, StoreError> {
+    let mut votes = told(node, height)?.map_or_else(Vec::new, |told| told.votes);
+    votes.retain(|vote| {
+        let signer = Certificate::parse(&vote.certificate);
+        signer.is_ok_and(|signer| !node.evidence.convicts_peer_of(&signer.member().actor))
+    });
+    Ok(votes)
 }
 
 fn is_final(status: &Status, link: &Link, height: u64) -> bool {

@@ -11,10 +11,9 @@ use e2l_client::wire::{FetchProposalReply, FetchProposalRequest};
 use e2l_identity::{Identity, Validity};
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Acknowledgement, Canonical, Digest, Endorsement, Member, Role, SignedVote, Signer, Vote};
-use e2l_tests::{Line, PATIENCE, Relay, wait_until};
 use std::time::Duration;
 
-fn of_other_chain(stage: &Stage, height: u64) -> Vote {
+pub fn of_other_chain(stage: &Stage, height: u64) -> Vote {
     Vote::Endorsement(Endorsement {
         network: stage.members.digest(),
         height,
@@ -23,7 +22,7 @@ fn of_other_chain(stage: &Stage, height: u64) -> Vote {
 }
 
 /// A vote in the form in which peers show it to each other.
-fn passed_on(vote: Vote, key: &Identity) -> Bytes {
+pub fn passed_on(vote: Vote, key: &Identity) -> Bytes {
     let SignedVote { vote, signature } = SignedVote::sign(vote, key);
     let signed = Signed {
         statement: vote,
@@ -257,39 +256,4 @@ async fn a_false_vote_keeps_no_dispute_open_with_a_peer_that_is_back_on_this_cha
     tokio::time::sleep(Duration::from_secs(7)).await;
     let alarms = stage.status(0).await.alarms.concat();
     assert!(!alarms.contains("--accept-dispute"), "{alarms}");
-}
-
-/// The roles are swapped here too. The test's peer stands on the other chain, and its answer takes six seconds.
-#[tokio::test(flavor = "multi_thread")]
-async fn padded_votes_on_a_slow_line_hide_no_fork() {
-    let mut stage = Stage::set("majority").await;
-    stage.liar.sign_no_votes();
-    stage.order(&mut stage.liar.beginning.clone(), 1).await;
-    let line = Line {
-        rate: 40_000,
-        ..Line::LONG
-    };
-    let relay = Relay::to(stage.members.address(ACTOR).unwrap(), line).await;
-    stage.network.stop_peer(HONEST[0]);
-    stage.network.configure_peer(HONEST[0], |settings| {
-        let address = &relay.address;
-        format!("{settings}\n[[moved]]\nactor = \"{ACTOR}\"\nname = \"peer\"\naddress = \"{address}\"\nuntil_height = 100\n")
-    });
-    stage.network.start_peer(HONEST[0]);
-
-    let key = stage.members.identity(HONEST[1], Role::Peer, "peer").unwrap();
-    let fork = passed_on(of_other_chain(&stage, 1), &key);
-    let answer_bytes = 240_000;
-    let mut padding = Signed::<Vote>::decode(&fork).unwrap();
-    padding.certificate = vec![0; 8_000];
-    let mut shown = vec![Bytes::from(padding.encode()); answer_bytes / 8_000];
-    shown.push(fork);
-    stage.liar.show_votes(shown);
-    dispute_first_block(&stage).await;
-    // Five answers take longer than the 20 s after which a dispute can end.
-    wait_until("it has asked five times", 2 * PATIENCE, || {
-        (relay.answered_bytes() > 5 * answer_bytes as u64).then_some(())
-    });
-    let alarms = stage.status(0).await.alarms.concat();
-    assert!(alarms.contains("--accept-dispute"), "{alarms}");
 }

@@ -37,12 +37,12 @@ fn padded_proofs_of_changes_do_not_stay_in_the_consoles_memory() {
     }
     let height = network.view("provider").unwrap().final_height;
     let memory = |console: &Console| process_memory(console.process.id(), "RssAnon").unwrap();
-    let usual = memory(&Console::open(&network, &["--api-only"]));
+    let usual = memory(&Console::open(&network, &[]));
 
     network.stop_peer("user");
     let sent = Arc::new(AtomicU64::new(0));
     let liar = LyingPeer::start(&members, "user", "provider", padding(&members, sent.clone())).unwrap();
-    let console = Console::open(&network, &["--timeout", "60"]);
+    let console = Console::open(&network, &["--timeout", "60s"]);
     drop(liar);
     let sent = sent.load(Ordering::Relaxed);
     assert!(sent > 50 << 20, "only {sent} bytes were sent");
