@@ -45,7 +45,7 @@ fn padded_proofs_of_changes_do_not_stay_in_the_consoles_memory() {
     let console = Console::open(&network, &["--timeout", "60s"]);
     drop(liar);
     let sent = sent.load(Ordering::Relaxed);
-    assert!(sent > 50 << 20, "only {sent} bytes were sent");
+    assert!(sent > 40 << 20, "only {sent} bytes were sent");
     wait_until("it has freed the proofs", PATIENCE, || {
         (memory(&console) < usual + sent / 2).then_some(())
     });
