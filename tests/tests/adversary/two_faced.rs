@@ -135,9 +135,13 @@ async fn a_peer_shows_an_endorsement_that_a_dispute_keeps_from_making_a_block_fi
     let mut stage = Stage::set("majority").await;
     stage.liar.sign_no_votes();
     stage.network.stop_peer(HONEST[1]);
-    stage.order(&mut stage.liar.beginning.clone(), 3).await;
+    let mut story = stage.liar.beginning.clone();
+    stage.order(&mut story, 2).await;
+    // The test's peer remembers only the newest votes that it has heard.
+    let held_back = endorsement_of(&stage, HONEST[0], 2);
+    stage.order(&mut story, 1).await;
     dispute_first_block(&stage).await;
-    let (liar, held_back) = (&stage.liar, endorsement_of(&stage, HONEST[0], 2));
+    let liar = &stage.liar;
     tell(&stage, HONEST[0], &liar.identity, &held_back).await;
     tell(&stage, HONEST[0], &liar.identity, &of_other_chain(&stage, 4)).await;
     assert_eq!(stage.status(0).await.final_height, 0);

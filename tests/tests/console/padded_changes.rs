@@ -57,5 +57,7 @@ fn padded_proofs_of_changes_do_not_stay_in_the_consoles_memory() {
     let fetched = Command::new("curl").args(["-sf", &url, "-o"]).arg(&file).status();
     assert!(fetched.unwrap().success());
     assert!(file.metadata().unwrap().len() < 1 << 20);
-    network.run("provider", &["verify", file.to_str().unwrap()]);
+    let genesis = network.root().join("genesis.json");
+    let [file, genesis] = [&file, &genesis].map(|path| path.to_str().unwrap());
+    network.run("provider", &["verify", file, "--genesis", genesis]);
 }
