@@ -73,7 +73,6 @@ find_missing() {
     has_tool iptables || need iptables "Docker engines of the Swarm test"
     is_static_busybox || need busybox-static "image of the test containers; no registry is used"
     { has_tool chromium && has_tool chromedriver; } || { need chromium "the console's tests use it"; need chromium-driver "the same"; }
-    [ -z "${E2L_CI:-}" ] || has_any '/usr/lib/*/libjemalloc_pic.a' || need libjemalloc-dev "is compiled already"
     has_tool podman || need podman "the collector's tests read it"
     { has_tool containerd && has_tool ctr; } || need containerd "the collector's tests read it"
     has_tool runc || need runc "runs the containers of podman and containerd"
