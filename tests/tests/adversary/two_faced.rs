@@ -11,7 +11,7 @@ use e2l_client::wire::{FetchProposalReply, FetchProposalRequest};
 use e2l_identity::{Identity, Validity};
 use e2l_ledger::proof::Signed;
 use e2l_ledger::{Acknowledgement, Canonical, Digest, Endorsement, Member, Role, SignedVote, Signer, Vote};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 pub fn of_other_chain(stage: &Stage, height: u64) -> Vote {
     Vote::Endorsement(Endorsement {
@@ -168,6 +168,31 @@ async fn a_late_endorsement_does_not_end_a_dispute_at_once() {
             .is_err()
     );
     ended().await;
+}
+
+/// The roles are swapped here too. The answer that fails could be the one that shows the fork.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failed_answer_does_not_count_as_a_long_absence() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.sign_no_votes();
+    stage.order(&mut stage.liar.beginning.clone(), 1).await;
+    stage
+        .until_one(0, "it is final", |status| status.final_height == 1)
+        .await;
+    stage.liar.show_votes(Vec::new());
+    dispute_first_block(&stage).await;
+    // Half of the 20 s after which a dispute can end.
+    tokio::time::sleep(Duration::from_secs(10)).await;
+
+    let left = Instant::now();
+    stage.liar.pretend_to_be_away();
+    stage
+        .until_one(0, "the dispute ends", |status| {
+            !status.alarms.concat().contains("--accept-dispute")
+        })
+        .await;
+    // A busy machine can only make it longer.
+    assert!(left.elapsed() > Duration::from_secs(15), "{:?}", left.elapsed());
 }
 
 /// The roles are swapped here too. A peer on another chain would not hold these endorsements against their signer.
