@@ -4,6 +4,7 @@
 //! A story that two honest peers were told has signatures of others on both sides. So this peer asks the other one which votes it has heard. Those
 //! who have signed something else there, too, are not counted on this peer's side. That lasts until the other peer is on this chain itself.
 
+use crate::absence::Absence;
 use crate::endorsement_history::{Endorsed, EndorsementHistory};
 use crate::finality::{Disputed, Divergence, Finality};
 use crate::finalizing_votes::highest_endorsements;
@@ -21,6 +22,7 @@ use std::time::{Duration, Instant};
 use tokio::task::spawn_blocking;
 
 /// How long this peer must have held an endorsement during a dispute, before that helps to end it.
+/// Also how long the other peer must have been away, before the dispute can end without its answer.
 const PATIENCE: Duration = Duration::from_secs(20);
 /// How often it looks.
 const TICK: Duration = Duration::from_secs(1);
@@ -43,6 +45,10 @@ struct Watched {
     /// The height that was disputed first.
     first_height: u64,
     history: EndorsementHistory,
+    /// Failed questions about the disputed height.
+    at_dispute: Absence,
+    /// Failed questions about a change of voters below it. A lagging peer can answer only these.
+    at_era_end: Absence,
     /// The lowest vote for the other story, and when the other peer last showed it. By actor, and by whether it is an endorsement.
     two_faced: BTreeMap<(String, bool), (Signed<Vote>, Instant)>,
 }
@@ -66,21 +72,7 @@ pub async fn end_lone_disputes(node: Arc<Node>, links: Arc<Links>) {
             let watched = watched
                 .entry(actor.clone())
                 .or_insert_with(|| Watched::new(&dispute));
-            // Read before asking, so that the other peer's answer is newer than every endorsement that counts.
-            let endorsed = endorsed(&node).await;
-            let held = watched.history.advance(Instant::now(), endorsed);
-            watched.ask(&node, &links, &dispute, dispute.height).await;
-            let Some(held) = held else { continue };
-            if !watched.is_alone(&node, dispute.height, &held).await {
-                // The disputed height may need a new voter, and that voter waits until the block that admits it is final.
-                let era_end = node.with_finality(Finality::era_end);
-                if era_end < dispute.height {
-                    watched.ask(&node, &links, &dispute, era_end).await;
-                    node.release(
-                        &actor,
-                        watched.is_alone(&node, era_end, &held).await.then_some(era_end),
-                    );
-                }
+            if !watched.can_end(&node, &links, &dispute).await {
                 continue;
             }
             let times = ended.entry(actor.clone()).or_default();
@@ -98,7 +90,9 @@ async fn reopen_forks(node: &Arc<Node>, links: &Links) -> BTreeMap<String, Watch
     let mut reopened = BTreeMap::new();
     let ended = node.ended_lone_disputes().into_iter();
     for dispute in ended.filter(|dispute| node.heard_peers.is_linked(&dispute.actor)) {
-        let mut heard = heard_by(node, links, &dispute.actor, dispute.height).await;
+        let Some(mut heard) = heard_by(node, links, &dispute.actor, dispute.height).await else {
+            continue;
+        };
         if is_on_this_chain(node, &dispute, &heard).await {
             continue;
         }
@@ -136,17 +130,47 @@ impl Watched {
             actor: dispute.actor.clone(),
             first_height: dispute.height,
             history: EndorsementHistory::new(PATIENCE),
+            at_dispute: Absence::new(PATIENCE),
+            at_era_end: Absence::new(PATIENCE),
             two_faced: BTreeMap::new(),
         }
     }
 
-    /// Asks the other peer which votes it has heard about a height.
-    async fn ask(&mut self, node: &Arc<Node>, links: &Links, dispute: &Divergence, height: u64) {
+    /// Asks the other peer again, and returns whether the dispute can end. If not, a change of voters below it may still be released.
+    async fn can_end(&mut self, node: &Arc<Node>, links: &Links, dispute: &Divergence) -> bool {
+        // Read before asking, so that the other peer's answer is newer than every endorsement that counts.
+        let endorsed = endorsed(node).await;
+        let held = self.history.advance(Instant::now(), endorsed);
+        let answered = self.ask(node, links, dispute, dispute.height).await;
+        if self.at_dispute.may_judge(Instant::now(), answered)
+            && let Some(held) = &held
+            && self.is_alone(node, dispute.height, held).await
+        {
+            return true;
+        }
+        // The disputed height may need a new voter, and that voter waits until the block that admits it is final.
+        let era_end = node.with_finality(Finality::era_end);
+        if era_end < dispute.height {
+            let answered = self.ask(node, links, dispute, era_end).await;
+            let may_judge = self.at_era_end.may_judge(Instant::now(), answered);
+            let is_alone = match &held {
+                Some(held) if may_judge => self.is_alone(node, era_end, held).await,
+                _ => false,
+            };
+            node.release(&self.actor, is_alone.then_some(era_end));
+        }
+        false
+    }
+
+    /// Asks the other peer which votes it has heard about a height. Returns whether it has answered.
+    async fn ask(&mut self, node: &Arc<Node>, links: &Links, dispute: &Divergence, height: u64) -> bool {
         let heard = heard_by(node, links, &self.actor, height).await;
+        let (answered, heard) = (heard.is_some(), heard.unwrap_or_default());
         match is_on_this_chain(node, dispute, &heard).await {
             true => self.two_faced.clear(),
             false => self.learn(node, heard).await,
         }
+        answered
     }
 
     /// Adds the votes that the other peer has heard. All are judged anew, because a vote above this peer's chain may fit it later.
@@ -299,20 +323,17 @@ fn stored_endorsers(node: &Node, height: u64) -> Vec<String> {
         .collect()
 }
 
-/// Votes that the other actor's peer has heard; none if it does not answer.
+/// Votes that the other actor's peer has heard. `None` if it does not answer, or if its answer is malformed.
 ///
 /// The link waits while bytes arrive, for about 35 s at most. A shorter limit would let a liar hide a fork by padding its votes.
-async fn heard_by(node: &Node, links: &Links, actor: &str, height: u64) -> Vec<Signed<Vote>> {
-    let link = links.all().into_iter().find(|link| link.actor == actor);
-    let Some(link) = link else { return Vec::new() };
+async fn heard_by(node: &Node, links: &Links, actor: &str, height: u64) -> Option<Vec<Signed<Vote>>> {
+    let link = links.all().into_iter().find(|link| link.actor == actor)?;
     let request = FetchProposalRequest {
         height,
         votes: Vec::new(),
     };
-    match link.fetch_proposal(request, 1).await {
-        Ok(reply) => VoteList::of(node).decode(&reply.votes).unwrap_or_default(),
-        Err(_) => Vec::new(),
-    }
+    let reply = link.fetch_proposal(request, 1).await.ok()?;
+    VoteList::of(node).decode(&reply.votes).ok()
 }
 
 /// The actor whose peer has signed a vote that does not fit this peer's chain. What lies above it does not fit either: it might be of the other one.

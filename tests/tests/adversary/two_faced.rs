@@ -191,7 +191,7 @@ async fn a_failed_answer_does_not_count_as_a_long_absence() {
             !status.alarms.concat().contains("--accept-dispute")
         })
         .await;
-    // A busy machine can only make it longer.
+    // The absence counts from the first failed answer, and not from the start of the dispute.
     assert!(left.elapsed() > Duration::from_secs(15), "{:?}", left.elapsed());
 }
 
