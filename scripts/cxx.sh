@@ -3,7 +3,7 @@
 # less time than g++; else the machine's own.
 #
 # RocksDB's 340 files are compiled in eight groups. Each file reads the same headers, and they are most of the work, so
-# that a group needs a fifth of the processor time (docs/decisions/0002-one-profile.md). The crate librocksdb-sys asks for
+# that a group needs a fifth of the processor time. The crate librocksdb-sys asks for
 # one file after another, in its directory, with its own flags: the first file of a group stands for all, the others are
 # empty. E2L_CXX_TOGETHER=1 compiles each by itself.
 set -eu
