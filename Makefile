@@ -21,7 +21,7 @@ build: ## build the programs and the contract (the first time 15 to 30 minutes o
 chaincode: build ## build the contract to $(TARGET)/chaincode/eventdb.wasm
 
 interfaces: ## generate the Rust code of the gRPC interfaces anew, after a change of a .proto file
-	E2L_BLESS=1 CARGO_TARGET_DIR=$(TARGET)/generator cargo test --locked --manifest-path client/generator/Cargo.toml
+	E2L_BLESS=1 CARGO_TARGET_DIR=$(TARGET)/generator cargo test --locked --manifest-path lib/client/generator/Cargo.toml
 
 demo: setup build ## run three actors' peers and a collector on this machine; Ctrl-C stops them
 	E2L_CHAINCODE=$(TARGET)/chaincode/eventdb.wasm $(TARGET)/debug/e2l demo
@@ -41,7 +41,7 @@ fuzz: setup ## fuzz every decoder and verifier, E2L_SECONDS=60 each (installs ca
 
 check: ## format, lints, dependency rules and the tests that take seconds
 	cargo fmt --all --check
-	cargo fmt --all --check --manifest-path fuzz/Cargo.toml
+	cargo fmt --all --check --manifest-path tests/fuzz/Cargo.toml
 	cargo clippy --workspace --all-targets --locked -- -D warnings
 	@if command -v cargo-deny >/dev/null; then cargo deny --offline check bans licenses sources; \
 	    else echo 'check: cargo-deny is not installed: licenses and sources were not checked (cargo install cargo-deny)'; fi

@@ -4,7 +4,7 @@
 #   scripts/fuzz.sh [SECONDS]   default 10
 #
 # Inputs that it finds stay in target/fuzz, apart for each version of the vectors (what was true on another ledger is a lie
-# on this one). Copy new inputs that matter into fuzz/corpus by hand.
+# on this one). Copy new inputs that matter into tests/fuzz/corpus by hand.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 built=$(readlink -m "${CARGO_TARGET_DIR:-target}")/fuzz

@@ -84,5 +84,5 @@ else
 fi
 # What `make test` leaves out.
 cargo test --workspace --locked "${runner[@]}" --test reproducible --test cli --test networks -- --ignored
-CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-target}/fuzz" cargo test --manifest-path fuzz/Cargo.toml --lib --locked
+CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-target}/fuzz" cargo test --manifest-path tests/fuzz/Cargo.toml --lib --locked
 scripts/fuzz.sh "${E2L_SECONDS:-60}"

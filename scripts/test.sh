@@ -51,18 +51,18 @@ checked() { # name, command: a check that is no cargo test
 checked arrows scripts/arrows.sh
 E2L_PYTHON=$(scripts/python.sh) || status=1
 export E2L_PYTHON
-checked format-vectors "${E2L_PYTHON:-python3}" docs/format/check_vectors.py --all
+checked format-vectors "${E2L_PYTHON:-python3}" tests/conformance/check_vectors.py --all
 timed 'tests of single crates' run --exclude e2l-tests
 if [ "${1:-}" = --fast ]; then
     # Each has a target directory apart, because its features are others than the workspace's.
     timed 'generating the code of the interfaces, to compare it' logged env CARGO_TARGET_DIR="$target/generator" \
-        cargo test --lib --locked --manifest-path client/generator/Cargo.toml
+        cargo test --lib --locked --manifest-path lib/client/generator/Cargo.toml
     # What verifies proofs also compiles for a browser.
     timed 'compiling the verifier for a browser' logged env CARGO_TARGET_DIR="$target/browser" \
         cargo check --locked --package e2l-reader --package e2l-billing --target wasm32-unknown-unknown
     # The fuzzers include source files of the programs, so a change there can break them.
     timed 'compiling the fuzzers' logged env CARGO_TARGET_DIR="$target/fuzz-check" \
-        cargo check --locked --lib --tests --manifest-path fuzz/Cargo.toml
+        cargo check --locked --lib --tests --manifest-path tests/fuzz/Cargo.toml
 else
     # Network namespaces and Docker engines of their own need root. Nothing is compiled as root: cargo only
     # starts the finished test programs through sudo.

@@ -11,7 +11,7 @@ const FILE: &str = "accept-loss";
 
 /// A sentence for the warnings that repeat when the ledger has lost this collector's batches.
 pub const ADVICE: &str =
-    "If the actors have given up blocks, see \"Collectors after a loss\" in docs/operations/recovery.md";
+    "If the actors have given up blocks, see \"Collectors after a loss\" in docs/how-to/recovery.md";
 
 /// The operator's decision.
 pub struct AcceptedLoss(PathBuf);

@@ -1,5 +1,5 @@
 //! What holds for every source, also for one whose engine is not there. What holds on the engines themselves is in
-//! `tests/tests/conformance.rs`.
+//! `tests/network/conformance.rs`.
 
 use e2l_collector::SharedStats;
 use e2l_collector::source::{

@@ -290,7 +290,7 @@ mod tests {
     #[test]
     fn an_older_header_and_a_time_in_the_future_are_not_kept() {
         let vectors: serde_json::Value =
-            serde_json::from_str(include_str!("../../../docs/format/vectors.json")).unwrap();
+            serde_json::from_str(include_str!("../../../docs/spec/vectors.json")).unwrap();
         let file: GenesisFile =
             serde_json::from_value(vectors["proofs"]["genesis_files"]["three-actors"].clone()).unwrap();
         let anchor = Anchor::new(&file).unwrap();

@@ -158,7 +158,7 @@ fn unreadable(dir: &Path, record: &str, why: &dyn std::fmt::Display) -> StoreErr
         column: "meta",
         record: record.to_owned(),
         why: why.to_string(),
-        remedy: "start the peer with --rejoin (docs/operations/recovery.md)",
+        remedy: "start the peer with --rejoin (docs/how-to/recovery.md)",
     }
 }
 

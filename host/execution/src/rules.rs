@@ -6,7 +6,7 @@ use crate::host::static_limits;
 use e2l_ledger::{Limits, NetworkConfig};
 use e2l_runtime::StaticLimits;
 
-/// The configuration digests of engine profile 15, for x86_64 and aarch64 (docs/format/governance.md, "Another engine").
+/// The configuration digests of engine profile 15, for x86_64 and aarch64 (docs/spec/governance.md, "Another engine").
 const PROFILE_15: [&str; 2] = [
     "a2e4b9201dd83a8ab2e78a86f377759012d48f89638a8de34d81935b78e91d7f",
     "84c056f9ee6e331a88334004d3c9466c50a3964ba95b120d7ad955d20b762d1f",

@@ -59,7 +59,7 @@ pub fn check_time(
     if now_nano() < earliest_clock {
         return Err(TimeError::Refused(format!(
             "its time {} is more than {drift_ms} ms ahead of this peer's clock: check both clocks, and see \"A clock was ahead\" in \
-             docs/operations/recovery.md",
+             docs/how-to/recovery.md",
             rfc3339(time_nano),
         )));
     }
@@ -131,7 +131,7 @@ pub fn check_ledger_time(node: &Node) {
     }
     let alarm = format!(
         "the ledger's time {} is ahead of this peer's clock. If this clock is right, quotas do not refill until then: see \"A clock was \
-         ahead\" in docs/operations/recovery.md",
+         ahead\" in docs/how-to/recovery.md",
         rfc3339(newest.time_nano)
     );
     node.alarms.tell_first(LEDGER_AHEAD, alarm);

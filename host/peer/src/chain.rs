@@ -456,7 +456,7 @@ impl Chain {
             self.node.alarms.raise(format!("height {height}: {why}"));
             // The executor has gone on with its own result, and cannot go back.
             self.node.stopping.demand(format!(
-                "height {height}: {why}; compare releases and engine profiles, and see docs/operations/recovery.md"
+                "height {height}: {why}; compare releases and engine profiles, and see docs/how-to/recovery.md"
             ));
             self.is_spoiled = true;
             return Err(ChainError::Stopped);

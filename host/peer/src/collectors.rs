@@ -128,7 +128,7 @@ fn after_actor(actor: &str) -> StateKey {
     StateKey::from_bytes([StateKey::senders().as_bytes(), &past].concat())
 }
 
-/// A collector's newest heartbeat, as a contract keeps it (docs/format/event.md), and the time of its block.
+/// A collector's newest heartbeat, as a contract keeps it (docs/spec/event.md), and the time of its block.
 ///
 /// # Errors
 /// The store cannot be read.

@@ -32,7 +32,7 @@ pub enum AcceptError {
     /// This peer alone is on its side.
     #[error(
         "at height {0} the others computed something else from the same proposal: going on would make nothing final; \
-         restore this peer's ledger (docs/operations/recovery.md)"
+         restore this peer's ledger (docs/how-to/recovery.md)"
     )]
     Outvoted(u64),
     /// It cannot be written.
@@ -98,7 +98,7 @@ impl Dispute {
         };
         format!(
             "this peer finalizes nothing more until the actors have decided about {actor}'s {what} of height {height}: \
-             {way_out} (docs/operations/recovery.md)"
+             {way_out} (docs/how-to/recovery.md)"
         )
     }
 }

@@ -71,7 +71,7 @@ pub async fn confirm_ledger(
         if witnesses.need_operator() && (options.moved.is_empty() || height == 0) {
             bail!(
                 "this peer may have lost data, and knows fewer than two other voters, so it could begin a second ledger. Name a present \
-                 peer and the final height with `moved` in peer.toml (docs/operations/recovery.md){if_new}"
+                 peer and the final height with `moved` in peer.toml (docs/how-to/recovery.md){if_new}"
             );
         }
         if !has_kept_log {
@@ -90,7 +90,7 @@ fn must_wait(witnesses: &Witnesses, height: u64, needed_height: u64, advice: &st
             missing = ?witnesses.missing,
             height,
             "this peer may have lost data, and waits until most other voters confirm its ledger: see \"A lost disk\" or \
-             \"Most peers have lost data\" in docs/operations/recovery.md{advice}"
+             \"Most peers have lost data\" in docs/how-to/recovery.md{advice}"
         );
     } else if height < needed_height {
         tracing::warn!(
@@ -144,7 +144,7 @@ fn warn_of_unusable_blocks(answers: &[Standing], failures: &BTreeMap<String, Str
                 peer = %answer.actor,
                 why = format!("{why:.400}"),
                 "this peer cannot take that voter's next block. If the network has ever given up blocks, see \"An abandoned chain\" in \
-                 docs/operations/recovery.md"
+                 docs/how-to/recovery.md"
             );
         }
     }

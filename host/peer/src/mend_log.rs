@@ -113,7 +113,7 @@ pub async fn mend_log(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, c
         }
         let alarm = format!(
             "this peer has given up its Raft entries above the newest block, because {why}: some peer has lied, or has a \
-             wrong clock or address; see `e2l evidence`, and docs/operations/recovery.md if nothing becomes final"
+             wrong clock or address; see `e2l evidence`, and docs/how-to/recovery.md if nothing becomes final"
         );
         node.alarms.keep(REWOUND, alarm);
     }

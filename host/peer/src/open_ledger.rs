@@ -130,7 +130,7 @@ impl Opening<'_> {
         RaftLog::open(&raft)?.note_executed(0, 0)?;
         record_accepted_loss(&store)?;
         tracing::warn!(
-            "the operator has accepted that this peer has lost its newest data: renew the keys of all peers and admins now, and revoke the old ones (docs/operations/recovery.md)"
+            "the operator has accepted that this peer has lost its newest data: renew the keys of all peers and admins now, and revoke the old ones (docs/how-to/recovery.md)"
         );
         Ok(())
     }
@@ -249,7 +249,7 @@ impl OpenLedger {
         let applied = self.node.store.tip()?.raft_applied.unwrap_or_default();
         let applied = marker_index(&applied)?;
         let damaged = "this peer's Raft log is damaged: it may have voted and promised what it no longer knows, so it \
-                       does not start; start it once with --rejoin (docs/operations/recovery.md)";
+                       does not start; start it once with --rejoin (docs/how-to/recovery.md)";
         if let Some(why) = condemned(&dir)? {
             return Err(anyhow!(why).context(damaged));
         }
@@ -265,7 +265,7 @@ impl OpenLedger {
             bail!(
                 "the Raft log in {} ends at entry {reach}, the ledger has applied entry {applied}: the log was lost or \
                  replaced by an older one, and with it what this peer has promised; start it once with --rejoin. If the \
-                 ledger is from a backup, first create the empty file `unconfirmed` in the data directory (docs/operations/recovery.md)",
+                 ledger is from a backup, first create the empty file `unconfirmed` in the data directory (docs/how-to/recovery.md)",
                 dir.display()
             );
         }

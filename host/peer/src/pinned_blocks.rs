@@ -27,7 +27,7 @@ pub fn check_pins(node: &Node) -> Result<()> {
         // A header that cannot be read is repaired later, and the pins then check its replacement.
         if let Ok(Some(header)) = newest.view.header(pin.last().min(newest.header.height)) {
             pin.check(&header).context(
-                "this peer's ledger must be restored: see \"An abandoned chain\" in docs/operations/recovery.md",
+                "this peer's ledger must be restored: see \"An abandoned chain\" in docs/how-to/recovery.md",
             )?;
         }
     }
@@ -51,7 +51,7 @@ pub async fn fetch_pinned(node: &Arc<Node>, links: &Links, chain: &ChainThread) 
                 pinned_height,
                 why = Vec::from_iter(failures.iter().map(|(actor, why)| format!("{actor}: {why:.200}")))
                     .join("; "),
-                "this peer waits for the blocks in pins.json: see \"An abandoned chain\" in docs/operations/recovery.md"
+                "this peer waits for the blocks in pins.json: see \"An abandoned chain\" in docs/how-to/recovery.md"
             );
             tokio::time::sleep(PAUSE).await;
         }

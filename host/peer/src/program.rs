@@ -43,11 +43,11 @@ struct Arguments {
     #[arg(long, value_name = "HEIGHT")]
     accept_dispute: Option<u64>,
     /// Refuse this actor's peer and administrators, and do not wait for its peer when rejoining. For the time in which the other actors
-    /// remove one that attacks them: see docs/operations/recovery.md.
+    /// remove one that attacks them: see docs/how-to/recovery.md.
     #[arg(long, value_name = "ACTOR")]
     without: Vec<String>,
     /// Accept blocks that are dated up to this time, such as 2027-01-31T12:00:00Z. For when another peer's clock was ahead, or a block
-    /// looks backdated, and nothing becomes final: see docs/operations/recovery.md.
+    /// looks backdated, and nothing becomes final: see docs/how-to/recovery.md.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     accept_time: Option<i64>,
 }

@@ -173,7 +173,7 @@ impl Situation {
         }
         let actors: Vec<&str> = self.now.awaited.iter().map(String::as_str).collect();
         format!(
-            "block {} is not endorsed by {}; if an actor is gone for good, see docs/operations/recovery.md",
+            "block {} is not endorsed by {}; if an actor is gone for good, see docs/how-to/recovery.md",
             self.now.final_height + 1,
             actors.join(", ")
         )

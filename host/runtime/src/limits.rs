@@ -1,7 +1,7 @@
 //! Bounds on components and calls.
 
 /// Bounds on a component, checked before it is compiled: compilation is where a bomb hurts. They are part of what peers agree on:
-/// docs/format/README.md has them, and their reasons are in docs/decisions/0037-what-compiling-may-cost.md.
+/// docs/spec/README.md has them, and their reasons are in docs/decisions/0037-what-compiling-may-cost.md.
 #[derive(Debug, Clone)]
 pub struct StaticLimits {
     /// Bytes of the component.

@@ -3,7 +3,7 @@
 use crate::common::{Block, LIMITS, admitted, component, context, deep, failure, output};
 use e2l_runtime::{CallLimits, Failure, Outcome, Runtime, RuntimeError, StaticLimits};
 
-/// Fuel for the fresh instance of a repeated call (docs/format/README.md).
+/// Fuel for the fresh instance of a repeated call (docs/spec/README.md).
 const REPETITION: u64 = 500_000;
 
 /// Every way to fail: function, argument, how it ends, and a word of the explanation.

@@ -41,7 +41,7 @@ fn version_1() -> &'static Admitted {
 
 fn version_2() -> &'static Admitted {
     static ADMITTED: OnceLock<Admitted> = OnceLock::new();
-    ADMITTED.get_or_init(|| admitted("chaincode/eventdb-v2"))
+    ADMITTED.get_or_init(|| admitted("chaincode/examples/eventdb-v2"))
 }
 
 /// A block of another contract, or with other limits, on the same state.
@@ -283,7 +283,7 @@ fn a_step_that_fails_leaves_nothing_of_its_own_behind() {
 fn a_step_costs_the_same_in_another_engine_and_after_other_calls() {
     deep(|| {
         let history = history(&events(50));
-        let elsewhere = admitted("chaincode/eventdb-v2");
+        let elsewhere = admitted("chaincode/examples/eventdb-v2");
         let mut fresh = block(&elsewhere, STEP, history.clone());
         let mut used = block(version_2(), STEP, history);
         output(used.query("queryAllEvents", ""));

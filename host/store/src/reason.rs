@@ -133,12 +133,12 @@ impl Reason {
     /// What to do.
     pub(crate) fn advice(&self) -> &'static str {
         match self.cause {
-            Cause::Damage => "its files are damaged: see docs/operations/recovery.md",
+            Cause::Damage => "its files are damaged: see docs/how-to/recovery.md",
             Cause::InUse => "another process has it open: stop that one",
             Cause::Descriptors => {
                 "raise the number of files that the peer may open (`ulimit -n`, or LimitNOFILE in its systemd unit)"
             }
-            Cause::Space => "free some space on its disk (docs/operations/README.md says what a peer needs)",
+            Cause::Space => "free some space on its disk (docs/how-to/network.md says what a peer needs)",
             Cause::Memory => "give the machine more memory, or end what takes it",
             Cause::Permission => "let the user that the peer runs as own and write all files there",
             Cause::NotMounted => "mount the disk that it is on, or make the directory there",

@@ -1,4 +1,4 @@
-//! What two actors say about money, as the contract `billing` keeps it (docs/format/billing.md).
+//! What two actors say about money, as the contract `billing` keeps it (docs/spec/billing.md).
 //!
 //! An issuer proposes a [`Tariff`], its customer agrees, the issuer issues statements, and the customer accepts or disputes them. All of
 //! that about one tariff is one list on the ledger, an [`Exchange`]. The contract and every reader apply the same rules to it.

@@ -201,7 +201,7 @@ fn both_runs_of_a_repeated_call_count_towards_the_quota() {
             let batch = stage.orderer.batch(calls);
             let key = StateKey::quota(batch.sender());
             stage.block(vec![batch]);
-            // The bytes used follow the record's version (docs/format/README.md).
+            // The bytes used follow the record's version (docs/spec/README.md).
             let record = stage.peers[0].state(&key).unwrap();
             u64::from_le_bytes(*record[1..].first_chunk().unwrap())
         };

@@ -59,7 +59,7 @@ impl Cases {
     pub fn new(seed: u64) -> Self {
         Self {
             seed,
-            events: Binary::read(&built("chaincode/eventdb-v2")),
+            events: Binary::read(&built("chaincode/examples/eventdb-v2")),
             hostile: Binary::read(component()),
             smallest: Contract::default().component(),
         }

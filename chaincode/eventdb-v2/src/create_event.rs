@@ -1,1 +1,0 @@
-../../eventdb/src/create_event.rs

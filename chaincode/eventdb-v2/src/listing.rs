@@ -1,1 +1,0 @@
-../../eventdb/src/listing.rs

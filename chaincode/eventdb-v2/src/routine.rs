@@ -1,1 +1,0 @@
-../../eventdb/src/routine.rs

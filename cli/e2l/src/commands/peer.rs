@@ -1,0 +1,163 @@
+//! `e2l peer`: what a peer knows of itself and of the others, and which peers the network has.
+
+mod relocate;
+mod replace;
+mod status;
+mod view;
+
+pub(crate) use relocate::answers;
+pub use status::objects;
+
+use crate::commands::proposal::{AbsentVoters, Lifetime, authority_digest, propose, propose_removal};
+use crate::error::{CliError, CliResult};
+use crate::peer_address::peer_address;
+use crate::session::Session;
+use crate::settings::{Place, Settings};
+use e2l_ledger::governance::{Change, NewActor};
+use e2l_ledger::{PeerPlace, Role};
+use std::path::{Path, PathBuf};
+
+/// What to ask of peers.
+#[derive(Debug, Clone, clap::Subcommand)]
+pub enum PeerCommand {
+    /// Heights, leader, roots and alarms, as a peer sees them
+    ///
+    /// With --all every actor's peer is asked, and their headers are compared: exit code 1 if two peers
+    /// contradict each other, 2 if one does not answer.
+    Status {
+        /// Ask every actor's peer, not only one
+        #[arg(long)]
+        all: bool,
+    },
+    /// Propose that an actor joins, with its peer: the file is what `e2l network join` made there
+    ///
+    /// Proposing counts as your approval, so take the file from the new actor itself, and not through another actor.
+    Join {
+        /// The new actor's actor.json
+        #[arg(value_name = "FILE")]
+        file: PathBuf,
+        #[command(flatten)]
+        life: Lifetime,
+    },
+    /// Propose that an actor leaves, with its peer and all its certificates
+    ///
+    /// All the others must approve, or as many of them as the lifecycle policy demands, and never fewer than a majority of
+    /// all. Its own approval is not needed.
+    ///
+    /// If several actors are gone, name them all at once. Otherwise the removal of one may wait for the approval of another.
+    Remove {
+        /// The actors that leave
+        #[arg(value_name = "ACTOR", required = true)]
+        leaving: Vec<String>,
+        /// Also revoke this stolen key, which then cannot reject the removal: a PEM file, a certificate's digest, or key:DIGEST
+        #[arg(long, value_name = "CERTIFICATE")]
+        revoke: Vec<String>,
+        #[command(flatten)]
+        absent: AbsentVoters,
+        #[command(flatten)]
+        life: Lifetime,
+    },
+    /// Replace the actor's own peer by a new one with an empty disk; needs no other actor's approval
+    ///
+    /// First issue the new peer's certificate under another name: `e2l cert issue --role peer`. If the old peer still runs, let it
+    /// stop by itself. Revoke its key when the new peer has caught up. The steps are in docs/how-to/governance.md.
+    Replace {
+        /// Name in the new peer's certificate
+        #[arg(long, value_name = "NAME")]
+        name: String,
+        /// Where it listens, host:port
+        #[arg(long, value_name = "ADDRESS", value_parser = peer_address)]
+        address: String,
+        #[command(flatten)]
+        life: Lifetime,
+    },
+    /// Announce a new address of the actor's own peer; needs no other actor's approval
+    Move {
+        /// The address at which the other peers call it from now on, host:port
+        #[arg(value_name = "ADDRESS", value_parser = peer_address)]
+        address: String,
+        /// Do not check the address; a wrong one stops a ledger that needs this peer
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        life: Lifetime,
+    },
+}
+
+impl PeerCommand {
+    /// Keeps a replacement, which cannot be undone, from hitting the default actor by mistake.
+    ///
+    /// # Errors
+    /// The network's directory has several actors, and none is named.
+    pub fn check_actor_is_named(&self, settings: &Settings) -> CliResult<()> {
+        match (self, &settings.place, &settings.actor) {
+            (Self::Replace { .. }, Place::Network(network), None) if network.actors().len() > 1 => {
+                Err(CliError::usage(
+                    "a replacement cannot be undone, and it is not clear whose peer is meant",
+                    format!("add --actor with one of: {}", network.actors().join(", ")),
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The role in which it is run.
+    pub fn role(&self) -> Role {
+        match self {
+            Self::Status { .. } => Role::Client,
+            _ => Role::Admin,
+        }
+    }
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// A peer does not answer, or two contradict each other.
+pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
+    match command {
+        PeerCommand::Status { all: false } => status::one(session).await,
+        PeerCommand::Status { all: true } => status::every(session).await,
+        PeerCommand::Join { file, life } => {
+            let actor = new_actor(file)?;
+            session.note(&actor.to_string());
+            for der in actor.authorities.iter() {
+                session.note(&format!("authority {}", authority_digest(der)));
+            }
+            propose(session, Change::AddActor(actor), Vec::new(), life).await
+        }
+        PeerCommand::Remove {
+            leaving,
+            revoke,
+            absent,
+            life,
+        } => propose_removal(session, leaving, revoke, *absent, life).await,
+        PeerCommand::Replace { name, address, life } => {
+            let peer = PeerPlace {
+                name: name.clone(),
+                address: address.clone(),
+            };
+            replace::run(session, peer, life).await
+        }
+        PeerCommand::Move { address, force, life } => relocate::run(session, address, *force, life).await,
+    }
+}
+
+fn own_actor(session: &Session) -> String {
+    session.signer().certificate().member().actor.clone()
+}
+
+fn new_actor(path: &Path) -> CliResult<NewActor> {
+    let text = std::fs::read_to_string(path).map_err(|error| CliError::file("read", path, &error))?;
+    let refuse = |why: &dyn std::fmt::Display| {
+        CliError::usage(
+            format!("{} does not say who is to join: {why}", path.display()),
+            "name the actor.json that `e2l network join` made on the new actor's machine",
+        )
+    };
+    let actor: NewActor = serde_json::from_str(&text).map_err(|error| refuse(&error))?;
+    if let Some(peer) = &actor.peer {
+        peer_address(&peer.address).map_err(|why| refuse(&why))?;
+    }
+    Ok(actor)
+}

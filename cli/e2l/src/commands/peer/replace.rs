@@ -1,0 +1,85 @@
+//! `e2l peer replace`, and the slips that it refuses.
+
+use super::own_actor;
+use crate::commands::proposal::{Lifetime, propose};
+use crate::error::{CliError, CliResult};
+use crate::peer_name::check_peer_name;
+use crate::session::Session;
+use e2l_client::{LedgerClient, PeerAddress};
+use e2l_ledger::governance::Change;
+use e2l_ledger::{Member, PeerPlace};
+use futures::future::join_all;
+use std::io::Write;
+
+/// Replaces the actor's own peer.
+///
+/// # Errors
+/// The new peer could not start under that name or at that address, or the proposal fails.
+pub(super) async fn run(session: &Session, peer: PeerPlace, life: &Lifetime) -> CliResult<()> {
+    let (actor, client) = (own_actor(session), session.current_client().await?);
+    if session.config().voters().all(|(voter, _)| voter.name == actor) {
+        return Err(CliError::usage(
+            format!("{actor} is the only voter, so a new peer would have nobody to fetch the ledger from"),
+            "keep the peer's name and data directory: `e2l peer move` changes its address, and `e2l cert renew` its key",
+        ));
+    }
+    check_peer_name(session, &Member::peer(&actor, &peer.name))?;
+    if client
+        .peers()
+        .any(|old| old.actor == actor && old.address == peer.address)
+    {
+        check_address_gets_free(&client, &actor).await?;
+    }
+    propose(session, Change::ReplacePeer { actor, peer }, Vec::new(), life).await?;
+    note_moved(session, &client)?;
+    session.note("next: start the new peer, and let the old one end by itself. See \"Replacing a peer\" in docs/how-to/governance.md");
+    Ok(())
+}
+
+/// Prints the setting with which the new peer finds the others. It starts with the genesis, which knows no later actor and no later address.
+fn note_moved(session: &Session, client: &LedgerClient) -> CliResult<()> {
+    let (own, founders) = (
+        own_actor(session),
+        PeerAddress::voters(&session.anchor().config_at(0), None),
+    );
+    // The block of the newest change is final. The next one may need the new peer.
+    let height = session.anchor().newest_from().saturating_sub(1);
+    let moved = client
+        .peers()
+        .filter(|peer| peer.actor != own && !founders.contains(peer))
+        .map(|peer| {
+            format!(
+                "{{ actor = {:?}, name = {:?}, address = {:?}, until_height = {height} }}",
+                peer.actor, peer.name, peer.address
+            )
+        });
+    let moved = Vec::from_iter(moved).join(",\n  ");
+    if !moved.is_empty() {
+        session.note(
+            "some peers are not where the genesis says. Put this at the top of the new peer's peer.toml, in place of any earlier `moved`:",
+        );
+        // A note would be wrapped, and TOML allows no line break inside braces.
+        writeln!(std::io::stderr(), "moved = [\n  {moved},\n]")?;
+    }
+    Ok(())
+}
+
+/// A replaced peer keeps running for a voter that is down, unless two other voters have the block.
+async fn check_address_gets_free(client: &LedgerClient, actor: &str) -> CliResult<()> {
+    let silent = join_all(client.peers().map(async |peer| {
+        let status = client.only(&peer.actor)?.status().await;
+        status.is_err().then_some(peer.actor)
+    }));
+    let silent: Vec<String> = silent.await.into_iter().flatten().collect();
+    let is_running = !silent.iter().any(|name| name == actor);
+    if is_running && !silent.is_empty() && client.peers().count() - silent.len() < 3 {
+        return Err(CliError::usage(
+            format!(
+                "the old peer would keep this address until it reaches {}",
+                silent.join(" or ")
+            ),
+            "give the new peer another port, or wait until `e2l peer status --all` shows every peer",
+        ));
+    }
+    Ok(())
+}

@@ -1,0 +1,203 @@
+//! Approvals and rejections.
+
+use super::read::{Seen, arrived, listed, seen};
+use super::readable::{only_removes, sole_change};
+use super::show::awaited;
+use super::{AbsentVoters, DroppedLabels, LocalTrial, authorities, executable};
+use crate::error::{CliError, CliResult, Exit};
+use crate::request::postdated_request;
+use crate::session::Session;
+use e2l_ledger::governance::{Decision, GOVERNANCE, ProposalRecord, ProposalStatus, function};
+use e2l_ledger::{Call, Canonical, Digest, TransactionResult, ValidationCode};
+use std::io::Write;
+use std::path::PathBuf;
+
+/// For how many blocks an [overriding](Stance::Override) approval wins against its own actor's rejections.
+const OVERRIDE_BLOCKS: u64 = 2_000;
+
+/// What a call says about a proposal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stance {
+    /// Makes it, which counts as an approval.
+    Propose,
+    /// Approves it, unless the actor rejects it while this call is under way.
+    Approve,
+    /// Approves it even then. A thief can reject in every block.
+    Override,
+    /// Rejects it.
+    Reject,
+}
+
+/// The proposal that an id, or the start of one, names. Use it only for reading: the start can name another proposal later.
+pub(crate) async fn resolve(session: &Session, text: &str) -> CliResult<Digest> {
+    if let Ok(id) = text.parse() {
+        return Ok(id);
+    }
+    let (ids, _) = listed(session, usize::MAX).await?;
+    let found: Vec<&Digest> = ids.iter().filter(|id| id.to_string().starts_with(text)).collect();
+    match found.as_slice() {
+        [only] if !text.is_empty() => Ok(**only),
+        [] => Err(CliError::refused(
+            format!("no proposal's id starts with `{text}`"),
+            "name one that `e2l proposal list` shows",
+        )),
+        _ => Err(CliError::usage(
+            format!("the ids of {} proposals start with `{text}`", found.len()),
+            "give more digits: `e2l proposal list --all -o json` shows whole ids",
+        )),
+    }
+}
+
+/// Approves a proposal after reading and checking it, and says what came of it. `own_authorities` are certificate files of new
+/// authorities that the caller's own actor may get.
+pub(crate) async fn approve(
+    session: &Session,
+    id: &Digest,
+    own_authorities: &[PathBuf],
+    dropped: &DroppedLabels,
+    absent: AbsentVoters,
+    trial: LocalTrial,
+    stance: Stance,
+) -> CliResult<()> {
+    let named = own_authorities
+        .iter()
+        .map(|file| authorities::read_certificate(file));
+    let named = named.collect::<CliResult<Vec<_>>>()?;
+    let proposal = arrived(session, id).await?;
+    if !only_removes(&proposal) {
+        let change = sole_change(&proposal)?;
+        authorities::check_newcomer(session, change).await?;
+        authorities::check_cost(session, change).await?;
+        authorities::check_own(session, change, &named).await?;
+        dropped.check(session, change).await?;
+        executable::check(session, change, trial).await?;
+    }
+    absent
+        .check(session, proposal.changes.iter().map(|proposed| &proposed.change))
+        .await?;
+    if proposal.revokes(&session.signer().certificate().key_digest()) {
+        session.note(
+            "this proposal revokes the key that you sign with. Once it is in force, peers refuse that key, even for this command's \
+             answer: get a new one with `e2l cert renew`",
+        );
+    }
+    conclude(session, id, decision(function::APPROVE, id), stance).await
+}
+
+/// Rejects a proposal, and says what came of it.
+pub(crate) async fn reject(session: &Session, id: &Digest) -> CliResult<()> {
+    conclude(session, id, decision(function::REJECT, id), Stance::Reject).await
+}
+
+fn decision(function: &str, id: &Digest) -> Call {
+    Call {
+        chaincode: GOVERNANCE.to_owned(),
+        function: function.to_owned(),
+        argument: Decision { proposal: *id }.encode(),
+    }
+}
+
+/// Makes a call about a proposal, and says what came of it.
+pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance: Stance) -> CliResult<()> {
+    let (word, approves, blocks) = match stance {
+        Stance::Propose => ("proposed", true, 0),
+        Stance::Approve => ("approved", true, 0),
+        Stance::Override => ("approved", true, OVERRIDE_BLOCKS),
+        Stance::Reject => ("rejected", false, 0),
+    };
+    let done = postdated_request(session, call, blocks).await;
+    let done = done.map_err(|error| match error.exit() {
+        Exit::NotProven => error.and_next(&format!(
+            "The others need not wait for that: they can decide now, with `e2l proposal approve {id}`"
+        )),
+        _ => error,
+    })?;
+    let code = done.result.code;
+    let refused = || refusal(id, &done.result);
+    let said_before = match code {
+        ValidationCode::Valid => false,
+        ValidationCode::AlreadyDecided | ValidationCode::ProposalClosed => true,
+        _ => return Err(refused()),
+    };
+    let Seen {
+        record,
+        height,
+        is_proven,
+    } = seen(session, id).await?;
+    let own = record.votes.get(&session.signer().certificate().member().actor);
+    // Whoever never saw the answer to an approval gives it again, and should learn what became of it.
+    if said_before && own.is_none_or(|vote| vote.approves != approves) {
+        return Err(refused());
+    }
+    let word = if said_before {
+        format!("{word} before, as seen")
+    } else {
+        word.to_owned()
+    };
+    writeln!(std::io::stdout(), "{id}")?;
+    session.note(&format!(
+        "{word} at height {}; {}{}",
+        done.block.header.height,
+        standing(session, &record, height),
+        if is_proven {
+            ""
+        } else {
+            " (one peer's word: blocks above wait to be final)"
+        }
+    ));
+    advise(session, id, record, stance)
+}
+
+/// The error for a call about proposal `id` that the ledger has refused.
+fn refusal(id: &Digest, result: &TransactionResult) -> CliError {
+    let (code, why) = (result.code, String::from_utf8_lossy(&result.output));
+    let next = match code {
+        ValidationCode::DuplicateTxid => {
+            format!("see `e2l proposal show {id}`; if it is closed, repeat this command")
+        }
+        ValidationCode::ProposalClosed => {
+            "`e2l proposal show` says who decided it. If that was a thief, see docs/how-to/stolen-keys.md"
+                .to_owned()
+        }
+        ValidationCode::RoleNotAllowed => "name another admin with --profile or --actor".to_owned(),
+        _ => code.remedy().to_owned(),
+    };
+    CliError::refused(
+        format!("the ledger refuses, {code}: {}", crate::output::sanitise(&why)),
+        next,
+    )
+}
+
+/// Says what to do after a call that the ledger has accepted. Fails if the proposal could not be put in force.
+fn advise(session: &Session, id: &Digest, record: ProposalRecord, stance: Stance) -> CliResult<()> {
+    match record.outcome {
+        ProposalStatus::Open if stance == Stance::Reject => {
+            session.note(&format!(
+                "the proposal is STILL OPEN, and any admin of your actor can replace this rejection. To close it, ask {} to reject it",
+                record.proposer.actor
+            ));
+            Ok(())
+        }
+        ProposalStatus::Open if stance == Stance::Propose => {
+            session.note(&format!(
+                "the others read it with `e2l proposal show {}`, which prints the command to approve it",
+                id.short()
+            ));
+            Ok(())
+        }
+        ProposalStatus::Failed { code, why, .. } => Err(CliError::refused(
+            format!("the proposal could not be put in force, {code}: {why}"),
+            code.remedy(),
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn standing(session: &Session, record: &ProposalRecord, height: u64) -> String {
+    let status = record.status_at(height);
+    match awaited(session, record, height) {
+        Some(actors) => format!("the proposal is {status} and waits for {actors}"),
+        None if status == "failed" => "the proposal has failed".to_owned(),
+        None => format!("the proposal is {status}"),
+    }
+}

@@ -1,0 +1,442 @@
+//! `e2l tariff`: what containers cost, agreed on by who issues the bills and who pays them.
+
+mod exclusions;
+
+use crate::commands::billing::{
+    Wanted, Whose, biller, caller, exchange_of, say, sole, tariff_names, unagreed,
+};
+use crate::error::{CliError, CliResult};
+use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
+use crate::session::Session;
+use e2l_billing::contract::{Bills, Deed, Tariff};
+use e2l_billing::{Record, TariffName, Terms, unit_name};
+use e2l_ledger::Role;
+use e2l_reader::{Filter, Key, SHORT_ID, actor_of};
+use exclusions::ExclusionArgs;
+use serde_json::{Value, json};
+use std::io::Write;
+use std::path::PathBuf;
+
+/// What to do with tariffs.
+#[derive(Debug, Clone, clap::Subcommand)]
+pub enum TariffCommand {
+    /// Propose a tariff, or its next version, to the customer that it names
+    Propose {
+        /// The tariff: see docs/tutorials/tariffs
+        #[arg(value_name = "FILE.toml")]
+        file: PathBuf,
+    },
+    /// Agree to a tariff, as the customer
+    #[command(visible_alias = "accept")]
+    Agree(AgreeArgs),
+    /// Turn down the newest version, as the customer
+    Decline {
+        /// The tariff, as ISSUER/NAME
+        #[arg(value_name = "TARIFF")]
+        tariff: TariffName,
+    },
+    /// Take back the newest version, before the customer agrees to it
+    Retract {
+        /// The tariff, as ISSUER/NAME
+        #[arg(value_name = "TARIFF")]
+        tariff: TariffName,
+    },
+    /// Leave false events out of statements; both sides must run this
+    Exclude {
+        /// Which events.
+        #[command(flatten)]
+        events: ExclusionArgs,
+        /// Only show how the cost would change
+        #[arg(long)]
+        dry_run: bool,
+        /// Do not compute how the cost would change. Use this if the events are too large to read
+        #[arg(long, conflicts_with = "dry_run")]
+        no_preview: bool,
+    },
+    /// Take back your `exclude`, so that those events count again
+    Include(ExclusionArgs),
+    /// See which tariffs you issue or are to pay
+    List(Whose),
+    /// See a tariff, as it is proven to be on the ledger
+    Show(Wanted),
+}
+
+/// What is agreed to.
+#[derive(Debug, Clone, clap::Args)]
+pub struct AgreeArgs {
+    /// The tariff, as ISSUER/NAME. Read it first: `e2l tariff show`
+    #[arg(value_name = "TARIFF")]
+    tariff: TariffName,
+    /// The version that you have read; needed from the second on
+    #[arg(long, value_name = "N")]
+    version: Option<u32>,
+}
+
+impl TariffCommand {
+    /// The role in which the call is made.
+    pub fn role(&self) -> Role {
+        match self {
+            Self::List(_) | Self::Show(_) | Self::Exclude { dry_run: true, .. } => Role::Client,
+            _ => Role::Admin,
+        }
+    }
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// The tariff is malformed or not there, the ledger refuses what is said, or no peer answers.
+pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
+    match command {
+        TariffCommand::Propose { file } => propose(session, file).await,
+        TariffCommand::Agree(args) => agree(session, args).await,
+        TariffCommand::Decline { tariff } => {
+            close(session, tariff, "declined", |version| Deed::Decline { version }).await
+        }
+        TariffCommand::Retract { tariff } => {
+            close(session, tariff, "retracted", |version| Deed::Retract { version }).await
+        }
+        TariffCommand::Exclude {
+            events,
+            dry_run,
+            no_preview,
+        } => exclusions::exclude(session, events, *dry_run, !no_preview).await,
+        TariffCommand::Include(events) => exclusions::include(session, events).await,
+        TariffCommand::List(whose) => list(session, *whose).await,
+        TariffCommand::Show(wanted) => show(session, wanted).await,
+    }
+}
+
+async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
+    let text = std::fs::read_to_string(file).map_err(|error| CliError::file("read", file, &error))?;
+    let wrong = |error: String| {
+        CliError::usage(
+            format!("{}: {}", file.display(), quoted(error)),
+            "correct the tariff; docs/tutorials/tariffs has examples",
+        )
+    };
+    let tariff: Tariff = toml::from_str(&text).map_err(|error| {
+        let place = error.span().map_or(0, |span| span.start);
+        let line = text.get(..place).unwrap_or_default().matches('\n').count() + 1;
+        wrong(format!("line {line}: {}", error.message()))
+    })?;
+    let terms = Terms::of(tariff).map_err(wrong)?;
+    let config = session.current_config().await?;
+    for actor in [&terms.tariff.customer, &terms.tariff.recorded_by] {
+        let actor = actor_of(actor);
+        if config.actor(actor).is_none() {
+            return Err(wrong(format!("`{actor}` is not an actor of this network")));
+        }
+    }
+    let name = TariffName {
+        issuer: caller(session),
+        name: terms.tariff.name.clone(),
+    };
+    biller(session)?.of(&name).can_bill(&terms)?;
+    warn_of_overlap(session, &name, &terms).await?;
+    warn_of_unprotected_labels(session, &terms.tariff);
+    warn_of_short_ids(session, &terms);
+    let (version, customer) = (terms.tariff.version, terms.tariff.customer.clone());
+    let prices = prices(&terms);
+    say(session, &name, Deed::Propose(Box::new(terms.tariff))).await?;
+    let which = if version > 1 {
+        format!(" --version {version}")
+    } else {
+        String::new()
+    };
+    session.note(&format!("version {version} of {name} is proposed: {prices}"));
+    session.note(&format!(
+        "{customer} agrees with `e2l --actor {customer} tariff agree {name}{which}`"
+    ));
+    Ok(())
+}
+
+/// Collectors protect only the labels of the genesis when they shorten an event. A customer can push any other label out with labels of its own.
+fn warn_of_unprotected_labels(session: &Session, tariff: &Tariff) {
+    let genesis = session.anchor().config_at(0);
+    for filter in tariff
+        .lines
+        .iter()
+        .filter_map(|line| Filter::parse(line.of.as_deref()?).ok())
+    {
+        if let Key::Label(label) = &filter.key
+            && !genesis.labels.contains(label)
+        {
+            session.note(&format!("the label `{}` is not in the genesis: its line can miss containers whose labels were shortened", sanitise(label)));
+        }
+    }
+}
+
+/// Other commands take any start of an id, but a tariff takes a short one as a name.
+fn warn_of_short_ids(session: &Session, terms: &Terms) {
+    for Filter { key, value } in &terms.containers {
+        if *key == Key::Container
+            && (4..SHORT_ID).contains(&value.len())
+            && value.bytes().all(|byte| byte.is_ascii_hexdigit())
+        {
+            session.note(&format!(
+                "`{value}` selects only a name: an id needs {SHORT_ID} characters or more"
+            ));
+        }
+    }
+}
+
+async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
+    let name = args.tariff.clone();
+    let live = biller(session)?;
+    let record = live.of(&name).record().await?;
+    let Some(tariff) = newest(&record) else {
+        return Err(CliError::refused(
+            format!("there is no tariff {name}"),
+            "`e2l tariff list` shows what there is",
+        ));
+    };
+    let version = tariff.version;
+    if record
+        .exchange
+        .versions
+        .last()
+        .is_some_and(|last| last.is_retracted)
+    {
+        return Err(CliError::refused(
+            format!("version {version} of {name} was retracted, and earlier ones are closed"),
+            format!("ask {} to propose a new version", name.issuer),
+        ));
+    }
+    // The customer must not agree to a version that it has not seen.
+    if args.version.unwrap_or(1) != version {
+        return Err(CliError::usage(
+            format!("version {version} of {name} is the newest"),
+            format!("read it with `e2l tariff show {name}`, and then name it: --version {version}"),
+        ));
+    }
+    // Refuse a tariff that this release could not check bills with.
+    let terms = Terms::of(tariff.clone()).map_err(|error| {
+        CliError::refused(
+            format!(
+                "this release cannot compute with version {version} of {name}: {}",
+                quoted(error)
+            ),
+            "ask its issuer to correct it, or use a newer release of e2l",
+        )
+    })?;
+    live.of(&name).can_bill(&terms)?;
+    warn_of_overlap(session, &name, &terms).await?;
+    say(session, &name, Deed::Agree { version }).await?;
+    session.note(&format!(
+        "agreed to version {version} of {name}: {}",
+        prices(&terms)
+    ));
+    session.note(&format!("it bills {}", sanitise(&tariff.containers.join(", "))));
+    if tariff.bills == Bills::Highest {
+        session.note("where usage is not known exactly, it bills the HIGHEST possible amount");
+    }
+    Ok(())
+}
+
+/// Declines or retracts the newest version.
+async fn close(session: &Session, name: &TariffName, done: &str, deed: fn(u32) -> Deed) -> CliResult<()> {
+    let record = biller(session)?.of(name).record().await?;
+    let version = newest(&record).map_or(0, |tariff| tariff.version);
+    say(session, name, deed(version)).await?;
+    session.note(&format!(
+        "version {version} of {name} is {done}; the next one will be version {}",
+        version + 1
+    ));
+    if let Some(agreed) = record.exchange.agreed_version() {
+        session.note(&format!("version {agreed} stays in force"));
+    }
+    Ok(())
+}
+
+/// What a tariff costs, in one line.
+fn prices(terms: &Terms) -> String {
+    let currency = &terms.tariff.currency;
+    let each = terms.tariff.lines.iter().map(|line| {
+        format!(
+            "{} {} {currency} for each {}",
+            sanitise(&line.name),
+            line.price,
+            unit_name(line.per)
+        )
+    });
+    each.collect::<Vec<_>>().join(", ")
+}
+
+/// Says which other tariffs between the same two bill the same containers: each is a bill of its own.
+async fn warn_of_overlap(session: &Session, name: &TariffName, terms: &Terms) -> CliResult<()> {
+    let names = tariff_names(session, Whose { all: false }).await?;
+    for other in names
+        .iter()
+        .filter(|other| *other != name && other.issuer == name.issuer)
+    {
+        if unagreed(session, other).await?.is_some() {
+            continue;
+        }
+        let record = biller(session)?.of(other).record().await?;
+        // An agreed version may start in the future, so the earlier ones count too. A version that is only proposed does not.
+        let agreed = record.agreed(u32::MAX).unwrap_or_default();
+        let bills = |selector: &&Filter| {
+            agreed.iter().any(|known| {
+                known.tariff.customer == terms.tariff.customer && known.containers.contains(selector)
+            })
+        };
+        for both in terms.containers.iter().filter(bills) {
+            session.note(&format!(
+                "{other} bills `{}` as well, in an agreed version: while both apply, these containers are paid for twice",
+                sanitise(&both.to_string())
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// The version that was proposed last.
+fn newest(record: &Record) -> Option<&Tariff> {
+    record.said.iter().rev().find_map(|said| match &said.deed {
+        Deed::Propose(tariff) => Some(tariff.as_ref()),
+        _ => None,
+    })
+}
+
+async fn list(session: &Session, whose: Whose) -> CliResult<()> {
+    let mut table = Table::new([
+        Column::new("TARIFF").shrink(12),
+        Column::new("CUSTOMER").shrink(8),
+        Column::new("VERSION").right(),
+        Column::new("FROM"),
+        Column::new("STATE"),
+        Column::new("STATEMENTS").right().optional(1),
+    ]);
+    let mut items: Vec<Value> = Vec::new();
+    let mut with_requests = Vec::new();
+    for name in tariff_names(session, whose).await? {
+        let exchange = exchange_of(session, &name).await?;
+        if exchange.exclusions.of_issuer != exchange.exclusions.of_customer {
+            with_requests.push(name.clone());
+        }
+        for (version, state) in (1_u32..).zip(&exchange.versions) {
+            let (said, style) = match state {
+                _ if state.is_agreed => ("agreed", Style::Good),
+                _ if state.is_declined => ("declined", Style::Dim),
+                _ if state.is_retracted => ("retracted", Style::Dim),
+                _ if (version as usize) < exchange.versions.len() => ("replaced", Style::Dim),
+                _ => ("proposed", Style::Warn),
+            };
+            table.push(vec![
+                Cell::new(name.to_string(), Style::Bold),
+                (&exchange.customer).into(),
+                version.to_string().into(),
+                (&state.from).into(),
+                Cell::new(said, style),
+                exchange.statements.len().to_string().into(),
+            ]);
+            items.push(json!({
+                "tariff": name.to_string(), "customer": exchange.customer, "version": version, "from": state.from,
+                "state": said, "statements": exchange.statements.len(),
+            }));
+        }
+    }
+    let listing = Listing {
+        columns: &["tariff", "customer", "version", "from", "state", "statements"],
+        items: &items,
+        table,
+    };
+    listing.print(session.format())?;
+    for name in with_requests {
+        session.note(&format!(
+            "one side asks to exclude events: see `e2l tariff show {name}`"
+        ));
+    }
+    if items.is_empty() {
+        session.note("there is none yet: `e2l tariff propose FILE.toml`; `--all` shows those between others");
+    }
+    Ok(())
+}
+
+async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
+    let name = match wanted.named() {
+        Some(name) => name.clone(),
+        // Also one that the caller has still to agree to.
+        None => sole(
+            &tariff_names(session, Whose { all: false }).await?,
+            "there are several tariffs",
+            || {
+                CliError::refused(
+                    format!("there is no tariff that {} issues or pays", caller(session)),
+                    "`e2l tariff list --all` shows those between others",
+                )
+            },
+        )?,
+    };
+    let record = biller(session)?.of(&name).record().await?;
+    let mut out = std::io::stdout().lock();
+    if session.format() != Format::Table {
+        let versions = record.said.iter().filter_map(|said| match &said.deed {
+            Deed::Propose(tariff) => Some(json!(tariff)),
+            _ => None,
+        });
+        let shown = json!({
+            "tariff": name.to_string(), "versions": versions.collect::<Vec<_>>(), "exclusions": record.exchange.exclusions,
+        });
+        writeln!(out, "{shown}")?;
+        return Ok(());
+    }
+    for said in &record.said {
+        let when = short_stamp(said.time_nano);
+        match &said.deed {
+            Deed::Propose(tariff) => {
+                writeln!(
+                    out,
+                    "# version {}, proposed by {} at {when} UTC",
+                    tariff.version, said.by
+                )?;
+                let text = toml::to_string(tariff).unwrap_or_default();
+                writeln!(
+                    out,
+                    "{}",
+                    text.lines().map(sanitise).collect::<Vec<_>>().join("\n")
+                )?;
+            }
+            Deed::Agree { version } => {
+                writeln!(out, "# version {version}: {} agreed at {when} UTC\n", said.by)?;
+            }
+            Deed::Decline { version } => {
+                writeln!(
+                    out,
+                    "# version {version}: {} declined it at {when} UTC\n",
+                    said.by
+                )?;
+            }
+            Deed::Retract { version } => {
+                writeln!(
+                    out,
+                    "# version {version}: {} retracted it at {when} UTC\n",
+                    said.by
+                )?;
+            }
+            Deed::Exclude(exclusion) => {
+                writeln!(
+                    out,
+                    "# {when} UTC, {}:\n#   asked to exclude {exclusion}",
+                    said.by
+                )?;
+            }
+            Deed::Include(exclusion) => {
+                writeln!(
+                    out,
+                    "# {when} UTC, {}:\n#   took back the exclusion of {exclusion}",
+                    said.by
+                )?;
+            }
+            _ => {}
+        }
+    }
+    let in_force = record.exchange.exclusions.in_force();
+    let in_force = in_force.map(|exclusion| format!("excluded by both sides: the events of {exclusion}"));
+    let lines = Vec::from_iter(in_force.chain(exclusions::requests(&record)));
+    if !lines.is_empty() {
+        writeln!(out, "\n# {}", lines.join("\n# "))?;
+    }
+    Ok(())
+}

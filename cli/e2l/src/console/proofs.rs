@@ -1,0 +1,336 @@
+//! What peers send, as they send it. The page believes nothing of it before it has verified it.
+
+use super::Console;
+use super::api::{Asked, Problem, failed, question, wrong};
+use crate::commands::receipt::TransactionStart;
+use crate::error::{CliError, CliResult, Exit};
+use crate::proof_file::ProofFile;
+use axum::extract::State;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use axum::{Json, Router};
+use bytes::Bytes;
+use e2l_client::LedgerClient;
+use e2l_client::wire::GetLogPageRequest;
+use e2l_ledger::proof::FinalHeaderProof;
+use e2l_ledger::{Canonical, StateKey};
+use e2l_reader::{Heights, Source, Unproven, learn_changes};
+use futures::{StreamExt, TryStreamExt};
+use serde::Deserialize;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use utoipa::{IntoParams, IntoResponses, OpenApi};
+
+/// Most pages of one request.
+const MOST_PAGES: usize = 64;
+/// Most bytes of all pages of one request. A peer ends a page after 2 MiB.
+const MOST_BYTES: usize = 256 << 20;
+
+/// This module's part of `openapi.json`.
+#[derive(OpenApi)]
+#[openapi(paths(
+    block,
+    receipt,
+    logs,
+    transaction,
+    checkpoint,
+    state,
+    changes,
+    ancestry,
+    evidence,
+    pause
+))]
+pub struct Description;
+
+/// One route for each kind of question that [`Source`] has.
+pub fn routes() -> Router<Console> {
+    Router::new()
+        .route("/block", get(block))
+        .route("/receipt", get(receipt))
+        .route("/logs", get(logs))
+        .route("/transaction", get(transaction))
+        .route("/checkpoint", get(checkpoint))
+        .route("/state", get(state))
+        .route("/changes", get(changes))
+        .route("/ancestry", get(ancestry))
+        .route("/evidence", get(evidence))
+        .route("/pause", get(pause))
+}
+
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "it only describes the answers in openapi.json")]
+enum Proofs {
+    /// Parts, each after its length (u32, little-endian). They are NOT verified: docs/spec/proofs.md says how to do that.
+    #[response(status = 200, content_type = "application/octet-stream")]
+    Parts(String),
+    /// The question cannot be read.
+    #[response(status = 400)]
+    Malformed(Problem),
+    /// The peer does not have it.
+    #[response(status = 404)]
+    Missing(Problem),
+    /// No peer answers.
+    #[response(status = 502)]
+    NoPeer(Problem),
+}
+
+type Answer = Result<Response, Response>;
+
+fn parts(parts: impl IntoIterator<Item = Bytes>) -> Response {
+    let mut content = Vec::new();
+    for part in parts {
+        // No message of a peer is as long as 4 GiB.
+        content.extend((part.len() as u32).to_le_bytes());
+        content.extend_from_slice(&part);
+    }
+    ([(CONTENT_TYPE, "application/octet-stream")], content).into_response()
+}
+
+fn unreadable(what: &str) -> Response {
+    wrong(format!("{what} cannot be read"))
+}
+
+fn client(console: &Console) -> &LedgerClient {
+    console.session().client()
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct OfBlock {
+    /// Height of a final block.
+    height: u64,
+}
+
+/// A block, and the proof that it is final.
+#[utoipa::path(get, path = "/api/v1/proofs/block", params(OfBlock), responses(Proofs))]
+async fn block(State(console): State<Console>, asked: Asked<OfBlock>) -> Answer {
+    let height = question(asked).map_err(wrong)?.height;
+    let sent = Source::block(client(&console), height).await.map_err(failed)?;
+    Ok(parts([sent.block, sent.finality]))
+}
+
+#[derive(Deserialize)]
+struct OfReceipt {
+    transaction: String,
+}
+
+/// The receipt of a transaction.
+#[utoipa::path(get, path = "/api/v1/proofs/receipt", responses(Proofs),
+    params(("transaction" = String, Query, pattern = "^[0-9a-fA-F]{64}$")))]
+async fn receipt(State(console): State<Console>, asked: Asked<OfReceipt>) -> Answer {
+    let id = question(asked).map_err(wrong)?.transaction.parse();
+    let id = id.map_err(|_| unreadable("the transaction's id"))?;
+    Ok(parts([Source::receipt(client(&console), &id)
+        .await
+        .map_err(failed)?]))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct OfLogs {
+    /// Separated by commas, each as `CHAINCODE.LOG.FROM.LIMIT` with the two names in hexadecimal.
+    #[param(
+        pattern = r"^([2-7][0-9a-f])+\.([0-9a-f]{2})+\.[0-9]{1,18}\.[0-9]{1,4}(,([2-7][0-9a-f])+\.([0-9a-f]{2})+\.[0-9]{1,18}\.[0-9]{1,4}){0,63}$"
+    )]
+    pages: String,
+}
+
+/// Pages of logs, one part each. A request costs a browser more than verifying a small page, so it takes several.
+#[utoipa::path(get, path = "/api/v1/proofs/logs", params(OfLogs), responses(Proofs))]
+async fn logs(State(console): State<Console>, asked: Asked<OfLogs>) -> Answer {
+    let requests =
+        requests(&question(asked).map_err(wrong)?.pages).ok_or_else(|| unreadable("the list of pages"))?;
+    let kept = AtomicUsize::new(0);
+    let sent = futures::stream::iter(requests).map(|request| all_pages(client(&console), request, &kept));
+    let sent = sent
+        .buffered(LedgerClient::SMALL_PAGES_AT_ONCE)
+        .try_concat()
+        .await;
+    Ok(parts(sent.map_err(failed)?))
+}
+
+/// Reads a list of pages. Neighbours that differ only in their log share a request to the peer.
+fn requests(pages: &str) -> Option<Vec<GetLogPageRequest>> {
+    let mut requests: Vec<GetLogPageRequest> = Vec::new();
+    for page in pages.splitn(MOST_PAGES, ',') {
+        let mut fields = page.splitn(4, '.');
+        let next = GetLogPageRequest {
+            chaincode: String::from_utf8(hex::decode(fields.next()?).ok()?).ok()?,
+            log: hex::decode(fields.next()?).ok()?.into(),
+            from: fields.next()?.parse().ok()?,
+            limit: fields.next()?.parse().ok()?,
+            more_logs: Vec::new(),
+        };
+        match requests.last_mut() {
+            Some(last)
+                if (&last.chaincode, last.from, last.limit) == (&next.chaincode, next.from, next.limit) =>
+            {
+                last.more_logs.push(next.log)
+            }
+            _ => requests.push(next),
+        }
+    }
+    Some(requests)
+}
+
+/// One page for each log of a request. It asks again for the logs that the peer leaves out.
+async fn all_pages(
+    client: &LedgerClient,
+    mut request: GetLogPageRequest,
+    kept: &AtomicUsize,
+) -> CliResult<Vec<Bytes>> {
+    let mut pages = Vec::new();
+    loop {
+        let mut reply = client.log_page(request.clone()).await?;
+        reply.more_proofs.truncate(request.more_logs.len());
+        request.more_logs.drain(..reply.more_proofs.len());
+        for page in std::iter::once(&reply.proof).chain(&reply.more_proofs) {
+            pages.push(keep(page, kept)?);
+        }
+        if request.more_logs.is_empty() {
+            return Ok(pages);
+        }
+        request.log = request.more_logs.remove(0);
+    }
+}
+
+/// Copies a page, and adds its length to `kept`. A slice would keep the peer's whole answer in memory, however that is padded.
+fn keep(page: &[u8], kept: &AtomicUsize) -> CliResult<Bytes> {
+    if kept.fetch_add(page.len(), Ordering::Relaxed) + page.len() > MOST_BYTES {
+        let what = format!(
+            "the peer sends more than {} MiB of pages for one request",
+            MOST_BYTES >> 20
+        );
+        return Err(CliError::not_proven(what, "ask another actor's peer"));
+    }
+    Ok(Bytes::copy_from_slice(page))
+}
+
+/// The whole id of the transaction that begins with these digits. The answer has no part if the peer finds none.
+#[utoipa::path(get, path = "/api/v1/proofs/transaction", params(("transaction" = String, Query)), responses(Proofs))]
+async fn transaction(State(console): State<Console>, asked: Asked<OfReceipt>) -> Answer {
+    let Ok(start) = TransactionStart::parse(&question(asked).map_err(wrong)?.transaction) else {
+        return Ok(parts([]));
+    };
+    match start.whole(console.session()).await {
+        // No peer has answered.
+        Err(error) if error.exit() == Exit::Usage => Err(failed(error)),
+        found => Ok(parts(found.map(|id| id.0.to_vec().into()))),
+    }
+}
+
+/// The proof that a block is final, as a file for `e2l verify`.
+#[utoipa::path(get, path = "/api/v1/proofs/checkpoint", params(OfBlock), responses((status = 200, body = Object),
+    (status = 400, body = Problem), (status = 404, body = Problem), (status = 502, body = Problem)))]
+async fn checkpoint(
+    State(console): State<Console>,
+    asked: Asked<OfBlock>,
+) -> Result<Json<ProofFile>, Response> {
+    let height = question(asked).map_err(wrong)?.height;
+    let file = async {
+        let (_, trusted) = console.session().verifier()?.block(height).await?;
+        let sent = Source::block(client(&console), height).await?;
+        let proof = FinalHeaderProof::decode(&sent.finality).map_err(Unproven::from)?;
+        if proof.header != trusted.header {
+            return Err(Unproven::Unlinked(height).into());
+        }
+        // The console runs for long, so its own anchor keeps no proofs of changes.
+        let anchor = console.session().fresh_anchor();
+        learn_changes(client(&console), &anchor).await?;
+        ProofFile::of_final_header(&proof, &anchor)
+    };
+    file.await.map(Json).map_err(failed)
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct OfState {
+    /// A key of the state, in hexadecimal.
+    #[param(pattern = "^([0-9a-fA-F]{2})*$")]
+    key: String,
+}
+
+/// A value of the state.
+#[utoipa::path(get, path = "/api/v1/proofs/state", params(OfState), responses(Proofs))]
+async fn state(State(console): State<Console>, asked: Asked<OfState>) -> Answer {
+    let key = hex::decode(question(asked).map_err(wrong)?.key).map_err(|_| unreadable("the key"))?;
+    let sent = Source::state_value(client(&console), &StateKey::from_bytes(key)).await;
+    Ok(parts([sent.map_err(failed)?]))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct OfChanges {
+    /// Only changes that came into force above this height.
+    #[param(minimum = 0)]
+    after: i64,
+}
+
+/// Changes of the configuration, one part each.
+#[utoipa::path(get, path = "/api/v1/proofs/changes", params(OfChanges), responses(Proofs))]
+async fn changes(State(console): State<Console>, asked: Asked<OfChanges>) -> Answer {
+    let after = question(asked).map_err(wrong)?.after;
+    let after = u64::try_from(after).map_err(|_| unreadable("the height"))?;
+    Source::config_changes(client(&console), after)
+        .await
+        .map(parts)
+        .map_err(failed)
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct OfAncestry {
+    /// Separated by commas, each as `HEIGHT-COUNT`.
+    #[param(pattern = "^[0-9]{1,18}-[0-9]{1,4}(,[0-9]{1,18}-[0-9]{1,4}){0,3}$")]
+    ranges: String,
+}
+
+/// The proof that headers lie below the newest one.
+#[utoipa::path(get, path = "/api/v1/proofs/ancestry", params(OfAncestry), responses(Proofs))]
+async fn ancestry(State(console): State<Console>, asked: Asked<OfAncestry>) -> Answer {
+    let range = |text: &str| {
+        let (from, count) = text.split_once('-')?;
+        Some(Heights {
+            from: from.parse().ok()?,
+            count: count.parse().ok()?,
+        })
+    };
+    let ranges: Option<Vec<Heights>> = question(asked)
+        .map_err(wrong)?
+        .ranges
+        .split(',')
+        .map(range)
+        .collect();
+    let ranges = ranges.ok_or_else(|| unreadable("the heights"))?;
+    Ok(parts([Source::ancestry(client(&console), &ranges)
+        .await
+        .map_err(failed)?]))
+}
+
+/// Proofs that members have contradicted themselves, one part each.
+#[utoipa::path(get, path = "/api/v1/proofs/evidence", responses(Proofs))]
+async fn evidence(State(console): State<Console>) -> Answer {
+    Source::evidence(client(&console))
+        .await
+        .map(parts)
+        .map_err(failed)
+}
+
+/// Answers with no part after a moment, in which a peer that is behind can catch up.
+#[utoipa::path(get, path = "/api/v1/proofs/pause", responses(Proofs))]
+async fn pause(State(console): State<Console>) -> Response {
+    client(&console).pause().await;
+    parts([])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pages_of_one_request_are_bounded_together() {
+        let kept = AtomicUsize::new(MOST_BYTES - 3);
+        assert_eq!(keep(b"one", &kept).unwrap(), "one");
+        assert!(keep(b"two", &kept).is_err());
+    }
+}

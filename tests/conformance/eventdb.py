@@ -1,0 +1,178 @@
+"""The events contract, written from docs/spec/event.md alone. `audit.py` runs it in place of the first `eventdb`."""
+import collections
+import datetime
+import re
+import struct
+
+from check_vectors import decode
+from contracts import Rejected
+
+DAY = 86_400 * 10 ** 9
+MAX_HEARTBEAT = 4096
+PROBES = ("exec_create", "exec_start", "exec_die", "health_status")
+SHORTEST_STRETCH, LISTED_EVERY = 32, 256
+
+
+class Stretch(collections.namedtuple("Stretch", "first last first_nano last_nano")):
+    """Consecutive routine events of one history."""
+
+    FIELDS = struct.Struct("<QQqq")
+
+    def encode(self):
+        return b"\1" + self.FIELDS.pack(*self)
+
+    def length(self):
+        return self.last - self.first + 1
+
+    def is_due(self):
+        """Whether a growing stretch is listed at this length."""
+        return self.length().bit_count() == 1 or self.length() % LISTED_EVERY == 0
+
+
+def is_routine(event, subject):
+    action = event["action"]
+    if event["observation"] == 2:
+        return False
+    if subject == "collector":
+        return action == "heartbeat" or action == "inventory" and not event["attributes"].get("paused")
+    return event["kind"] == 0 and action.partition(":")[0] in PROBES
+
+
+def note_routine(space, event, subject, history, position):
+    """Adds a routine event to its history's current stretch, or begins a new stretch."""
+    if position < SHORTEST_STRETCH or not is_routine(event, subject):
+        return
+    name, nano = f"routine/{history}".encode(), min(event["time_nano"], space.caller.time)
+    current, stored = Stretch(position, position, nano, nano), space.get(name)
+    if stored:
+        before = Stretch(*Stretch.FIELDS.unpack(stored[1:]))
+        within_day = subject != "collector" or before.last_nano // DAY == nano // DAY
+        if before.last + 1 == position and before.last_nano <= nano and within_day:
+            current = before._replace(last=position, last_nano=nano)
+            listed = current if current.is_due() else None
+        else:
+            listed = None if before.is_due() else before
+        if listed and listed.length() >= SHORTEST_STRETCH:
+            space.append(name, listed.encode())
+    space.written[name] = current.encode()
+
+
+class Events:
+    """The contract that event.md describes."""
+
+    CONTAINER = re.compile("[0-9a-f]{64}|[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+")
+    SERVICE = re.compile("[0-9a-z]{25}")
+    # Whom events of each kind may be about.
+    ABOUT = (("container",), ("service",), ("container", "service", "collector"))
+
+    @staticmethod
+    def end_block():
+        """It keeps nothing between calls."""
+
+    @classmethod
+    def invoke(cls, space, function, argument):
+        caller = space.caller
+        event = cls.event(argument, caller) if function == "createEvent" else None
+        if not event:
+            raise Rejected(None, False)
+        of, subject = event["actor_id"], cls.subject(event["actor_id"], caller)
+        if event["kind"] == 1:
+            key = cls.occurrence(event, caller.actor)
+            first = space.get(key)
+            if first:
+                raise Rejected(f"transaction {first.hex()} has reported it first", True)
+            space.written[key] = caller.identity
+        by = f"{caller.actor}/{caller.name}"
+        if event["kind"] == 2 and event["action"] == "heartbeat" and subject == "collector" and 8 + len(argument) <= MAX_HEARTBEAT:
+            space.written[f"heartbeat/{by}".encode()] = struct.pack(">q", caller.time) + argument
+        history = {"container": f"container/{by}/{of}", "service": f"service/{caller.actor}/{of}",
+                   "collector": f"collector/{by}"}[subject]
+        position = space.append(history.encode(), argument)
+        note_routine(space, event, subject, history, position)
+        days = min(event["time_nano"] // DAY, caller.time // DAY + 1)
+        day = (datetime.date(1970, 1, 1) + datetime.timedelta(days)).isoformat()
+        if space.append(f"day/{day}".encode(), argument) == 0:
+            space.append(b"days", day.encode())
+        for log in cls.indexes(space, event, subject, position):
+            space.append(log, of.encode())
+        return b""
+
+    @classmethod
+    def indexes(cls, space, event, subject, position):
+        """The logs to which the id is appended."""
+        is_first = position == 0
+        caller, of, attributes = space.caller, event["actor_id"], event["attributes"]
+        if is_first and subject != "collector":
+            yield f"recorded/{of}".encode()
+            yield f"of/short/{caller.actor}/{of.split('/')[-1][:12]}".encode()
+        if is_first and subject == "container":
+            yield f"of/host/{caller.actor}/{caller.name}".encode()
+        if is_first and subject == "collector":
+            yield f"collectors/{caller.actor}".encode()
+        known = [("name", "", "name"), ("image", "", "image"), ("service", "", "com.docker.swarm.service.name"),
+                 ("project", "", "com.docker.compose.project"), *(("label", f"{key}=", key) for key in space.label_keys)]
+        found = [f"of/{what}/{caller.actor}/{begin}".encode() + attributes[name].encode()[:256] for what, begin, name in known if name in attributes]
+        names = found[:1] if "name" in attributes else []
+        unfiled = f"unfiled/{caller.actor}/{caller.name}/{of}".encode()
+        if event["kind"] == 0:
+            was_unfiled = position.bit_count() == 1 and space.get(unfiled) is not None
+            if is_first and "image" not in attributes:
+                space.written[unfiled] = b""
+            elif was_unfiled and "image" in attributes:
+                space.written[unfiled] = None
+            if is_first or was_unfiled or cls.is_described_anew(event):
+                yield from found
+            elif event["action"] == "rename":
+                yield from names
+        elif event["kind"] == 1:
+            named = f"named/{caller.actor}/{of}".encode()
+            if names and space.get(named) is None:
+                space.written[named] = b""
+                yield from names
+        elif is_first and subject == "container":
+            space.written[unfiled] = b""
+
+    @staticmethod
+    def is_described_anew(event):
+        of_containerd, inferred = "/" in event["actor_id"], event["observation"] == 1
+        return (event["action"] == "create"
+                or event["action"] == "start" and inferred or event["action"] == "update" and of_containerd)
+
+    @classmethod
+    def subject(cls, of, caller):
+        """What an id is one of; None where it is no whole one, or another collector's."""
+        if of == f"{caller.actor}/collector/{caller.name}":
+            return "collector"
+        return "container" if cls.CONTAINER.fullmatch(of) else "service" if cls.SERVICE.fullmatch(of) else None
+
+    @staticmethod
+    def occurrence(event, actor):
+        time = 0 if event["action"] == "remove" else event["time_nano"]
+        return f"once/{actor}/{event['actor_id']}/".encode() + struct.pack(">q", time) + event["action"].encode()
+
+    @classmethod
+    def event(cls, argument, caller):
+        """The event that `createEvent` takes; None if it rejects the call."""
+        try:
+            event = decode(argument, "event")
+        except (AssertionError, ValueError):
+            return None
+        plain = lambda text, most: 0 < len(text.encode()) <= most and not any(
+            ord(c) < 32 or 127 <= ord(c) < 160 for c in text)
+        holds = (caller.role == "collector" and plain(event["action"], 1024)
+                 and plain(event["actor_id"], 256) and event["kind"] < 3 and event["observation"] < 3
+                 and event["sequence"] > 0 and event["time_nano"] > 0 and event["received"] > 0
+                 and (event["facts"] or {}).get("oom_killed") in (None, 0, 1)
+                 and cls.subject(event["actor_id"], caller) in cls.ABOUT[event["kind"]]
+                 and (event["kind"] != 1 or len(event["action"].encode()) <= 256))
+        return event if holds else None
+
+
+class EarlierEvents(Events):
+    """Version 1.0.0. It does not file a container of Docker or Podman again with an observed `create`."""
+
+    DIGEST = "306506d44c07bc7d9bba131ed508e5babceca057bf1980449a3d671570ed568b"
+
+    @staticmethod
+    def is_described_anew(event):
+        return Events.is_described_anew(event) and ("/" in event["actor_id"] or event["observation"] == 1)

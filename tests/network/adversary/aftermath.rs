@@ -1,0 +1,261 @@
+//! What a leader that lies leaves behind, and how the others get rid of it.
+
+use super::malicious_peer::ACTOR;
+use super::stage::{FULL_PILE, HONEST, Stage};
+use crate::governance::propose_removal;
+use crate::hostile_input::issue;
+use e2l_client::wire::StatusReply;
+use e2l_identity::{Authority, Validity};
+use e2l_ledger::proof::Signed;
+use e2l_ledger::{
+    Acknowledgement, Canonical, Digest, PackedProposal, Role, SignedProposal, SignedVote, Signer, Vote,
+};
+use e2l_tests::{PATIENCE, event, wait_until};
+use std::time::Duration;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_bad_proposal_that_only_one_peer_took_stops_nobody() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.be_silent_to(HONEST[1]);
+    // One peer takes an empty proposal for height 2, which it cannot judge yet, and then block 1. The other one fetches block 1 first.
+    let mut story = stage.liar.beginning.clone();
+    story.entry += 1;
+    let batch = stage.batch(0);
+    let first = stage.liar.continue_story(&mut story, batch.clone());
+    let second = stage.liar.sign(&story, story.time_nano, batch);
+    let key = stage.members.identity(ACTOR, Role::Peer, "peer").unwrap();
+    let empty = SignedProposal::sign(
+        second.header,
+        second.certificates[..1].to_vec(),
+        Vec::<e2l_ledger::Envelope>::new(),
+        &*key,
+    );
+    stage
+        .liar
+        .propose(PackedProposal::pack(&empty).encode().into(), None);
+    stage.liar.propose(first, None);
+    let have_it = |all: &[StatusReply; 2]| all.iter().all(|one| one.applied_height == 1);
+    stage.until("both have block 1", PATIENCE, have_it).await;
+    stage.the_honest_go_on(0).await;
+    wait_until("the other peer has taken it too", PATIENCE, || {
+        stage
+            .network
+            .peer_log(HONEST[1])
+            .contains("a committed proposal is void")
+            .then_some(())
+    });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_time_of_a_proposal_is_checked_although_the_rest_cannot_be_yet() {
+    let mut stage = Stage::set("majority").await;
+    let mut story = stage.liar.beginning.clone();
+    story.height += 1;
+    let batch = stage.batch(0);
+    let late = stage.liar.sign(&story, 7_000_000_000_000_000_000, batch);
+    stage
+        .liar
+        .propose(PackedProposal::pack(&late).encode().into(), None);
+    is_refused(&mut stage, "ahead of this peer's clock").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_peers_go_on_without_a_leader_that_has_split_them() {
+    let mut stage = Stage::set("majority").await;
+    let [one, other] = [0, 1].map(|collector| {
+        let batch = stage.batch(collector);
+        stage
+            .liar
+            .continue_story(&mut stage.liar.beginning.clone(), batch)
+    });
+    stage.cut(true);
+    stage.liar.propose(one, Some((HONEST[1], other)));
+    stage
+        .until("each has its block", PATIENCE, |all| {
+            all.iter().all(|one| one.applied_height == 1)
+        })
+        .await;
+    stage.cut(false);
+    let is_split = |one: &StatusReply| one.alarms.iter().any(|alarm| alarm.contains("--accept-dispute"));
+    stage
+        .until("finality stops", PATIENCE, |all| all.iter().all(is_split))
+        .await;
+    for actor in HONEST {
+        stage.network.stop_peer(actor);
+    }
+    let mistyped = stage.network.try_start_peer(HONEST[0], &["--without", "nobody"]);
+    assert!(mistyped.unwrap_err().contains("is not another actor"));
+    // As docs/how-to/recovery.md says. The liar still runs.
+    stage
+        .network
+        .try_start_peer(HONEST[0], &["--accept-dispute", "1", "--without", ACTOR])
+        .unwrap();
+    stage.network.set_ledger_aside(HONEST[1]);
+    stage
+        .network
+        .try_start_peer(HONEST[1], &["--rejoin", "--without", ACTOR])
+        .unwrap();
+    let submitted = stage.collectors[0].submit(vec![event("web", "die")]);
+    tokio::time::timeout(Duration::from_secs(90), submitted)
+        .await
+        .unwrap()
+        .unwrap();
+    stage.the_honest_go_on(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_block_comes_of_a_batch_whose_calls_the_leader_has_changed() {
+    let mut stage = Stage::set("majority").await;
+    let mut batch = stage.batch(0);
+    if let e2l_ledger::Envelope::Batch(batch) = &mut batch.0 {
+        batch.calls[0].argument.push(0);
+    }
+    let payload = stage
+        .liar
+        .continue_story(&mut stage.liar.beginning.clone(), batch);
+    stage.liar.propose(payload, None);
+    is_refused(&mut stage, "other calls than its sender has signed").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn forged_votes_do_not_prolong_a_dispute() {
+    let mut stage = Stage::set("majority").await;
+    let vote = Vote::Acknowledgement(Acknowledgement {
+        network: stage.members.digest(),
+        height: 1,
+        proposal: Digest([7; 32]),
+    });
+    // The certificates name the honest peers, and come from authorities that the liar has made up.
+    let forged = HONEST.map(|actor| {
+        let validity = Validity::days(time::OffsetDateTime::now_utc(), 1);
+        let genuine = stage.members.identity(actor, Role::Peer, "peer").unwrap();
+        let member = genuine.certificate().member().clone();
+        let key = issue(
+            &Authority::create(actor, validity).unwrap(),
+            &stage.members.config().network,
+            member,
+            validity,
+        );
+        let SignedVote { vote, signature } = SignedVote::sign(vote.clone(), &key);
+        Signed {
+            statement: vote,
+            signature,
+            certificate: key.certificate().der().to_vec(),
+        }
+        .encode()
+        .into()
+    });
+    let batch = stage.batch(0);
+    let liar = &stage.liar;
+    liar.show_votes(forged.into());
+    liar.sign_no_votes();
+    for actor in HONEST {
+        liar.announce(
+            actor,
+            &liar.identity,
+            &SignedVote::sign(vote.clone(), &*liar.identity),
+        )
+        .await;
+    }
+    liar.propose(liar.continue_story(&mut liar.beginning.clone(), batch), None);
+    stage
+        .until("the dispute ends", PATIENCE, |all| {
+            all.iter().all(|one| one.final_height == 1)
+        })
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "waits for most of a minute: `make test-long` runs it"]
+async fn an_acknowledgement_from_before_a_crash_prolongs_a_dispute_only_while_it_is_shown() {
+    let mut stage = Stage::set("majority").await;
+    let of_height = |height| {
+        Vote::Acknowledgement(Acknowledgement {
+            network: stage.members.digest(),
+            height,
+            proposal: Digest([7; 32]),
+        })
+    };
+    // An honest peer has signed this if it crashed between its acknowledgement and its block.
+    let honest = stage.members.identity(HONEST[0], Role::Peer, "peer").unwrap();
+    let SignedVote { vote, signature } = SignedVote::sign(of_height(2), &*honest);
+    let unexecuted = Signed {
+        statement: vote,
+        signature,
+        certificate: honest.certificate().der().to_vec(),
+    };
+    let false_vote = SignedVote::sign(of_height(1), &*stage.liar.identity);
+    let batch = stage.batch(0);
+    let liar = &stage.liar;
+    liar.show_votes(vec![unexecuted.encode().into()]);
+    liar.sign_no_votes();
+    for actor in HONEST {
+        liar.announce(actor, &liar.identity, &false_vote).await;
+    }
+    liar.propose(liar.continue_story(&mut liar.beginning.clone(), batch), None);
+    // Without that acknowledgement the dispute would end after 20 s.
+    tokio::time::sleep(Duration::from_secs(28)).await;
+    let is_stopped = |one: &StatusReply| (one.applied_height, one.final_height) == (1, 0);
+    stage
+        .until("finality has stopped", PATIENCE, |all| all.iter().all(is_stopped))
+        .await;
+    stage.liar.stop().await;
+    stage
+        .until("the dispute ends", 2 * PATIENCE, |all| {
+            all.iter().all(|one| one.final_height == 1)
+        })
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_piles_up_unendorsed_blocks_is_removed_and_they_are_proven() {
+    let mut stage = Stage::set("all").await;
+    let mut story = stage.pile_up().await;
+    stage.one_more_is_refused(&mut story, &HONEST);
+    stage.liar.stop().await;
+    stage.network.wait_for_leader();
+    let (mut proposing, id) = propose_removal(&stage.network, HONEST[0], ACTOR);
+    stage
+        .until("the removal is proposed", PATIENCE, |all| {
+            all.iter().all(|one| one.applied_height > FULL_PILE)
+        })
+        .await;
+    stage.network.run(HONEST[1], &["proposal", "approve", &id]);
+    proposing.wait().unwrap();
+    stage
+        .until("they are final", PATIENCE, |all| {
+            all.iter().all(|one| one.final_height > FULL_PILE)
+        })
+        .await;
+    assert_eq!(stage.network.events(HONEST[0]).len() as u64, FULL_PILE);
+}
+
+async fn is_refused(stage: &mut Stage, words: &str) {
+    stage.both_log(words);
+    stage.the_honest_go_on(1).await;
+    assert_eq!(stage.outcome().await.finals, [1, 1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_proposal_padded_with_certificates_is_refused_although_the_rest_cannot_be_judged_yet() {
+    let mut stage = Stage::set("majority").await;
+    let mut story = stage.liar.beginning.clone();
+    story.height += 1;
+    let batch = stage.batch(0);
+    let mut padded = PackedProposal::pack(&stage.liar.sign(&story, story.time_nano, batch));
+    padded.certificates.resize(1000, Vec::new());
+    stage.liar.propose(padded.encode().into(), None);
+    is_refused(&mut stage, "1000 certificates for 1 envelopes").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_proposal_far_above_the_newest_block_is_not_taken() {
+    let mut stage = Stage::set("majority").await;
+    let mut story = stage.liar.beginning.clone();
+    story.height += 1000;
+    let batch = stage.batch(0);
+    stage
+        .liar
+        .propose(stage.liar.continue_story(&mut story, batch), None);
+    is_refused(&mut stage, "above this peer's newest block").await;
+}

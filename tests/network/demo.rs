@@ -1,0 +1,136 @@
+//! `e2l demo` with its tampering, as a newcomer runs it.
+
+use e2l_tests::{Docker, PATIENCE, binary, component, said, skip, wait_until};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Output, Stdio};
+
+/// Two demos start side by side, and each of their peers compiles two contracts.
+const STARTS_WITHIN: std::time::Duration = PATIENCE.saturating_mul(4);
+
+/// A running demo; dropping it ends it with all it started.
+struct Demo {
+    process: Child,
+    directory: PathBuf,
+}
+
+impl Demo {
+    fn start(root: &Path, name: &str, source: &str) -> Self {
+        let directory = root.join(name);
+        let log = File::create(root.join("demo.log")).unwrap();
+        // As in a clone of this repository, where a directory is called like a contract.
+        std::fs::create_dir_all(root.join("billing")).unwrap();
+        // As `nohup` and a script's `&` do.
+        let process = Command::new("sh")
+            .args(["-c", "trap '' HUP INT; exec \"$0\" \"$@\""])
+            .arg(binary("e2l"))
+            .args(["demo", "--source", source, "--dir"])
+            .arg(&directory)
+            .env("E2L_CHAINCODE", component())
+            .env("RUST_BACKTRACE", "0")
+            .current_dir(root)
+            .stdin(Stdio::null())
+            .stderr(log.try_clone().unwrap())
+            .stdout(log)
+            .spawn()
+            .unwrap();
+        Self { process, directory }
+    }
+
+    fn e2l(&self, arguments: &[&str]) -> Output {
+        let mut command = Command::new(binary("e2l"));
+        command.args(arguments).env("E2L_NETWORK", &self.directory);
+        command.output().unwrap()
+    }
+}
+
+impl Drop for Demo {
+    fn drop(&mut self) {
+        let pid = Pid::from_raw(i32::try_from(self.process.id()).unwrap());
+        // It may have ended by itself.
+        let _ = kill(pid, Signal::SIGTERM);
+        let _ = self.process.wait();
+        if std::thread::panicking() {
+            let log = std::fs::read_to_string(self.directory.with_file_name("demo.log"));
+            eprintln!("--- the demo's output:\n{}", log.unwrap_or_default());
+        }
+    }
+}
+
+#[test]
+fn an_edited_database_is_found_out_and_mended_while_the_demo_runs() {
+    let root = tempfile::tempdir().unwrap();
+    let demo = Demo::start(root.path(), "my demo", "synthetic");
+    wait_until("there are blocks to edit", STARTS_WITHIN, || {
+        let listed = demo.e2l(&["events", "-o", "jsonl"]);
+        let events = String::from_utf8_lossy(&listed.stdout).lines().count();
+        (listed.status.success() && events > 10).then_some(())
+    });
+    // Its terminal is closed, and somebody ends the script.
+    let pid = Pid::from_raw(demo.process.id().cast_signed());
+    for signal in [Signal::SIGHUP, Signal::SIGINT] {
+        kill(pid, signal).unwrap();
+    }
+    let directory = demo.directory.to_str().unwrap();
+    let story = demo.e2l(&["demo", "tamper", "user", "--dir", directory]);
+    let told = said(&story);
+    let log = || std::fs::read_to_string(root.path().join("demo.log")).unwrap();
+    assert!(story.status.success(), "{told}\n{}", log());
+    let copied = format!("events --network '{directory}' --follow");
+    assert!(log().contains(&copied), "a blank is quoted: {}", log());
+    for step in [
+        "Somebody edits user's database",
+        "the others answer, with proof",
+        "the changed record was not shown",
+        "with the true block from",
+        "tells the truth again, with proof",
+    ] {
+        assert!(told.contains(step), "{step} is not in:\n{told}");
+    }
+    let incidents = demo.e2l(&["incidents", "--actor", "user", "-o", "json"]);
+    let incidents: serde_json::Value = serde_json::from_slice(&incidents.stdout).unwrap();
+    assert_eq!(incidents.as_array().unwrap().len(), 1, "{incidents}");
+
+    let wrong = demo.e2l(&["demo", "tamper", "nobody", "--dir", directory]);
+    assert_eq!(wrong.status.code(), Some(2), "{}", said(&wrong));
+}
+
+/// The first block of commands in a document.
+fn commands_of(document: &Path) -> String {
+    let text = std::fs::read_to_string(document).unwrap();
+    text.split("```").nth(1).unwrap().to_owned()
+}
+
+#[test]
+fn the_guide_to_the_first_bill_works_as_it_is_written() {
+    let Some(docker) = Docker::reachable() else {
+        let name = "the_guide_to_the_first_bill_works_as_it_is_written";
+        return skip(name, "no Docker engine answers");
+    };
+    let root = tempfile::tempdir().unwrap();
+    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs");
+    std::os::unix::fs::symlink(&docs, root.path().join("docs")).unwrap();
+    let demo = Demo::start(root.path(), "e2l-demo", "docker");
+    wait_until("the demo has its contracts", STARTS_WITHIN, || {
+        let listed = demo.e2l(&["tariff", "list", "--actor", "user"]);
+        listed.status.success().then_some(())
+    });
+    // No registry can be reached here, so that the image has another name.
+    let commands = commands_of(&docs.join("tutorials/first-bill.md")).replace("busybox", docker.image());
+    let programs = binary("e2l").parent().unwrap().to_owned();
+    let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
+    let done = Command::new("bash")
+        .args(["-exc", &commands])
+        .current_dir(root.path())
+        .env("PATH", path)
+        .env_remove("E2L_NETWORK")
+        .output()
+        .unwrap();
+    let told = said(&done);
+    assert!(done.status.success(), "{told}");
+    let listed = demo.e2l(&["statement", "list", "--actor", "user", "-o", "json"]);
+    let listed: serde_json::Value = serde_json::from_slice(&listed.stdout).unwrap();
+    assert_eq!(listed[0]["state"], "accepted", "{listed}\n{told}");
+}
