@@ -15,16 +15,18 @@ help: ## this list
 setup: ## install what building needs (Debian packages, Rust toolchain, WebAssembly target)
 	@scripts/setup.sh
 
-build: ## build the programs and the contract (the first time 15 to 30 minutes on two cores)
+build: ## build the programs into bin/ (the first time up to 41 minutes on two cores)
 	@scripts/build.sh
 
-chaincode: build ## build the contract to $(TARGET)/chaincode/eventdb.wasm
+chaincode: ## write chaincode/eventdb.wasm and billing.wasm again, after a change of their source
+	cargo build --workspace --locked --bin e2l-chaincode-builder
+	for name in eventdb billing; do $(TARGET)/debug/e2l-chaincode-builder chaincode/$$name -o chaincode/$$name.wasm || exit; done
 
 interfaces: ## generate the Rust code of the gRPC interfaces anew, after a change of a .proto file
 	E2L_BLESS=1 CARGO_TARGET_DIR=$(TARGET)/generator cargo test --locked --manifest-path lib/client/generator/Cargo.toml
 
 demo: setup build ## run three actors' peers and a collector on this machine; Ctrl-C stops them
-	E2L_CHAINCODE=$(TARGET)/chaincode/eventdb.wasm $(TARGET)/debug/e2l demo
+	bin/e2l demo
 
 build-tests: ## build everything that `make test` needs, and install what it needs
 	@scripts/setup.sh --tests
@@ -55,4 +57,4 @@ instructions: setup ## count the instructions of the apply path (needs valgrind)
 
 bench: setup ## run the benchmark on this machine: E2L_BENCH='--rate 200', E2L_BENCH=suite
 	@scripts/build.sh --benchmark
-	E2L_CHAINCODE=$(TARGET)/chaincode/eventdb.wasm $(TARGET)/debug/e2l bench $(E2L_BENCH)
+	bin/e2l bench $(E2L_BENCH)

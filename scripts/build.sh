@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the programs and the contract into the target directory.
+# Builds the programs and puts them into bin/.
 #
 #   scripts/build.sh                what running event2ledger needs
 #   scripts/build.sh --benchmark    the benchmark too
@@ -9,27 +9,22 @@ cd "$(dirname "$0")/.."
 
 target=${CARGO_TARGET_DIR:-target}
 what=(--workspace --bins --locked)
-cache=()
+programs=(e2l e2l-peer e2l-collector e2l-intruder)
 case "${1:-}" in
     '') what+=(--exclude e2l-bench --exclude e2l-tests) ;;
-    --benchmark) what+=(--exclude e2l-tests) ;;
+    --benchmark) what+=(--exclude e2l-tests); programs+=(e2l-bench) ;;
     # Programs and tests at once: tests add features to some libraries, and cargo would build the programs twice.
-    --tests) what+=(--tests); cache=(--cache "$target/tmp") ;;
+    --tests) what+=(--tests); programs+=(e2l-bench) ;;
     *) echo "build: unknown argument \`$1\`: use scripts/build.sh [--benchmark | --tests]" >&2; exit 2 ;;
 esac
 
 SECONDS=0
-scripts/verifier.sh
 cargo build "${what[@]}"
-has_changed=no
-for contract in eventdb billing; do
-    "$target/debug/e2l-chaincode-builder" "${cache[@]}" "chaincode/$contract" -o "$target/chaincode/$contract.wasm"
-    # `e2l` brings the contracts, so that it works outside of this directory.
-    if ! cmp -s "$target/chaincode/$contract.wasm" "chaincode/$contract.wasm"; then
-        echo "build: the contract $contract has changed: commit chaincode/$contract.wasm with its source" >&2
-        cp "$target/chaincode/$contract.wasm" "chaincode/$contract.wasm"
-        has_changed=yes
-    fi
+# Programs of another build must not stay beside these.
+mkdir -p bin
+rm -f bin/e2l bin/e2l-*
+for program in "${programs[@]}"; do
+    # A hard link costs no space, but needs one file system.
+    ln "$target/debug/$program" bin/ 2>/dev/null || cp "$target/debug/$program" bin/
 done
-[ "$has_changed" = no ] || cargo build "${what[@]}"
 [ "${1:-}" != --tests ] || echo "$SECONDS" >"$target/build-seconds"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fuzzes every target of fuzz/ for some seconds each, from the committed corpus, and fails on the first crash.
+# Fuzzes every target of tests/fuzz for some seconds each, from the committed corpus, and fails on the first crash.
 #
 #   scripts/fuzz.sh [SECONDS]   default 10
 #
@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 built=$(readlink -m "${CARGO_TARGET_DIR:-target}")/fuzz
-cd fuzz
+cd tests/fuzz
 
 seconds=${1:-10}
 version=0.13.2
@@ -21,7 +21,7 @@ if ! cargo fuzz --version >/dev/null 2>&1; then
     CARGO_TARGET_DIR=$built/install cargo install cargo-fuzz --version "$version" --locked --quiet
 fi
 cargo fuzz build --sanitizer none --dev >&2
-found=$built/corpus-$(sha256sum ../docs/format/vectors.json | cut -c 1-12)
+found=$built/corpus-$(sha256sum ../../docs/spec/vectors.json | cut -c 1-12)
 
 for source in fuzz_targets/*.rs; do
     target=$(basename "$source" .rs)
@@ -30,7 +30,7 @@ for source in fuzz_targets/*.rs; do
     if ! cargo fuzz run --sanitizer none --dev "$target" "$found/$target" "corpus/$target" -- \
         -max_total_time="$seconds" -max_len=16384 -timeout=10 >"$log" 2>&1; then
         tail -n 30 "$log" >&2
-        echo "fuzz: $target: a crash; the input is in fuzz/artifacts/$target" >&2
+        echo "fuzz: $target: a crash; the input is in tests/fuzz/artifacts/$target" >&2
         exit 1
     fi
     printf 'fuzz: %-14s %s\n' "$target" "$(grep -o 'Done .*' "$log")"

@@ -15,7 +15,7 @@ case "${1:-}" in
 esac
 
 if [ "$(uname -m)" = x86_64 ] && ! grep -qw sse4_2 /proc/cpuinfo; then
-    fail "this processor lacks SSE 4.2, for which the programs are built: see docs/decisions/0018-what-a-processor-must-have.md"
+    fail "this processor lacks SSE 4.2, for which the programs are built: see docs/decisions/0002-one-profile.md"
 fi
 
 # --- What is missing ----------------------------------------------------------------------------------------

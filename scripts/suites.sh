@@ -7,7 +7,7 @@ set -euo pipefail
 program=$1
 shift
 arguments=("$@")
-tests=$("$program" --list --format terse | sed -n 's/: test$//p')
+tests=$("$program" --list --format terse "$@" | sed -n 's/: test$//p')
 suites=$(sed -n 's/::.*//p' <<<"$tests" | sort -u)
 [ -n "$suites" ] || exec "$program" "$@"
 
@@ -15,7 +15,7 @@ suites=$(sed -n 's/::.*//p' <<<"$tests" | sort -u)
 exclusive='bench|collectors|demo|docker_engine|swarm'
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-# Otherwise each peer of each test would compile the same contracts (docs/decisions/0005-compiled-code-cache.md).
+# Otherwise each peer of each test would compile the same contracts (docs/decisions/0004-compiled-code-in-memory.md).
 export E2L_TEST_CODE_CACHE=$work/compiled-code
 
 lane() { # its number, its suites: runs each suite that the other lane has not taken

@@ -2,9 +2,9 @@
 # Tests that take longer than CI may, in rounds that each have a seed. A round that this very tree has passed is not run
 # again: its log is in target/test-long/, under the tree's hash. With changes that are not committed nothing is skipped.
 #
-#   E2L_ROUNDS=5        rounds of 2,000 random edits of a peer's files (tests/tests/tampering.rs)
+#   E2L_ROUNDS=5        rounds of 2,000 random edits of a peer's files (tests/network/tampering.rs)
 #   E2L_FUZZ_ROUNDS=10  rounds of 100,000 components that go through admission (host/runtime/tests/fuzzed_admission.rs)
-#   E2L_FAULT_ROUNDS=20 rounds of 50 faults around a collector of a real engine (tests/tests/collector_faults.rs)
+#   E2L_FAULT_ROUNDS=20 rounds of 50 faults around a collector of a real engine (tests/network/collector_faults.rs)
 #   E2L_SEED=1          seed of the first round of each
 #   E2L_SECONDS=60      how long each decoder and verifier is fuzzed
 #   E2L_JOBS=4          rounds of faults at once: they mostly wait. The other suites use all processors by themselves
@@ -84,5 +84,6 @@ else
 fi
 # What `make test` leaves out.
 cargo test --workspace --locked "${runner[@]}" --test reproducible --test cli --test networks -- --ignored
+cargo test --workspace --locked "${runner[@]}" --test networks adversary::
 CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-target}/fuzz" cargo test --manifest-path tests/fuzz/Cargo.toml --lib --locked
 scripts/fuzz.sh "${E2L_SECONDS:-60}"

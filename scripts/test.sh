@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Runs every test and says at the end how many passed, failed and were skipped, and how long each suite and building took.
+# Runs the tests and says at the end how many passed, failed and were skipped, and how long each suite and building took.
 #
 #   scripts/test.sh           the tests of single crates, and those that start whole networks and Docker engines (crate e2l-tests)
-#   scripts/test.sh --fast    without the crate e2l-tests; compares generated code, and compiles the fuzzers and the verifier for a browser
+#   scripts/test.sh --fast    without the crate e2l-tests; compares generated code, and compiles the fuzzers
 #
-# What takes minutes by itself is `#[ignore]`d, or is only in scripts/test-long.sh: CI has 90 minutes, also on slow machines.
+# scripts/test-long.sh runs the rest: the suite `adversary`, and the tests marked `#[ignore = "long"]`.
 #
 # A test that lacks a Docker engine appends one line `test name: reason` to the file $E2L_SKIP_LOG and returns.
 # With E2L_REQUIRE_DOCKER=1 a skip is a failure.
@@ -54,12 +54,9 @@ export E2L_PYTHON
 checked format-vectors "${E2L_PYTHON:-python3}" tests/conformance/check_vectors.py --all
 timed 'tests of single crates' run --exclude e2l-tests
 if [ "${1:-}" = --fast ]; then
-    # Each has a target directory apart, because its features are others than the workspace's.
+    # Each has a target directory of its own, because its features are others than the workspace's.
     timed 'generating the code of the interfaces, to compare it' logged env CARGO_TARGET_DIR="$target/generator" \
         cargo test --lib --locked --manifest-path lib/client/generator/Cargo.toml
-    # What verifies proofs also compiles for a browser.
-    timed 'compiling the verifier for a browser' logged env CARGO_TARGET_DIR="$target/browser" \
-        cargo check --locked --package e2l-reader --package e2l-billing --target wasm32-unknown-unknown
     # The fuzzers include source files of the programs, so a change there can break them.
     timed 'compiling the fuzzers' logged env CARGO_TARGET_DIR="$target/fuzz-check" \
         cargo check --locked --lib --tests --manifest-path tests/fuzz/Cargo.toml
@@ -71,7 +68,7 @@ else
         as_root="'$PWD/scripts/as-root.sh', "
     fi
     timed 'tests of whole networks' run --config "target.'cfg(unix)'.runner=[$as_root'$PWD/scripts/suites.sh']" \
-        --test networks --test tampering
+        --test networks --test tampering -- --skip adversary::
     if [ -n "$as_root" ]; then
         sudo chown -R --from=root "$(id -u):$(id -g)" "$target"
     fi

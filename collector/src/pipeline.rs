@@ -150,8 +150,6 @@ impl Pipeline {
     /// The spool cannot be written.
     pub async fn run(mut self) -> Result<Drained, CollectorError> {
         block_in_place(|| self.say_that_disk_was_full())?;
-        // This ends a segment of the previous format, which cannot hold all kinds of records.
-        block_in_place(|| self.commit())?;
         let mut taken = Vec::with_capacity(ROUND);
         let mut open = true;
         loop {

@@ -54,7 +54,7 @@ impl QuotaWatch {
         if newest.has_changed() {
             self.recorded = 0;
         }
-        // Peers of earlier releases give no proof.
+        // No peer has proven the used quota yet.
         let Some(reading) = *newest else { return backlog };
         // The quota comes back by block time. This host's clock may be wrong.
         let elapsed = i64::try_from(reading.arrived.elapsed().as_nanos()).unwrap_or(i64::MAX);

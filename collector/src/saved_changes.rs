@@ -12,9 +12,7 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
 /// The file's name has its version. It holds a [`checksum`], then a Borsh list of [`e2l_ledger::proof::KnownChange`].
-const FILE: &str = "configuration-3";
-/// The version before has the same layout, but repeats all authorities in each change.
-const FORMER_FILE: &str = "configuration-2";
+const FILE: &str = "configuration-1";
 /// It holds a [`checksum`], then an encoded [`Header`].
 const HEADER_FILE: &str = "final-header-1";
 /// The header is saved again when the ledger's time has advanced by this many nanoseconds.
@@ -31,15 +29,13 @@ pub struct SavedChanges {
 
 impl SavedChanges {
     /// The names of all its files.
-    pub const FILES: [&str; 3] = [FILE, FORMER_FILE, HEADER_FILE];
+    pub const FILES: [&str; 2] = [FILE, HEADER_FILE];
 
     /// Reads the file in a spool's directory, and gives its changes to `anchor`.
     pub fn load(spool: &Path, anchor: &Anchor) -> Self {
-        let (path, former) = (spool.join(FILE), spool.join(FORMER_FILE));
+        let path = spool.join(FILE);
         warn_if_unusable(&path, read(&path, anchor));
         let count = anchor.count();
-        // Count first, so that the next update copies the changes from the former file to the new one.
-        warn_if_unusable(&former, read(&former, anchor));
         let header = spool.join(HEADER_FILE);
         warn_if_unusable(&header, read_header(&header, anchor));
         Self {
@@ -139,9 +135,5 @@ fn write_checked(path: &Path, anchor: &Anchor, content: &[u8]) -> io::Result<()>
 }
 
 fn write(path: &Path, anchor: &Anchor) -> io::Result<()> {
-    write_checked(path, anchor, &borsh::to_vec(&anchor.known_changes())?)?;
-    match std::fs::remove_file(path.with_file_name(FORMER_FILE)) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
-    }
+    write_checked(path, anchor, &borsh::to_vec(&anchor.known_changes())?)
 }

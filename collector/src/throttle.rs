@@ -1,7 +1,10 @@
-//! Keeps one customer's containers from using up the quota and the spool, which all customers share
-//! (docs/decisions/0045-throttled-containers.md).
+//! Keeps one customer's containers from using up the quota and the spool, which all customers share.
 //!
 //! Everything is recorded while there is room. When room runs out, a throttled container keeps only the events and labels that bills need.
+//!
+//! The allowance belongs to a container, not to a customer: only labels name the customer, who can choose them.
+//! Skipped events are counted in an attribute, not recorded as a gap. A gap would put the container's run time in
+//! doubt, so a flood would lower its own bill.
 
 use crate::shortening::{encoded_len, keep_billed_labels};
 use e2l_ledger::attributes::THROTTLED;

@@ -226,6 +226,18 @@ fn final_segments_are_deleted_and_the_chain_goes_on() {
 }
 
 #[test]
+fn an_unknown_format_is_refused_and_left_as_it_is() {
+    let collector = Collector::new();
+    drop(collector.begin());
+    let path = segments(&collector.spool_dir()).remove(0);
+    let mut bytes = std::fs::read(&path).unwrap();
+    bytes[6..8].copy_from_slice(b"02");
+    std::fs::write(&path, &bytes).unwrap();
+    assert!(matches!(collector.open(), Err(SpoolError::Format { found, .. }) if found == "02"));
+    assert_eq!(std::fs::read(&path).unwrap(), bytes);
+}
+
+#[test]
 fn a_missing_segment_is_noticed() {
     let collector = Collector::new();
     let mut spool = collector.begin();

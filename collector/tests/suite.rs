@@ -5,7 +5,6 @@ mod blindness;
 mod burst;
 mod continuity;
 mod docker;
-mod formats;
 mod recording;
 mod reopening;
 mod source_contract;

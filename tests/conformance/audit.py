@@ -15,14 +15,12 @@ import pathlib
 import struct
 import sys
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent.parent / "docs/spec"))
-import check_vectors as formats  # noqa: E402
-import contracts  # noqa: E402
-import governance  # noqa: E402
-from check_vectors import Failure, decode, digest, merkle, state_key  # noqa: E402
-from contracts import Caller, Log, Rejected, Space  # noqa: E402
-from eventdb import DAY, EarlierEvents, Events  # noqa: E402
+import check_vectors as formats
+import contracts
+import governance
+from check_vectors import Failure, decode, digest, merkle, state_key
+from contracts import Caller, Log, Rejected, Space
+from eventdb import DAY, Events
 
 VALID, BAD_PAYLOAD, BAD_SIGNATURE, DUPLICATE, NOT_ACTIVE, REJECTED, WITNESS = 0, 2, 4, 9, 17, 101, 109
 EXPIRED, REVOKED, ROLE, GAP, OTHER_NETWORK, OTHER_COMPONENT, OTHER_EXECUTABLE, OVER_QUOTA = 100, *range(110, 117)
@@ -137,7 +135,6 @@ class Audit:
         below = self.tip
         self.height, self.time, self.raft_index = header["height"], header["time"], header["raft_index"]
         self.epoch = self.anchor.at(self.height)
-        self.governance.is_profile_15 = self.config["engine"]["configuration"] in governance.PROFILE_15
         hold(header["network"] == self.anchor.network and header["config_root"] == self.epoch.root,
              "it is of another network, or of another configuration than the blocks below have made")
         hold(header["height"] == below["height"] + 1 and header["previous"] == below["digest"],
@@ -208,8 +205,7 @@ class Audit:
             known = len(before.config.get("revoked", ()))
             for number, key in enumerate(after.config.get("revoked", ())[known:], known):
                 self.state.put(state_key(0, b"revoked", bytes.fromhex(key)), struct.pack(">Q", number))
-            if not self.governance.is_profile_15:
-                self.reset_quotas(before.config, after.config)
+            self.reset_quotas(before.config, after.config)
             encoding = b"\1" + after.encoding
             self.state.put(state_key(0, b"configs", struct.pack(">Q", after.start)), encoding)
             self.state.put(state_key(0, b"config", b""), encoding)
@@ -351,7 +347,7 @@ class Audit:
         """What executes a contract; None where its component is not here, or nothing that runs it."""
         name, wanted = definition["name"], definition["digest"]
         if wanted == self.events:
-            return EarlierEvents if wanted == EarlierEvents.DIGEST else Events
+            return Events
         found = self.running.get((name, wanted))
         if found:
             return found

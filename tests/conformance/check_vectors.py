@@ -445,9 +445,9 @@ def lz4(length, data):
     return bytes(out)
 
 
-def decode(data, item, version=1):
+def decode(data, item):
     reader = Reader(data)
-    assert reader.u8() == version, "unknown version"
+    assert reader.u8() == 1, "unknown version"
     value = item(reader) if callable(item) else getattr(reader, item)()
     assert reader.at == len(data), "trailing bytes"
     return value

@@ -166,13 +166,3 @@ class Events:
                  and cls.subject(event["actor_id"], caller) in cls.ABOUT[event["kind"]]
                  and (event["kind"] != 1 or len(event["action"].encode()) <= 256))
         return event if holds else None
-
-
-class EarlierEvents(Events):
-    """Version 1.0.0. It does not file a container of Docker or Podman again with an observed `create`."""
-
-    DIGEST = "306506d44c07bc7d9bba131ed508e5babceca057bf1980449a3d671570ed568b"
-
-    @staticmethod
-    def is_described_anew(event):
-        return Events.is_described_anew(event) and ("/" in event["actor_id"] or event["observation"] == 1)

@@ -22,7 +22,6 @@ MAX_CHANGES, MAX_NOTE, MAX_OPEN, MAX_OPEN_OF_ACTOR, KEPT_CLOSED, MAX_BYTES = 64,
 CALLS_PER_BLOCK, MAX_CONTRACTS = 8, 4
 LEAST_LIFETIME = 1_000_000
 MAX_OWN_CHANGES, OWN_CHANGES_NANO, MAX_ENGINES = 8, 24 * 3600 * 10 ** 9, 8
-PROFILE_15 = ("a2e4b9201dd83a8ab2e78a86f377759012d48f89638a8de34d81935b78e91d7f", "84c056f9ee6e331a88334004d3c9466c50a3964ba95b120d7ad955d20b762d1f")
 NEVER_LOWERED = ("batch_max_transactions", "batch_max_bytes", "argument_max_bytes")
 
 
@@ -436,8 +435,6 @@ class Governance:
         self.former = {}
         # Names of the peers that were replaced or removed.
         self.former_peers = set()
-        # Whether the current block is executed under the previous engine profile.
-        self.is_profile_15 = False
         # Engines that peers could execute with, and when actors' last changes of their own peers were approved.
         self.engines, self.own_changes = {}, {}
         # The number of each peer's last `can_execute`.
@@ -457,7 +454,7 @@ class Governance:
             known = named(epoch.config["actors"], caller.actor)
             ready = known and known["suffrage"] == "staging" and known["peer"]["name"] == caller.name
             require(ready and caller.role == PEER, ROLE)
-            require(argument in (b"", epoch.root), BAD_PAYLOAD)
+            require(argument == epoch.root, BAD_PAYLOAD)
             self.ready.append(caller.actor)
             return caller.actor
         if function == "can_execute":
@@ -472,15 +469,14 @@ class Governance:
     def can_execute(self, caller, argument, epoch):
         require(caller.role == PEER and epoch.voters.get(caller.actor) == caller.name, ROLE)
         try:
-            version = 2 if argument[:1] == b"\2" else 1
-            sequence, engines = decode(argument, lambda reader: (reader.u64() if version == 2 else 0, reader.list(
-                lambda: dict(engine=reader.text(), architecture=reader.text(), configuration=reader.hash().hex()))), version)
+            sequence, engines = decode(argument, lambda reader: (reader.u64(), reader.list(
+                lambda: dict(engine=reader.text(), architecture=reader.text(), configuration=reader.hash().hex()))))
         except (AssertionError, ValueError) as error:
             raise Refused(BAD_PAYLOAD) from error
         require(len(engines) <= MAX_ENGINES and len(argument) <= MAX_ENGINES_BYTES, BAD_PAYLOAD)
         peer = f"{caller.actor}/peer/{caller.name}"
         last = self.declarations.get(peer, 0)
-        require(sequence == last + 1 or sequence == last == 0, BAD_PAYLOAD)
+        require(sequence == last + 1, BAD_PAYLOAD)
         self.engines[peer], self.declarations[peer] = engines, sequence
         self.put(state_key(0, b"engine", peer.encode()), argument)
         return caller.actor
@@ -525,7 +521,7 @@ class Governance:
             authorities = authorities_digest(change["authorities"])
             require(self.former.get(change["name"], authorities) == authorities, BAD_CONFIGURATION)
         used = self.former_peers | {name for name, _ in peers(config)}
-        require(self.is_profile_15 or all(name not in used for name, _ in peers(epoch.config) - peers(config)), BAD_CONFIGURATION)
+        require(all(name not in used for name, _ in peers(epoch.config) - peers(config)), BAD_CONFIGURATION)
         return epoch
 
     def check_components(self, proposal, components):
@@ -692,8 +688,6 @@ class Governance:
             if not named(after["actors"], actor["name"]):
                 self.former[actor["name"]] = authorities_digest(actor["authorities"])
                 self.put(state_key(0, b"former", actor["name"].encode()), self.former[actor["name"]])
-        if self.is_profile_15:
-            return after
         for name, raft_id in peers(config) - peers(after):
             self.former_peers.add(name)
             self.put(state_key(0, b"former-peer", name.encode()), struct.pack(">Q", raft_id))

@@ -316,7 +316,7 @@ fn heights_of_changes(export: &Path) -> Vec<u64> {
 }
 
 #[test]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 fn an_export_is_audited_through_its_changes_of_the_network() {
     let network = Network::start(2);
     let members = Members::of(&network).unwrap();

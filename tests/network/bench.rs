@@ -135,7 +135,7 @@ fn one_load_in_closed_and_one_in_open_loop() {
 }
 
 #[test]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 fn the_suite_writes_a_report_of_every_row() {
     let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(|failed| failed.into_inner());
     let directory = tempfile::tempdir().unwrap();
@@ -207,7 +207,7 @@ fn the_suite_writes_a_report_of_every_row() {
 }
 
 #[test]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 fn what_one_collector_costs_is_measured_beside_a_real_engine() {
     let test = "what_one_collector_costs_is_measured_beside_a_real_engine";
     let Some(engine) = PrivateEngine::start(test) else {

@@ -8,18 +8,18 @@ mod fractions;
 mod intruders;
 mod later_changes;
 mod missing_facts;
-mod old_rules;
 mod padded;
 mod refused;
 mod reused_ids;
 mod routine;
 mod silent_collectors;
 mod stolen_keys;
+mod unchecked;
 mod unconfirmed;
 
 use crate::usage::Scene;
 use e2l_event::Event;
-use e2l_tests::{run_python, said};
+use e2l_tests::{repository, run_python, said};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
@@ -59,6 +59,11 @@ impl Office {
         let file = self.file("tariff.toml", tariff);
         self.does("provider", &["tariff", "propose", file.to_str().unwrap()]);
         self.does("user", &["tariff", "agree", "provider/shop"]);
+    }
+
+    /// The total of the next statement.
+    fn total(&self) -> Value {
+        self.0.network.json("user", &["statement", "draft"])["statement"]["total"].take()
     }
 
     /// What a command says; it must succeed.
@@ -142,6 +147,11 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
         verified.contains("provider/admin/admin has issued it"),
         "{verified}"
     );
+    if std::env::var_os("E2L_BLESS").is_some() {
+        let kept = repository().join("lib/billing/tests/data");
+        std::fs::copy(out, kept.join("statement.json")).unwrap();
+        std::fs::copy(&genesis, kept.join("genesis.json")).unwrap();
+    }
     // Another actor computes the same statement from the ledger.
     let shown = office
         .0

@@ -57,7 +57,7 @@ fn a_start_right_after_a_gap_hides_no_run_within_it() {
 }
 
 #[test]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 fn the_usage_of_300_containers_is_what_inspection_says() {
     let Some(mut stage) = Stage::set(
         "the_usage_of_300_containers_is_what_inspection_says",

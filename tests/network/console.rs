@@ -99,7 +99,10 @@ fn shop() -> Scene {
     scene.record(&events);
     let network = &scene.network;
     network.decide(&["chaincode", "propose", "billing"]);
-    let tariff = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/tutorials/tariffs/demo.toml");
+    let tariff = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../docs/tutorials/tariffs/demo.toml"
+    );
     network.run("provider", &["tariff", "propose", tariff]);
     network.run("user", &["tariff", "agree", "provider/demo"]);
     network.run("provider", &["statement", "issue", "--add", "VAT=19%"]);

@@ -204,7 +204,7 @@ async fn one_false_acknowledgement_stops_finality_for_a_while_only() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "waits for most of a minute: `make test-long` runs it"]
+#[ignore = "long"]
 async fn a_false_acknowledgement_of_a_height_with_other_voters_stops_finality_for_a_while_only() {
     let mut network = Network::start(1);
     let members = Members::of(&network).unwrap();

@@ -130,7 +130,7 @@ impl Drop for Loop {
 }
 
 #[test]
-#[ignore = "builds a contract seven times: `make test-long` runs it"]
+#[ignore = "long"]
 fn what_is_saved_is_built_tested_and_deployed() {
     let network = Network::start(0);
     let contract = Contract::new();
@@ -153,7 +153,10 @@ fn what_is_saved_is_built_tested_and_deployed() {
     );
     assert!(invoked.status.success(), "{}", said(&invoked));
     // Whoever follows the guide compares.
-    let guide = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/tutorials/first-contract.md");
+    let guide = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../docs/tutorials/first-contract.md"
+    );
     let guide = fs::read_to_string(guide).unwrap();
     let digest = first["digest"].as_str().unwrap();
     assert!(

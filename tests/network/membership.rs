@@ -189,7 +189,7 @@ async fn an_actor_whose_peer_runs_and_follows_is_removed_and_no_request_of_the_o
 }
 
 #[test]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 fn an_auditor_sees_and_verifies_everything_and_decides_nothing() {
     let network = Network::start(1);
     network.configure_synthetic(1, 500.0, 2_000);

@@ -236,7 +236,7 @@ fn replace_authority_with(network: &Network, actor: &str, renew: impl FnOnce(&Pa
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 async fn authorities_are_replaced_under_load_and_newcomers_with_the_genesis_alone_find_their_way() {
     let mut network = Network::start(1);
     let members = Members::of(&network).unwrap();

@@ -46,12 +46,12 @@ impl Component {
     }
 
     fn within(limits: &StaticLimits, bytes: Vec<u8>, place: &str) -> CliResult<Self> {
-        let runtime = Runtime::with_test_cache(std::env::var_os(e2l_runtime::TEST_CACHE_VARIABLE))
+        let runtime = Runtime::new()
             .map_err(|error| CliError::usage(error, "use a processor and system that wasmtime supports"))?;
         let (description, prepares) = describe(&runtime, &bytes, limits).map_err(|why| {
             CliError::refused(
                 format!("{place} is not a contract that peers would run: {why}"),
-                "build one with `e2l chaincode build` or `make chaincode`",
+                "build one with `e2l chaincode build`",
             )
         })?;
         Ok(Self {

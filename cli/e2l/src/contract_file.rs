@@ -5,7 +5,7 @@ use crate::error::{CliError, CliResult};
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
-/// The contract that records events, as this release has it. `scripts/build.sh` keeps it as its source builds to.
+/// The contract that records events, as this release has it. `make chaincode` writes the file, and a test compares it with its source.
 const EVENTS_CONTRACT: &[u8] = include_bytes!("../../../chaincode/eventdb.wasm");
 
 /// The contract that keeps tariffs and statements, likewise.

@@ -72,7 +72,7 @@ pub fn sibling(program: &str) -> CliResult<PathBuf> {
             "{program} is missing: it must lie beside e2l, at {}",
             path.display()
         ),
-        "build all programs with `cargo build --workspace`, or install them in one directory",
+        "build all programs with `make build`, or install them in one directory",
     ))
 }
 

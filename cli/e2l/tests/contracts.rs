@@ -159,7 +159,7 @@ fn events_are_recorded_in_a_test_as_on_a_ledger() {
 
 /// One contract and one test, for the first build is the dear one.
 #[test]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 fn a_contract_from_nothing_to_its_second_version() {
     let (place, contract) = new_contract();
     passes_its_tests(&contract);

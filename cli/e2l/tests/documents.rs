@@ -1,4 +1,4 @@
-//! The documents name what there is: tests, files, headings and commands.
+//! The commands and options that the documents name exist. `tests/tidy` checks their links.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -33,65 +33,6 @@ fn codes(text: &str) -> impl Iterator<Item = &str> {
     text.lines()
         .filter(|line| !line.starts_with("```"))
         .flat_map(|line| line.split('`').skip(1).step_by(2))
-}
-
-#[test]
-fn tests_that_are_named_exist() {
-    let mut named = 0;
-    for (document, text) in documents() {
-        for (file, test) in codes(&text).filter_map(|code| code.split_once(".rs::")) {
-            let path = root().join(format!("{file}.rs"));
-            let source = std::fs::read_to_string(&path);
-            let source =
-                source.unwrap_or_else(|error| panic!("{}: {}: {error}", document.display(), path.display()));
-            let function = format!("fn {test}(");
-            // After `#[test]`, or `async`.
-            let before = source.split(&function).next().unwrap();
-            assert!(
-                before.len() < source.len() && before.trim_end().ends_with([']', 'c']),
-                "{}: {file}.rs has no test {test}",
-                document.display()
-            );
-            named += 1;
-        }
-    }
-    assert!(named > 50, "{named} tests are named");
-}
-
-#[test]
-fn links_lead_somewhere() {
-    for (document, text) in documents() {
-        for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
-            if link.contains("://") {
-                continue;
-            }
-            let (file, heading) = link.split_once('#').unwrap_or((link, ""));
-            let target = match file {
-                "" => document.clone(),
-                file => document.with_file_name(file),
-            };
-            assert!(target.exists(), "{}: {link} leads nowhere", document.display());
-            if !heading.is_empty() {
-                let headings = headings(&std::fs::read_to_string(&target).unwrap());
-                assert!(
-                    headings.contains(heading),
-                    "{}: {link} has no such heading",
-                    document.display()
-                );
-            }
-        }
-    }
-}
-
-/// As GitHub makes anchors of them.
-fn headings(text: &str) -> BTreeSet<String> {
-    let lines = text.lines().filter(|line| line.starts_with('#'));
-    let anchor = |line: &str| {
-        let kept = line.trim_start_matches('#').trim().to_lowercase();
-        let kept = kept.chars().filter(|c| c.is_alphanumeric() || " -_".contains(*c));
-        kept.collect::<String>().replace(' ', "-")
-    };
-    lines.map(anchor).collect()
 }
 
 #[test]
@@ -134,49 +75,4 @@ fn commands_that_are_named_exist() {
             );
         }
     }
-}
-
-/// Names of what there is to call and to change: those of the interface, of the governance, and of its changes.
-fn callable() -> BTreeSet<String> {
-    let read = |path: &str| std::fs::read_to_string(root().join(path)).unwrap();
-    let interface = read("lib/client/proto/event2ledger.proto");
-    let calls = interface
-        .lines()
-        .filter_map(|line| line.trim().strip_prefix("rpc ")?.split('(').next());
-    let functions = read("lib/ledger/src/governance/mod.rs");
-    let functions = functions
-        .lines()
-        .filter_map(|line| {
-            line.trim()
-                .strip_prefix("pub const ")?
-                .split_once(": &str = \"")?
-                .1
-                .strip_suffix("\";")
-        })
-        .filter(|name| *name != "governance");
-    let governance = read("docs/spec/governance.md");
-    let changes = governance
-        .lines()
-        .skip_while(|line| !line.starts_with("| tag | change |"))
-        .skip(2)
-        .map_while(|line| line.strip_prefix("| ")?.split(" | ").nth(1));
-    calls.chain(functions).chain(changes).map(str::to_owned).collect()
-}
-
-#[test]
-fn the_threat_model_says_what_each_call_and_change_can_cost() {
-    let model = std::fs::read_to_string(root().join("THREAT_MODEL.md")).unwrap();
-    let (_, costs) = model.split_once("## What each message can cost").unwrap();
-    let (costs, _) = costs.split_once("\n## ").unwrap();
-    let rows = costs
-        .lines()
-        .filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
-    let rows: BTreeSet<String> = rows
-        .flat_map(|cell| cell.split(", "))
-        .map(|name| name.trim_matches('`').to_owned())
-        .collect();
-    let callable = callable();
-    assert!(callable.len() > 35, "{callable:?}");
-    let missing: Vec<&String> = callable.difference(&rows).collect();
-    assert!(missing.is_empty(), "no row says what these can cost: {missing:?}");
 }

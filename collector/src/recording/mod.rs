@@ -1,5 +1,5 @@
 //! What is recorded of an event: decided by the component that the actors have approved, or by the rules that are built in
-//! while there is none (docs/decisions/0030-collector-code-under-governance.md).
+//! while there is none (docs/decisions/0016-collector-component.md).
 
 mod compiler;
 mod component;

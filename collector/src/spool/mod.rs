@@ -403,9 +403,11 @@ impl Spool {
             self.write_group()?;
         }
         self.dirty = false;
-        if self.segments.back().is_some_and(|segment| {
-            segment.size >= segment.checkpoint_bytes + SEGMENT_BYTES || segment.is_older
-        }) {
+        if self
+            .segments
+            .back()
+            .is_some_and(|segment| segment.size >= segment.checkpoint_bytes + SEGMENT_BYTES)
+        {
             match self.rotate() {
                 // The last one takes more until there is room for another.
                 Err(SpoolError::Full { .. }) => self.buffer.truncate(frame::HEADER),

@@ -63,11 +63,11 @@ pub enum Record {
         /// `Event::encode()`.
         bytes: Vec<u8>,
     },
-    /// What containers may use, as the events so far say. Follows what they say besides. Since format 6.
+    /// What containers may use, as the events so far say. Follows what they say besides.
     Limits(Limits),
-    /// The batches that the collector gave up before this incarnation. Since format 7.
+    /// The batches that the collector gave up before this incarnation.
     GivenUp(Vec<GivenUp>),
-    /// Like `Again`, but inserted among the events that are in no batch. The events after it move up by one. Since format 8.
+    /// Like `Again`, but inserted among the events that are in no batch. The events after it move up by one.
     Requeued {
         /// Position in the incarnation, from 1.
         sequence: u64,

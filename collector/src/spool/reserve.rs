@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 /// Name of the file.
 const NAME: &str = "reserve";
 /// Starts what is recorded.
-const MAGIC: [u8; 8] = *b"E2Lfull2";
+const MAGIC: [u8; 8] = *b"E2Lfull1";
 /// Magic, moment, batch, failed calls, checksum.
 const RECORD: usize = 8 + 8 + 8 + 8 + 16;
 /// Bytes of the file: a block of most file systems.

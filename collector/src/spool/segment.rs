@@ -8,9 +8,7 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 /// Starts every segment. The last two digits are the format of what follows.
-const MAGIC: [u8; 8] = *b"E2Lspl08";
-/// Starts the segments of the previous release.
-const OLDER: [u8; 8] = *b"E2Lspl07";
+const MAGIC: [u8; 8] = *b"E2Lspl01";
 /// Bytes before the first frame.
 pub const HEADER: usize = 8 + 16;
 
@@ -31,8 +29,6 @@ pub struct Segment {
     pub last_event: u64,
     /// Last batch in it; 0 for none.
     pub last_batch: u64,
-    /// Whether it has the previous format. The next commit then begins a new segment.
-    pub is_older: bool,
     file: File,
 }
 
@@ -74,7 +70,6 @@ impl Segment {
             checkpoint_bytes: 0,
             last_event: 0,
             last_batch: 0,
-            is_older: false,
             file,
         })
     }
@@ -88,8 +83,7 @@ impl Segment {
         if bytes.len() < HEADER {
             return Ok(None);
         }
-        let is_older = bytes[..8] == OLDER;
-        let is_read = bytes[..8] == MAGIC || is_older;
+        let is_read = bytes[..8] == MAGIC;
         if !is_read && bytes[..6] == MAGIC[..6] {
             return Err(SpoolError::Format {
                 path,
@@ -113,7 +107,6 @@ impl Segment {
                 checkpoint_bytes: 0,
                 last_event: 0,
                 last_batch: 0,
-                is_older,
                 file,
             },
             bytes,

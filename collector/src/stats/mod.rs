@@ -71,17 +71,14 @@ pub struct Stats {
     /// Events that the component does not record, since the start.
     pub left_out: u64,
     /// Events of throttled containers that were only counted, since the start.
-    #[serde(default)]
     pub skipped: u64,
     /// How much of their quota the actor's collectors have used, in percent. This collector's backlog is included.
-    #[serde(default)]
     pub quota_used_percent: u64,
     /// Events that the component gave no answer about, since the start.
     pub component_failures: u64,
     /// Events that were recorded anew, because peers did not take what was signed; since the start.
     pub recorded_anew: u64,
     /// Events that were brought again, or named in a gap, because the ledger did not execute them; since the start.
-    #[serde(default)]
     pub brought_again: u64,
     /// Last second of the validity of the collector's certificate, since the Unix epoch.
     pub certificate_expires: i64,

@@ -5,7 +5,7 @@
 //! is only a pointer to a final height.
 //!
 //! The ledger has the last word. It says who votes, and a log that contradicts it is given up
-//! (docs/decisions/0041-the-ledger-has-the-last-word.md).
+//! (docs/decisions/0020-fork-disputes-and-recovery.md).
 
 // openraft's errors are large, and its traits fix them.
 #![allow(clippy::result_large_err)]

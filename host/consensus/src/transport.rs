@@ -5,7 +5,7 @@ use futures::future::BoxFuture;
 use std::time::Duration;
 
 /// Form of the messages between Raft nodes that this release speaks.
-pub const MESSAGE_FORMAT: u32 = 2;
+pub const MESSAGE_FORMAT: u32 = 1;
 
 /// Kind of a message between Raft nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

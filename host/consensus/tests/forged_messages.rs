@@ -450,7 +450,7 @@ fn next(state: &mut u64, end: usize) -> usize {
     usize::try_from(*state % end.max(1) as u64).unwrap()
 }
 
-/// What fuzzing would do for Raft's messages and markers (docs/decisions/0011-fuzzing.md): changed at random, sent by the
+/// What fuzzing would do for Raft's messages and markers: changed at random, sent by the
 /// leader itself, they stop nothing and take back nothing that is applied.
 #[tokio::test]
 async fn mutated_messages_neither_stop_a_node_nor_change_what_is_applied() {

@@ -6,7 +6,6 @@ use crate::former_members;
 use crate::governance::{apply, cannot_apply};
 use crate::host::CallHost;
 use crate::overlay::SharedArgument;
-use crate::rules::Rules;
 use e2l_ledger::governance::{
     CannotApply, GovernanceProposal, ProposalIndex, ProposalRecord, ProposalStatus, may_decide,
 };
@@ -58,9 +57,7 @@ impl BlockRun<'_> {
                 let number = number.to_be_bytes().to_vec();
                 self.overlay().put_system(StateKey::revoked(key), number);
             }
-            if Rules::of(self.config) == Rules::Current {
-                self.reset_quotas(next)?;
-            }
+            self.reset_quotas(next)?;
             self.close_obsolete(next)?;
             let from = self.height + 1;
             self.overlay().put_config(from, next.config())?;
@@ -149,8 +146,7 @@ impl BlockRun<'_> {
         approved: &Approved,
         proposal: &GovernanceProposal,
     ) -> Result<Result<InForce, Refused>, ExecutionError> {
-        let rules = Rules::of(self.config);
-        let next = match apply(self.overlay(), rules, before, proposal)? {
+        let next = match apply(self.overlay(), before, proposal)? {
             Ok(next) => next,
             Err(refused) => return Ok(Err(refused)),
         };
@@ -171,7 +167,7 @@ impl BlockRun<'_> {
             return Ok(Err(refused));
         }
         self.migrated = self.overlay().written_by_call().plus(self.migrated);
-        former_members::note(self.overlay(), rules, before, &next);
+        former_members::note(self.overlay(), before, &next);
         self.overlay().keep_call(&approved.caller);
         Ok(Ok(next))
     }

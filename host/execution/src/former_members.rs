@@ -2,12 +2,11 @@
 
 use crate::error::ExecutionError;
 use crate::overlay::Overlay;
-use crate::rules::Rules;
 use e2l_ledger::governance::{GovernanceProposal, authorities_digest};
 use e2l_ledger::{Member, NetworkConfig, StateKey};
 
 /// Records who is in `before` and not in `next`. Writes within the overlay's current call.
-pub(crate) fn note(overlay: &mut Overlay, rules: Rules, before: &NetworkConfig, next: &NetworkConfig) {
+pub(crate) fn note(overlay: &mut Overlay, before: &NetworkConfig, next: &NetworkConfig) {
     for actor in before
         .actors
         .iter()
@@ -15,9 +14,6 @@ pub(crate) fn note(overlay: &mut Overlay, rules: Rules, before: &NetworkConfig, 
     {
         let authorities = authorities_digest(&actor.authorities).as_bytes().to_vec();
         overlay.set(StateKey::former_actor(&actor.name), Some(authorities));
-    }
-    if rules == Rules::Profile15 {
-        return;
     }
     for (peer, raft_id) in peers_only_in(before, next) {
         overlay.set(StateKey::former_peer(&peer), Some(raft_id.to_be_bytes().to_vec()));
@@ -30,7 +26,6 @@ pub(crate) fn note(overlay: &mut Overlay, rules: Rules, before: &NetworkConfig, 
 /// - A peer's name never returns. A peer finds its Raft id by its name, so the new peer would take the former one's.
 pub(crate) fn name_conflict(
     overlay: &Overlay,
-    rules: Rules,
     proposal: &GovernanceProposal,
     before: &NetworkConfig,
     next: &NetworkConfig,
@@ -44,9 +39,6 @@ pub(crate) fn name_conflict(
                 newcomer.name
             )));
         }
-    }
-    if rules == Rules::Profile15 {
-        return Ok(None);
     }
     // Two replacements in one proposal can lead back to the present name.
     let is_used = |peer: &Member| before.peer_of(peer).is_some() || overlay.has(&StateKey::former_peer(peer));

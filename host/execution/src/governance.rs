@@ -3,8 +3,8 @@
 use crate::chaincodes::Chaincodes;
 use crate::error::ExecutionError;
 use crate::former_members::name_conflict;
+use crate::host::static_limits;
 use crate::overlay::Overlay;
-use crate::rules::Rules;
 use e2l_ledger::governance::{
     CannotApply, Decision, Engines, GovernanceProposal, GovernanceVote, OpenProposal, OwnChanges,
     ProposalIndex, ProposalRecord, ProposalStatus, Proposing, Verdict, function, may_decide,
@@ -99,7 +99,6 @@ impl Governance<'_> {
     }
 
     /// The peer of a staging actor has caught up. It names the configuration, so that a liar cannot use the request at a later staging.
-    /// An empty argument is accepted, because earlier builds sent one.
     fn ready(&self, config_root: &[u8]) -> Result<Called, Refused> {
         let sender = &self.caller.sender;
         if !self.config.is_staging_peer(sender) {
@@ -108,7 +107,7 @@ impl Governance<'_> {
                 format!("{sender} is not the peer of an actor that is to vote and does not yet"),
             ));
         }
-        if !config_root.is_empty() && config_root != self.config.root().0 {
+        if config_root != self.config.root().0 {
             return Err(refuse(
                 ValidationCode::BadPayload,
                 "it was signed under another configuration",
@@ -133,7 +132,7 @@ impl Governance<'_> {
                 argument.len()
             ))));
         }
-        let engines = judge!(Engines::read(argument).map_err(|error| bad(error.to_string())));
+        let engines = judge!(Engines::decode(argument).map_err(|error| bad(error.to_string())));
         judge!(
             engines
                 .check(&declared_engines(self.overlay, sender)?)
@@ -243,12 +242,7 @@ impl Governance<'_> {
     /// Checks that a proposal can be applied now, and does not lock the caller's actor out. If that actor gets new authorities, one of
     /// them must have issued the caller's certificate.
     fn check_approvable(&self, proposal: &GovernanceProposal) -> Judged<()> {
-        let next = judge!(apply(
-            self.overlay,
-            Rules::of(self.config),
-            self.config,
-            proposal
-        )?);
+        let next = judge!(apply(self.overlay, self.config, proposal)?);
         let own = self.own_certificate()?;
         let actor = &self.caller.sender.actor;
         let issued = own.is_some_and(|own| own.check_issued(&next).is_ok());
@@ -392,7 +386,7 @@ impl Governance<'_> {
                 );
             }
             // Also what is on the ledger already: the limits may be others now.
-            let limits = Rules::of(self.config).component_limits(&self.config.limits);
+            let limits = static_limits(&self.config.limits);
             if let Err(error) = check_contract(&bytes, &limits) {
                 return refused(code_of(&error), error.for_the_ledger());
             }
@@ -466,17 +460,12 @@ impl Governance<'_> {
 
 /// What is in force with a proposal's changes. Two rules depend on the state. A new engine comes into force only if enough peers can execute
 /// with it. New actors and peers must not [reuse names](name_conflict).
-pub(crate) fn apply(
-    overlay: &Overlay,
-    rules: Rules,
-    before: &InForce,
-    proposal: &GovernanceProposal,
-) -> Judged<InForce> {
+pub(crate) fn apply(overlay: &Overlay, before: &InForce, proposal: &GovernanceProposal) -> Judged<InForce> {
     let next = judge!(proposal.apply(before).map_err(cannot_apply));
     if next.engine != before.engine {
         judge!(check_engine(overlay, before, &next.engine)?);
     }
-    match name_conflict(overlay, rules, proposal, before, &next)? {
+    match name_conflict(overlay, proposal, before, &next)? {
         Some(why) => refused(ValidationCode::BadConfiguration, why),
         None => Ok(Ok(next)),
     }

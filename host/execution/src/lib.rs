@@ -20,7 +20,6 @@ mod proposal_check;
 mod query;
 mod query_host;
 mod quota_reset;
-mod rules;
 mod scan_index;
 mod shares;
 mod signatures;

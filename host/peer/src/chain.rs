@@ -1,5 +1,8 @@
 //! The chain of blocks: turns committed proposals and fetched blocks into executed, durable blocks. All of it
 //! runs on one thread with a stack that deep contract calls need.
+//!
+//! A large block is acknowledged before it is executed, so that nobody waits for the slowest execution. A small block is
+//! acknowledged together with its endorsement: executing it takes less time than a second sync and a second message.
 
 use crate::admission::inspect;
 use crate::backdating::report_backdated;

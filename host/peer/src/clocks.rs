@@ -55,7 +55,7 @@ impl Clocks {
         self.accepted_nano.load(Ordering::Acquire)
     }
 
-    /// Notes the time that an actor's peer has named in an answer. Earlier releases name 0, which is ignored.
+    /// Notes the time that an actor's peer has named in an answer. 0 means that the field is absent.
     pub fn on_answer(&self, actor: &str, nano: i64, asked: Instant, answered: Instant) {
         if nano != 0 {
             let reading = Reading {

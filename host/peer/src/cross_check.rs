@@ -2,7 +2,7 @@
 //!
 //! Raft takes the leader's word for what is committed, and a block cannot be taken back. So each peer first publishes what
 //! it is about to execute, and then asks. Of two peers that answer each other, at least one sees the other's proposal
-//! (docs/decisions/0041-the-ledger-has-the-last-word.md).
+//! (docs/decisions/0020-fork-disputes-and-recovery.md).
 
 mod answer;
 mod ask;

@@ -1,5 +1,5 @@
 //! What an honest peer says when it is outvoted: which of its results is not that of the others. Its engine, its disk
-//! or its memory is at fault, or somebody has altered it (DESIGN section 5).
+//! or its memory is at fault, or somebody has altered it.
 
 use crate::fetched::fetch_block;
 use crate::links::{Link, Links};

@@ -2,6 +2,7 @@
 
 use e2l_execution::ExecutionError;
 use e2l_ledger::{Digest, EngineProfile, NetworkConfig};
+use e2l_runtime::{Runtime, RuntimeError};
 use std::sync::OnceLock;
 use std::time::Instant;
 
@@ -9,6 +10,7 @@ use std::time::Instant;
 #[derive(Debug)]
 pub struct Engine {
     mine: EngineProfile,
+    new_runtime: fn() -> Result<Runtime, RuntimeError>,
     demanded: OnceLock<EngineProfile>,
     replaced_at: OnceLock<Instant>,
 }
@@ -30,9 +32,20 @@ impl Engine {
     pub fn new(mine: EngineProfile) -> Self {
         Self {
             mine,
+            new_runtime: Runtime::new,
             demanded: OnceLock::new(),
             replaced_at: OnceLock::new(),
         }
+    }
+
+    /// Replaces the constructor of the runtime. The runtime must compute what the profile says.
+    pub fn with_runtime(self, new_runtime: fn() -> Result<Runtime, RuntimeError>) -> Self {
+        Self { new_runtime, ..self }
+    }
+
+    /// Sets up the runtime that executes contracts.
+    pub(crate) fn runtime(&self) -> Result<Runtime, RuntimeError> {
+        (self.new_runtime)()
     }
 
     /// Its profile.

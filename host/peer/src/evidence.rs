@@ -19,7 +19,7 @@ use std::time::Duration;
 
 /// Different statements of one actor of one kind about one height that are kept: two are the evidence.
 const MAX_STATEMENTS: usize = 2;
-/// Most pieces that are taken from one message. Earlier releases sent this many.
+/// Most pieces that are taken from one message.
 pub const MAX_PASSED_ON: usize = 16;
 
 /// Compares a vote with its signer's earlier ones, stored or in `heard`, and keeps a contradiction as evidence. Returns whether the

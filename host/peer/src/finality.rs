@@ -1,4 +1,4 @@
-//! When a block is final, and when it is sealed (DESIGN section 3). Pure: times are arguments, votes arrive
+//! When a block is final, and when it is sealed. Pure: times are arguments, votes arrive
 //! verified.
 //!
 //! A height is final when endorsements of it, or of a block above it on this peer's own chain, meet the
@@ -28,7 +28,7 @@ const AHEAD: usize = 1024;
 /// raise an alarm.
 const DIVERGENCES: usize = 8;
 
-/// How long a linked peer may keep a height waiting (DESIGN section 3).
+/// How long a linked peer may keep a height waiting.
 pub const SUSPECT_AFTER: Duration = Duration::from_secs(1);
 
 /// What this peer got by executing a height.

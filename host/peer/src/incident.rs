@@ -13,7 +13,6 @@ pub struct Incident {
     /// Height of the damaged block, of the first of several; 0 where it is not one.
     pub height: u64,
     /// Height of the last of several damaged blocks; of the only one otherwise.
-    #[serde(default)]
     pub last_height: u64,
     /// How it was found: such as `read`, `scrub` or `start`.
     pub found_by: String,

@@ -59,7 +59,7 @@ fn transfer_time(bytes: usize, copies: usize) -> Duration {
 pub enum Fetch {
     /// Final blocks with their proofs.
     Blocks,
-    /// Only the proofs of final blocks. A peer of an earlier release sends the blocks too.
+    /// Only the proofs of final blocks.
     Proofs,
     /// Executed blocks, final or not, without proofs.
     UnprovenBlocks,

@@ -276,7 +276,6 @@ impl Transport for Links {
                 Ok(reply) => {
                     self.node.standing.hear(target, &reply.standing, None);
                     if kind == MessageKind::Vote {
-                        self.node.standing.hear(target, &reply.full_standing, None);
                         hear_vote(&self.node, target, &reply.standing, &reply.certificate);
                     }
                     Ok(reply.body)

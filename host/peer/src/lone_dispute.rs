@@ -1,5 +1,5 @@
 //! Ends a dispute about what was ordered when one actor stands alone with its story: otherwise one false acknowledgement would stop finality on all
-//! peers until their operators have looked (docs/decisions/0016-disputes.md).
+//! peers until their operators have looked (docs/decisions/0020-fork-disputes-and-recovery.md).
 //!
 //! A story that two honest peers were told has signatures of others on both sides. So this peer asks the other one which votes it has heard. Those
 //! who have signed something else there, too, are not counted on this peer's side. That lasts until the other peer is on this chain itself.

@@ -1,7 +1,7 @@
 //! A peer that has lost its ledger signs nothing until most other voters have confirmed its ledger.
 //!
 //! A liar could otherwise show it only a part of the history, and the two would be a majority for a second chain
-//! (docs/decisions/0013-rejoin.md).
+//! (docs/decisions/0020-fork-disputes-and-recovery.md).
 
 mod marks;
 mod proven_change;

@@ -1,5 +1,5 @@
 //! Finds out that a leader has left this peer with a Raft log that cannot go on, and rewinds that log to the newest block
-//! (docs/decisions/0041-the-ledger-has-the-last-word.md).
+//! (docs/decisions/0020-fork-disputes-and-recovery.md).
 
 use crate::application::is_valid_copy;
 use crate::catch_up::ordered_at;

@@ -43,7 +43,6 @@ use e2l_identity::{
     CurrentIdentity, ExpectedPeer, Wanted, client_config, introduction_config, read_pins, server_config,
 };
 use e2l_ledger::{Genesis, GenesisFile, Role, Signer};
-use e2l_runtime::{Runtime, TEST_CACHE_VARIABLE};
 use std::future::Future;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -105,7 +104,7 @@ impl Peer {
             genesis: &genesis,
             pins: read_pins(&options.genesis, &genesis.digest())?,
             identity: identity.clone(),
-            runtime: runtime()?,
+            runtime: Arc::new(options.engine.runtime()?),
             components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),
         };
         let marks = Marks {
@@ -323,7 +322,7 @@ pub fn open_ledger(options: &PeerOptions) -> Result<OpenLedger> {
         genesis: &genesis,
         pins: read_pins(&options.genesis, &genesis.digest())?,
         identity: CurrentIdentity::new(options.identity_in_files()?),
-        runtime: runtime()?,
+        runtime: Arc::new(options.engine.runtime()?),
         components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),
     };
     opening.open()
@@ -379,15 +378,4 @@ fn warn_if_not_trusted(node: &Node) {
             "this peer's certificate is not trusted as far as it knows: if the others say the same, renew it"
         );
     }
-}
-
-/// The engine that runs contracts.
-fn runtime() -> Result<Arc<Runtime>> {
-    let directory = std::env::var_os(TEST_CACHE_VARIABLE);
-    if directory.is_some() {
-        tracing::warn!(
-            "this peer runs native code from files: unset {TEST_CACHE_VARIABLE} unless this is a test"
-        );
-    }
-    Ok(Arc::new(Runtime::with_test_cache(directory)?))
 }

@@ -11,7 +11,7 @@ use crate::votes_in::now_nano;
 use bytes::Bytes;
 use e2l_client::wire::StandingReply;
 use e2l_consensus::{Participation, Place, RaftNode};
-use e2l_ledger::{Canonical, Certificate, Digest, Promise, Signature, SignedVote, Signer, Vote};
+use e2l_ledger::{Canonical, Certificate, Digest, Signature, SignedStanding, SignedVote, Signer, Vote};
 use e2l_store::StoreError;
 use futures::future::join_all;
 use std::collections::BTreeMap;
@@ -192,13 +192,13 @@ fn own_vote(node: &Node, vote: &[u8], der: &[u8]) -> Option<(Vote, Certificate)>
 /// How far this peer has said it is in ordering, if it has signed that itself, with the Raft id that it has now.
 fn own_standing(node: &Node, told: &[u8], der: &[u8]) -> Option<(Place, Certificate)> {
     let certificate = Certificate::parse(der).ok()?;
-    let told = Promise::read(told).ok()?;
+    let told = SignedStanding::decode(told).ok()?;
     // No clock gives a higher generation. The bound grows, so a thief of the key cannot use up all generations.
     let highest = (1_u64 << 63).saturating_add_signed(now_nano());
     let is_mine = told.standing.network == node.network
-        && told.generation <= highest
+        && told.standing.generation <= highest
         && Some(told.standing.raft_id) == node.me.raft_id()
-        && has_signed(node, &told.digest(), &told.signature, &certificate);
+        && has_signed(node, &told.standing.digest(), &told.signature, &certificate);
     is_mine.then_some((place_of(&told), certificate))
 }
 

@@ -1,6 +1,6 @@
 //! When a peer that was started may take part in ordering. Its Raft log and vote are promises to the others: if it
 //! may have lost any of them, it follows without voting until it holds again all that was committed with its help
-//! (docs/decisions/0013-rejoin.md).
+//! (docs/decisions/0020-fork-disputes-and-recovery.md).
 
 use crate::incident::Incident;
 use crate::links::Links;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use e2l_consensus::{Place, Reached};
 use e2l_ledger::proof::Signed;
-use e2l_ledger::{Canonical, Digest, Promise, RaftStanding, SignedStanding, Signer};
+use e2l_ledger::{Canonical, Digest, RaftStanding, SignedStanding, Signer};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub struct ToldStanding {
     /// The last one that was signed, where it is, and the certificate of the key.
     own: Mutex<Option<(Place, Digest, Bytes)>>,
     /// Each with its encoding, by Raft id.
-    heard: Mutex<BTreeMap<u64, (Promise, Bytes)>>,
+    heard: Mutex<BTreeMap<u64, (SignedStanding, Bytes)>>,
     election: Mutex<Election>,
     /// What each other peer has shown last of who has voted for it.
     shown: Mutex<BTreeMap<u64, Vec<Bytes>>>,
@@ -54,11 +54,12 @@ impl ToldStanding {
         let standing = RaftStanding {
             network,
             raft_id,
+            generation: place.generation,
             term: place.term,
             leader: place.leader,
             entry: place.entry,
         };
-        let bytes = Bytes::from(Promise::signed_bytes(standing, place.generation, signer));
+        let bytes = Bytes::from(SignedStanding::sign(standing, signer).encode());
         *own = Some((place, certificate, bytes.clone()));
         bytes
     }
@@ -69,7 +70,7 @@ impl ToldStanding {
     /// A standing under another certificate replaces the kept one, so that a thief's standing does not hide the later ones.
     /// For a request, `caller` is the digest of the connection's certificate. The standing must name that certificate.
     pub fn hear(&self, raft_id: u64, bytes: &[u8], caller: Option<Digest>) {
-        let Ok(told) = Promise::read(bytes) else {
+        let Ok(told) = SignedStanding::decode(bytes) else {
             return;
         };
         let certificate = told.signature.certificate;
@@ -140,28 +141,26 @@ impl ToldStanding {
     }
 
     /// The farthest that the peer of a Raft id has told, and its encoding.
-    pub fn heard_of(&self, raft_id: u64) -> Option<(Promise, Bytes)> {
+    pub fn heard_of(&self, raft_id: u64) -> Option<(SignedStanding, Bytes)> {
         self.heard.lock().get(&raft_id).cloned()
     }
 }
 
-/// How far a promise says that its signer is.
-pub fn place_of(promise: &Promise) -> Place {
+/// The signer's place in ordering.
+pub fn place_of(signed: &SignedStanding) -> Place {
     let RaftStanding {
-        term, leader, entry, ..
-    } = promise.standing;
+        generation,
+        term,
+        leader,
+        entry,
+        ..
+    } = signed.standing;
     Place {
-        generation: promise.generation,
+        generation,
         term,
         leader,
         entry,
     }
-}
-
-/// Signs this peer's [own](ToldStanding::own) standing again as version 1, in which a leader shows its votes. `None` if it has that version.
-pub fn without_generation(own: &[u8], signer: &dyn Signer) -> Option<Bytes> {
-    let promise = Promise::decode(own).ok()?;
-    Some(SignedStanding::sign(promise.standing, signer).encode().into())
 }
 
 #[cfg(test)]
@@ -177,24 +176,24 @@ mod tests {
             (7, next, next),
             (6, next, next),
         ] {
-            let promise = Promise {
+            let signed = SignedStanding {
                 standing: RaftStanding {
                     network: Digest::ZERO,
                     raft_id: 1,
+                    generation,
                     term: 1,
                     leader: 1,
                     entry: 0,
                 },
-                generation,
                 signature: e2l_ledger::Signature {
                     certificate,
                     algorithm: e2l_ledger::Algorithm::Ed25519,
                     bytes: [0; 64],
                 },
             };
-            told.hear(1, &promise.encode(), Some(caller));
+            told.hear(1, &signed.encode(), Some(caller));
         }
-        assert_eq!(told.heard_of(1).unwrap().0.generation, 7);
+        assert_eq!(told.heard_of(1).unwrap().0.standing.generation, 7);
     }
 
     #[test]

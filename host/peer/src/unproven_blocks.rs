@@ -3,7 +3,7 @@
 //! A leader that lied can leave one honest peer with a block that the others cannot get. They give way to that block, so nothing would ever
 //! be final again. A peer that has waited long therefore fetches the block without a proof. It checks the proposal like one of a committed
 //! entry, cross-check included. The sender gains nothing that it could not do as a leader
-//! (docs/decisions/0041-the-ledger-has-the-last-word.md).
+//! (docs/decisions/0020-fork-disputes-and-recovery.md).
 
 use crate::application::execute;
 use crate::backdating::check_not_backdated;

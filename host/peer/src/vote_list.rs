@@ -8,7 +8,7 @@ use std::collections::HashSet;
 
 /// Room for one voter. It needs up to six votes at the disputed height, its two newest, and six that make blocks final.
 const PER_VOTER: usize = 16;
-/// Room in a small network. Earlier releases read this many votes in any network.
+/// Room in a small network.
 const AT_LEAST: usize = 64;
 
 /// The format of a message's votes. Their limit grows with the network, because a vote that is cut off could hide a liar.

@@ -10,19 +10,16 @@ use wasmtime::{Cache, CacheConfig, Engine};
 /// come to the same end.
 const STACK: usize = 512 << 10;
 
-/// The environment variable with which tests name a directory for [`Runtime::with_test_cache`]. Never set it in production.
-pub const TEST_CACHE_VARIABLE: &str = "E2L_TEST_CODE_CACHE";
-
 impl Runtime {
-    /// As [`Runtime::new`], but shares compiled code through `directory`, if one is given. Results are the same.
+    /// As [`Runtime::new`], but shares compiled code through `directory`. Results are the same.
     ///
     /// Use it only in tests. The engine runs the cached files as native code, so keep the directory private.
     ///
     /// # Errors
     /// This machine cannot run the engine, or the path is not absolute.
-    pub fn with_test_cache(directory: Option<impl AsRef<Path>>) -> Result<Self, RuntimeError> {
+    pub fn with_test_cache(directory: &Path) -> Result<Self, RuntimeError> {
         let mut config = config().map_err(failed)?;
-        config.cache(directory.map(|path| cache_in(path.as_ref())).transpose()?);
+        config.cache(Some(cache_in(directory)?));
         Ok(Self::of(Engine::new(&config).map_err(failed)?))
     }
 }
@@ -41,7 +38,7 @@ fn failed(error: wasmtime::Error) -> RuntimeError {
 
 /// A [`Runtime`] for programs that are no peers: code that was compiled once, by this program or another, is found in a
 /// directory. That code is native and trusted: the directory must be this program's alone
-/// (docs/decisions/0030-collector-code-under-governance.md).
+/// (docs/decisions/0016-collector-component.md).
 #[derive(Clone)]
 pub struct CachedRuntime {
     /// The engine.

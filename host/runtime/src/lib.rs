@@ -34,7 +34,7 @@ mod world;
 pub use admission::{AdmissionError, check as check_component, check_contract};
 pub use admitted::{Admitted, ArgumentEncoding, Description, FunctionDescription, FunctionKind};
 pub use anatomy::{Anatomy, Bounds};
-pub use cached::{CachedRuntime, TEST_CACHE_VARIABLE};
+pub use cached::CachedRuntime;
 pub use error::RuntimeError;
 pub use host_state::{CallContext, HostError, HostState, LogRecord, Pairs};
 pub use limits::{CallLimits, StaticLimits};

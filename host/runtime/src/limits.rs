@@ -1,7 +1,7 @@
 //! Bounds on components and calls.
 
 /// Bounds on a component, checked before it is compiled: compilation is where a bomb hurts. They are part of what peers agree on:
-/// docs/spec/README.md has them, and their reasons are in docs/decisions/0037-what-compiling-may-cost.md.
+/// docs/spec/README.md has them, and their reasons are in docs/decisions/0012-compilation-limits.md.
 #[derive(Debug, Clone)]
 pub struct StaticLimits {
     /// Bytes of the component.
@@ -71,7 +71,8 @@ impl Default for StaticLimits {
 }
 
 impl StaticLimits {
-    /// For a component that is on the ledger. Limits that came later do not apply, or an active contract could stop the ledger at a change of the engine.
+    /// For a component that is on the ledger. The limits that an engine profile may tighten do not apply: an active contract would
+    /// otherwise stop the ledger at a change of the engine.
     pub fn of_accepted() -> Self {
         Self {
             set_globals: u32::MAX,

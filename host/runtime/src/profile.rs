@@ -15,7 +15,7 @@ const MAX_WASM_STACK: usize = 512 << 10;
 pub const REQUIRED_STACK_BYTES: usize = MAX_WASM_STACK + (8 << 20);
 
 /// Version of the rules for admitting components and executing blocks. Raise it with every change that can alter a result or the state.
-const ADMISSION: u32 = 16;
+const ADMISSION: u32 = 1;
 
 /// Fuel per byte that a host call copies, and per host call: a byte copied and hashed costs about as much as
 /// an instruction, a call some hundreds.

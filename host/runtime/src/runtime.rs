@@ -34,7 +34,7 @@ impl Runtime {
     }
 
     /// Checks a component and compiles it. Compilation takes up to a second for `eventdb`; its result lives in
-    /// memory (docs/decisions/0005-compiled-code-cache.md).
+    /// memory (docs/decisions/0004-compiled-code-in-memory.md).
     ///
     /// # Errors
     /// Why it is refused.

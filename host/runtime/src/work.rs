@@ -10,7 +10,7 @@ use crate::merges::Merges;
 use std::collections::BTreeSet;
 use wasmparser::{FuncValidator, FunctionBody, ModuleArity, Operator, OperatorsReader, WasmModuleResources};
 
-// Measured with wasmtime 48, in units of about 100 ns (docs/decisions/0037-what-compiling-may-cost.md).
+// Measured with wasmtime 48, in units of about 100 ns (docs/decisions/0012-compilation-limits.md).
 /// What each branch costs by itself.
 const BRANCH: u64 = 256;
 /// What each value costs at each branch.
@@ -156,8 +156,8 @@ fn arity(operator: &Operator<'_>, module: &impl ModuleArity) -> (u64, u64) {
     arity.map_or((0, 0), |(takes, gives)| (takes.into(), gives.into()))
 }
 
-/// What an instruction costs the compiler, by the first byte of its encoding. The measurements are in
-/// docs/decisions/0037-what-compiling-may-cost.md. Instructions that are not listed get the highest weight.
+/// What an instruction costs the compiler, by the first byte of its encoding. The reasons are in
+/// docs/decisions/0012-compilation-limits.md. Instructions that are not listed get the highest weight.
 fn weight(opcode: u8) -> u64 {
     match opcode {
         // Control instructions count as branches. `drop`, locals and scalar constants make no code by themselves.

@@ -117,7 +117,7 @@ fn rotate(function: &mut Function, locals: u32) {
     function.instructions().local_set(locals - 1);
 }
 
-/// The search for constant block parameters needs a round for each local (finding 184).
+/// The search for constant block parameters needs a round for each local.
 const SHIFTING_LOOP: Bomb = bomb("a loop that shifts 1,000 locals", 1_000, |f, n| {
     f.instructions().loop_(BlockType::Empty).block(BlockType::Empty);
     repeat(f, n, &[Instruction::LocalGet(0), Instruction::BrIf(0)]);
@@ -126,7 +126,7 @@ const SHIFTING_LOOP: Bomb = bomb("a loop that shifts 1,000 locals", 1_000, |f, n
     f.instructions().end().local_get(0).br_if(0).end();
 });
 
-/// Each loop feeds the next one, so their rounds add up (finding 184).
+/// Each loop feeds the next one, so their rounds add up.
 const SHIFTING_LOOPS: Bomb = bomb("loops in a row that shift 120 locals", 122, |f, n| {
     f.instructions().local_get(0).i32_load(PLACE).local_set(121);
     for _ in 0..n {
@@ -143,7 +143,7 @@ const SHIFTING_LOOPS: Bomb = bomb("loops in a row that shift 120 locals", 122, |
     }
 });
 
-/// Each `end` gets a block parameter for each local (finding 188).
+/// Each `end` gets a block parameter for each local.
 const NESTED_BLOCKS: Bomb = bomb("nested blocks that shift 256 locals", 256, |f, n| {
     use Instruction::{Block, BrIf, Call, End, LocalGet};
     for local in 1..256 {

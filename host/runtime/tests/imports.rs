@@ -25,7 +25,7 @@ fn module(imported: u32) -> Module {
     module
 }
 
-/// A component that an earlier release has accepted must still load.
+/// A component that is on the ledger must still load after a change of the engine has tightened a limit.
 fn is_refused_only_if_new(component: &[u8], why: &str) {
     let refused = check_component(component, &StaticLimits::default()).unwrap_err();
     assert!(refused.to_string().contains(why), "{refused}");

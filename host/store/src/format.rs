@@ -6,7 +6,7 @@ use crate::error::StoreError;
 use rocksdb::WriteBatch;
 
 /// The form that this release writes.
-pub(crate) const FORMAT: u32 = 2;
+pub(crate) const FORMAT: u32 = 1;
 /// Column and record that say it, in every database.
 const COLUMN: &str = "meta";
 const RECORD: &str = "format";

@@ -1,5 +1,5 @@
 //! Records that somebody changed who knows how checksums are made: no reader panics, and none says what is not so. What
-//! fuzzing would do for the decoders of records (docs/decisions/0011-fuzzing.md), through the database.
+//! fuzzing would do for the decoders of records, through the database.
 
 use crate::common::{Chain, all_log, genesis};
 use e2l_ledger::{Block, LogEntry, StateKey};

@@ -4,7 +4,6 @@
 mod common;
 mod crash;
 mod crowded_blocks;
-mod formats;
 mod large_values;
 mod ledger_store;
 mod mutated_records;

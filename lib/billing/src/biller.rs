@@ -13,12 +13,12 @@ use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};
 use crate::money::{self, Exact, fixed, parse, round};
 use crate::record::{Record, TariffName};
 use crate::reporting::Words;
-use crate::statement::{Correction, EventCounts, FIRST_RULES, RULES, Statement};
+use crate::statement::{Correction, EventCounts, Statement};
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued};
 use e2l_reader::{
-    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, Metering, ReadLimit, Shelf, Source,
-    Unproven, Verifier, actor_of, actors_of, rfc3339,
+    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, RULES, ReadLimit, Shelf, Source, Unproven,
+    Verifier, actor_of, actors_of, rfc3339,
 };
 use reading::View;
 use std::collections::{BTreeMap, BTreeSet};
@@ -71,9 +71,6 @@ pub struct Corrected {
 struct Billed {
     time: Interval,
     height: u64,
-    rules: u32,
-    /// Usually that of `rules`.
-    metering: Metering,
 }
 
 impl<'a, S: Source> Biller<'a, S> {
@@ -110,15 +107,6 @@ impl<'a, S: Source> Biller<'a, S> {
     /// # Errors
     /// As for [`record`](Self::record); nobody has agreed to the tariff, or there is nothing to bill.
     pub async fn draft(&self, record: &Record, draft: &Draft) -> Result<Statement, BillingError<S::Error>> {
-        self.draft_by(RULES, record, draft).await
-    }
-
-    async fn draft_by(
-        &self,
-        rules: u32,
-        record: &Record,
-        draft: &Draft,
-    ) -> Result<Statement, BillingError<S::Error>> {
         if record.height < draft.height {
             // A version, or a statement, may have come since.
             let (shown, newest) = (record.height, draft.height);
@@ -145,12 +133,8 @@ impl<'a, S: Source> Biller<'a, S> {
         let billed = Billed {
             time: Interval::new(since, until),
             height,
-            rules,
-            metering: Metering::of(rules),
         };
-        let statement = self
-            .checked_statement(record, number, billed, &draft.extras)
-            .await?;
+        let statement = self.statement(record, number, billed, &draft.extras).await?;
         if height < draft.height && self.has_reported_since(&statement, draft.height).await? {
             return Err(BillingError::Question(format!(
                 "the actors have dropped a label of tariff {}, so only the time that was reported by height {height} can be billed",
@@ -202,14 +186,8 @@ impl<'a, S: Source> Biller<'a, S> {
         let versions = self.versions(record, statement.number)?;
         let time = statement.time().unwrap_or(Interval::new(0, 0));
         let scopes = scopes(&versions, time);
-        let metering = Metering::of(statement.rules);
-        let read = self
-            .read(
-                &versions,
-                &View::new(record, statement.height, statement.rules, metering),
-            )
-            .await?;
-        Ok(parts(&scopes, &Book::of(&versions, &read, metering)))
+        let read = self.read(&versions, &View::new(record, statement.height)).await?;
+        Ok(parts(&scopes, &Book::of(&versions, &read)))
     }
 
     /// Finds the statements that later ones correct. It computes those of [`Record::worth_computing`] that have more lines than their tariff.
@@ -233,11 +211,6 @@ impl<'a, S: Source> Biller<'a, S> {
         {
             let Ok((billed, extras)) = self.as_issued(record, number) else {
                 continue;
-            };
-            // The newest rules read least. With the statement's own metering they give the same amounts.
-            let billed = Billed {
-                rules: RULES,
-                ..billed
             };
             match limited.statement(record, number, billed, extras).await {
                 Ok(later) => {
@@ -298,7 +271,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let issued = issued
             .ok_or_else(|| BillingError::Question(format!("{} has no statement {number}", self.name)))?;
         match issued.rules {
-            FIRST_RULES..=RULES => Ok(issued),
+            RULES => Ok(issued),
             other => Err(BillingError::Question(format!(
                 "statement {number} was computed by version {other} of the rules, and this release has version {RULES}: use a later release"
             ))),
@@ -330,21 +303,14 @@ impl<'a, S: Source> Biller<'a, S> {
         let Some(last) = scopes.last().map(|scope| &scope.terms.tariff) else {
             return Err(self.nobody_agreed(record));
         };
-        let view = View::new(record, billed.height, billed.rules, billed.metering);
+        let view = View::new(record, billed.height);
         let read = self.read(&versions, &view).await?;
-        let book = Book::of(&versions, &read, billed.metering);
+        let book = Book::of(&versions, &read);
         let sums = lines(&scopes, &book);
         let corrections = match record.before(number) {
             Some(before) => {
-                // Corrections start from what was billed, so they include what a change of the rules has changed.
-                let metering = Metering::of(before.rules);
-                let then = self
-                    .read(
-                        &versions,
-                        &View::new(record, before.height, billed.rules, metering),
-                    )
-                    .await?;
-                self.corrections(record, number, (&Book::of(&versions, &then, metering), &book))?
+                let then = self.read(&versions, &View::new(record, before.height)).await?;
+                self.corrections(record, number, (&Book::of(&versions, &then), &book))?
             }
             None => Vec::new(),
         };
@@ -356,7 +322,7 @@ impl<'a, S: Source> Biller<'a, S> {
         let decimals = decimals(&versions);
         let total = round(&(&amounts + corrected + extra), decimals, last.rounding);
         let recordings = recordings(&read);
-        let events = (billed.rules > FIRST_RULES).then(|| count_events(recordings.iter().copied(), &sums));
+        let events = count_events(recordings.iter().copied(), &sums);
         Ok(Statement {
             network: *self.verifier.anchor().network(),
             issuer: self.name.issuer.clone(),
@@ -367,7 +333,7 @@ impl<'a, S: Source> Biller<'a, S> {
             since: rfc3339(billed.time.from),
             until: rfc3339(billed.time.to),
             height: billed.height,
-            rules: billed.rules,
+            rules: RULES,
             currency: last.currency.clone(),
             lines: sums.into_iter().map(|sum| sum.line).collect(),
             corrections,
@@ -399,9 +365,7 @@ impl<'a, S: Source> Biller<'a, S> {
         versions: &[Terms],
         height: u64,
     ) -> Result<i64, BillingError<S::Error>> {
-        let read = self
-            .read(versions, &View::new(record, height, RULES, Metering::CURRENT))
-            .await?;
+        let read = self.read(versions, &View::new(record, height)).await?;
         let reported = Words::of(&read, versions).all();
         reported.ok_or_else(|| {
             BillingError::Question(format!(
@@ -462,8 +426,6 @@ fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<Billed
     Some(Billed {
         time: Interval::new(since, issued.until_nano),
         height: issued.height,
-        rules: issued.rules,
-        metering: Metering::of(issued.rules),
     })
 }
 

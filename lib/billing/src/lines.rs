@@ -7,8 +7,8 @@ use crate::statement::Line;
 use crate::terms::{Priced, Terms};
 use billing_terms::{Bills, Rounding};
 use e2l_reader::{
-    Container, EventRef, Filter, Gathered, HostCap, Interval, Key, Life, Metering, Recorder, Run, SHORT_ID,
-    Watch, compared_life, rfc3339,
+    Container, EventRef, Filter, Gathered, HostCap, Interval, Key, Life, Recorder, Run, SHORT_ID, Watch,
+    compared_life, rfc3339,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -73,13 +73,13 @@ type Recordings<'a> = BTreeMap<&'a Recorder, (&'a Container, &'a Watch)>;
 /// The customer's containers, for each `recorded_by` of the tariff's versions.
 pub struct Book<'a> {
     ran: BTreeMap<&'a str, Vec<Ran<'a>>>,
-    /// Pairs of recording actor and id, for Docker and Podman containers. Empty without [`Metering::prefers_ids`].
+    /// Pairs of recording actor and id, for Docker and Podman containers.
     ids: BTreeSet<(&'a str, &'a str)>,
 }
 
 impl<'a> Book<'a> {
     /// From all that was read. A container that several collectors have recorded is there once.
-    pub fn of(versions: &'a [Terms], read: &'a [Gathered], metering: Metering) -> Self {
+    pub fn of(versions: &'a [Terms], read: &'a [Gathered]) -> Self {
         let mut all: BTreeMap<_, Recordings<'_>> = BTreeMap::new();
         let mut ids = BTreeSet::new();
         for (container, watch) in read.iter().flat_map(Gathered::recordings) {
@@ -88,7 +88,7 @@ impl<'a> Book<'a> {
                 .id
                 .contains('/')
                 .then(|| (container.recorder.name.as_str(), container.begun()));
-            if metering.prefers_ids && holder.is_none() {
+            if holder.is_none() {
                 ids.insert((container.recorder.actor.as_str(), container.id.as_str()));
             }
             let recordings = all.entry((container.id.as_str(), holder)).or_default();

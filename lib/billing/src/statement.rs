@@ -3,15 +3,9 @@
 use crate::money::{fixed, parse, round, whole};
 use billing_terms::{Exclusion, Extra, Issued, Rounding, Unit};
 use e2l_ledger::{Digest, Domain};
-use e2l_reader::{DAY, Interval, Metering, nano_of};
+use e2l_reader::{DAY, Interval, nano_of};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-
-/// Version of the rules by which statements are computed. Raise it when the same ledger would give another statement, also another word in it.
-/// What older rules have computed, a release must still compute, or name the one that can.
-pub const RULES: u32 = Metering::RULES;
-/// The first rules. They give the same amounts as the second, but read all routine events and do not say which events were left out.
-pub const FIRST_RULES: u32 = 1;
 
 /// What a customer is to pay for a time. Numbers are text and exact. The same ledger gives the same bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,7 +29,7 @@ pub struct Statement {
     pub until: String,
     /// It is computed from the ledger as of this height.
     pub height: u64,
-    /// By which version of the rules it is computed: [`RULES`].
+    /// By which version of the rules it is computed: [`RULES`](e2l_reader::RULES).
     pub rules: u32,
     /// Three capital letters.
     pub currency: String,
@@ -53,9 +47,8 @@ pub struct Statement {
     pub containers_read: u64,
     /// Their events.
     pub events_read: u64,
-    /// How many of these events count, and why the others do not. Statements of the first rules lack it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub events: Option<EventCounts>,
+    /// How many of these events count, and why the others do not.
+    pub events: EventCounts,
     /// The events that both sides have agreed to leave out. They are in none of the counts.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub excluded: BTreeSet<Exclusion>,
@@ -156,7 +149,7 @@ impl Statement {
             "{} events of {} container{plural}",
             self.events_read, self.containers_read
         );
-        let Some(events) = self.events else { return words };
+        let events = self.events;
         words += &format!(": {} counted", events.counted);
         let left_out = [
             (events.routine, "health checks or exec"),
@@ -209,13 +202,12 @@ impl Statement {
         Some(fixed(&round(&share, decimals, Rounding::HalfUp), decimals))
     }
 
-    /// Collectors that must still report before the statement can be issued, at this time in nanoseconds since the Unix epoch. Since the
-    /// rules 4, none must a day after the statement's end: they may all be gone for good.
+    /// Collectors that must still report before the statement can be issued, at this time in nanoseconds since the Unix epoch. A day
+    /// after the statement's end none is awaited, because they may all be gone for good.
     pub fn awaited_at(&self, now_nano: i64) -> impl Iterator<Item = &str> {
-        let is_overdue = self.rules >= 4
-            && self
-                .time()
-                .is_some_and(|time| now_nano.saturating_sub(time.to) >= DAY);
+        let is_overdue = self
+            .time()
+            .is_some_and(|time| now_nano.saturating_sub(time.to) >= DAY);
         let awaited = self
             .reporting
             .iter()

@@ -333,7 +333,7 @@ impl LedgerClient {
         self.collectors_of("").await
     }
 
-    /// Like [`collectors`](Self::collectors), but only those of one actor. A peer of an older release ignores this filter.
+    /// Like [`collectors`](Self::collectors), but only those of one actor.
     ///
     /// # Errors
     /// See [`ClientError`].

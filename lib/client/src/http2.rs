@@ -2,7 +2,7 @@
 //!
 //! tonic's own transport cannot bound what a malicious other side makes it keep. It queues unread frames together with the buffers that
 //! they were read into, and it forgets a message once that is queued for sending. These modules use the `h2` library directly, so that
-//! every byte that waits belongs to a call, and is dropped with it ([decision 42](../../../docs/decisions/0042-own-the-streams.md)).
+//! every byte that waits belongs to a call, and is dropped with it (docs/decisions/0018-grpc-on-h2.md).
 
 mod frame_rules;
 mod frames;

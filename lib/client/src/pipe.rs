@@ -1,4 +1,7 @@
 //! How blocks travel through a pipe: a kind, a length (big-endian), the bytes.
+//!
+//! `e2l audit` runs `e2l-peer` as a child process to read a stopped peer's files or to replay blocks. So `e2l` links no
+//! RocksDB, and checks stored blocks with the same verifier as blocks from a live peer.
 
 use std::io::{self, Read, Write};
 

@@ -83,7 +83,7 @@ impl fmt::Display for Observation {
     }
 }
 
-/// What the engine's inspection says, which labels cannot forge (DESIGN section 9). Times are nanoseconds
+/// What the engine's inspection says, which labels cannot forge. Times are nanoseconds
 /// since the Unix epoch. In JSON, wherever facts are shown, each has the name of its field.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize)]
 pub struct Facts {

@@ -1,7 +1,7 @@
 //! Routine events: health checks and `exec` of a container, heartbeats and inventories of a collector.
 //!
 //! They make up most of a long history, and only say that something is still alive. The contract lists where they stand, so that a reader
-//! can skip them and still prove that it has missed nothing else (docs/decisions/0040-routine-events.md).
+//! can skip them and still prove that it has missed nothing else (docs/decisions/0015-histories-per-collector.md).
 
 use crate::event::{EventKind, Observation};
 use crate::glance::Glance;

@@ -73,7 +73,7 @@ pub use quota::{QuotaUse, over_quota, refused_certificate, refused_envelope};
 pub use request::{RequestHeader, SignedRequest};
 pub use shared::Shared;
 pub use signature::{Algorithm, Signature, SignatureError, Signer};
-pub use standing::{Promise, RaftStanding, SignedStanding};
+pub use standing::{RaftStanding, SignedStanding};
 pub use statement::StatementHeader;
 pub use suffrage::Suffrage;
 pub use vote::{Acknowledgement, Endorsement, SignedVote, Vote};

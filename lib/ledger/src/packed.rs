@@ -2,6 +2,10 @@
 //! a time (docs/spec, "Packed envelopes").
 //!
 //! Nothing that is hashed or signed depends on how well a group is compressed: only the calls in it count.
+//!
+//! Compressing once at the source saves work in TLS, the Raft log and the store. The grouping depends only on the sizes
+//! of the calls, because the groups become the ledger's records. LZ4 unpacks in a third of zstd's time, and `lz4_flex`
+//! compiles for browsers.
 
 use crate::batch::{Call, SignedBatch};
 use crate::canonical::{Canonical, DecodeError};

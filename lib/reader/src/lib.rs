@@ -27,8 +27,8 @@ mod verify;
 
 pub use budget::{Budget, ReadLimit, decoded_size};
 pub use gather::{
-    Container, DAY, Dating, EVENTS_CONTRACT, EventRef, Excluded, Filter, Gathered, Gatherer, Key, Metering,
-    Object, Objects, Question, Recorder, Running, RunningNow, SHORT_ID, compared_life, time_of,
+    Container, DAY, EVENTS_CONTRACT, EventRef, Excluded, Filter, Gathered, Gatherer, Key, Object, Objects,
+    Question, RULES, Recorder, Running, RunningNow, SHORT_ID, compared_life, time_of,
 };
 pub use image_name::is_image;
 pub use member_name::actor_of;

@@ -120,7 +120,7 @@ fn try_history(seed: u64) {
             learn(&history, &changes, &history.anchor.afresh(), page),
         );
     }
-    // A misled reader may have to wait until the newest change is final: see 281 in THREAT_MODEL.md.
+    // A misled reader may have to wait until the newest change is final.
     if changes.len() + 1 < history.anchor.count() {
         return;
     }

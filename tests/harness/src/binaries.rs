@@ -22,6 +22,19 @@ pub fn binary(name: &str) -> PathBuf {
     path
 }
 
+/// The peer that test networks run: `e2l-test-peer` if `scripts/suites.sh` has named a cache for it, else `e2l-peer`.
+pub(crate) fn peer_binary() -> PathBuf {
+    match std::env::var_os("E2L_TEST_CODE_CACHE") {
+        Some(_) => binary("e2l-test-peer"),
+        None => binary("e2l-peer"),
+    }
+}
+
+/// The root of the repository.
+pub fn repository() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
 /// The events contract, built once for all test programs.
 pub fn component() -> &'static Path {
     static BUILT: OnceLock<Component> = OnceLock::new();
@@ -37,7 +50,9 @@ pub fn billing_component() -> &'static Path {
 /// The next version of the events contract, built once for all test programs.
 pub fn next_component() -> &'static Path {
     static BUILT: OnceLock<Component> = OnceLock::new();
-    &BUILT.get_or_init(|| Component::built("chaincode/examples/eventdb-v2")).1
+    &BUILT
+        .get_or_init(|| Component::built("chaincode/examples/eventdb-v2"))
+        .1
 }
 
 /// A contract whose preparation never ends.
@@ -75,7 +90,7 @@ struct Component(#[allow(dead_code)] tempfile::TempDir, PathBuf);
 
 impl Component {
     fn built(source: &str) -> Self {
-        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(source);
+        let source = repository().join(source);
         let cache = std::env::current_exe().expect("a test has an executable");
         let cache = cache
             .ancestors()

@@ -43,7 +43,7 @@ mod workload_api;
 pub use announce::announce;
 pub use binaries::{
     billing_component, binary, collector_component, component, endless_component,
-    failing_collector_component, next_component, strict_collector_component,
+    failing_collector_component, next_component, repository, strict_collector_component,
 };
 pub use collector::{TestCollector, record};
 pub use collector_process::CollectorProcess;

@@ -1,6 +1,6 @@
 //! A network of three actors, each peer a process.
 
-use crate::binaries::{binary, component};
+use crate::binaries::{binary, component, peer_binary};
 use crate::host_clock::HostClock;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -209,7 +209,7 @@ impl Network {
         log: Stdio,
     ) -> bool {
         let home = self.root().join("actors").join(actor).join("peer");
-        let mut child = Command::new(binary("e2l-peer"))
+        let mut child = Command::new(peer_binary())
             .arg("--config")
             .arg(home.join("peer.toml"))
             .args(arguments)

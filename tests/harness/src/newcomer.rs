@@ -56,7 +56,7 @@ impl Newcomer {
             .append(true)
             .open(home.join("log"))
             .expect("a log");
-        let child = Command::new(binary("e2l-peer"))
+        let child = Command::new(crate::binaries::peer_binary())
             .arg("--config")
             .arg(home.join("peer.toml"))
             .stdin(Stdio::null())

@@ -8,7 +8,7 @@ use std::process::Command;
 /// # Panics
 /// The packages cannot be had, or Python does not run.
 pub fn run_python(script: &str, arguments: &[&Path]) -> (Option<i32>, String) {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let root = crate::repository();
     let named = std::env::var("E2L_PYTHON").ok().filter(|path| !path.is_empty());
     let python = named.unwrap_or_else(|| {
         let found = Command::new(root.join("scripts/python.sh"))

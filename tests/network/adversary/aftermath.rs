@@ -166,7 +166,7 @@ async fn forged_votes_do_not_prolong_a_dispute() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "waits for most of a minute: `make test-long` runs it"]
+#[ignore = "long"]
 async fn an_acknowledgement_from_before_a_crash_prolongs_a_dispute_only_while_it_is_shown() {
     let mut stage = Stage::set("majority").await;
     let of_height = |height| {

@@ -4,7 +4,7 @@ use super::stage::{HONEST, Stage};
 use e2l_client::wire::StandingReply;
 use e2l_consensus::{MessageKind, forge};
 use e2l_identity::Validity;
-use e2l_ledger::{Promise, RaftStanding, Signer};
+use e2l_ledger::{Canonical, RaftStanding, SignedStanding, Signer};
 use e2l_tests::{PATIENCE, wait_until};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -67,6 +67,7 @@ fn show_promise(stage: &Stage, generation: u64) {
     let standing = RaftStanding {
         network: stage.members.digest(),
         raft_id: stage.liar.raft_id_of(HONEST[1]),
+        generation,
         term: 1_000_000,
         leader: stage.liar.raft_id,
         entry: 0,
@@ -75,7 +76,7 @@ fn show_promise(stage: &Stage, generation: u64) {
         term: stage.liar.term(),
         leads: true,
         voting: true,
-        raft_standing: Promise::signed_bytes(standing, generation, &key).into(),
+        raft_standing: SignedStanding::sign(standing, &key).encode().into(),
         raft_certificate: key.certificate().der().to_vec().into(),
         ..StandingReply::default()
     });

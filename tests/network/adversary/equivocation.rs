@@ -255,7 +255,7 @@ async fn peers_cut_apart_seal_nothing_conflicting_and_convict_the_leader_when_th
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 async fn peers_cut_apart_make_nothing_conflicting_final_under_all() {
     assert_eq!(tell_two_stories_to_peers_cut_apart("all").await, NONE);
 }

@@ -46,7 +46,7 @@ async fn use_up_quota(stage: &Stage, admin: &Identity) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "writes 200 MB to each ledger: in `make test-long`"]
+#[ignore = "long"]
 async fn decisions_with_new_certificates_at_the_end_of_a_quota_cost_the_leader_nothing() {
     let mut stage = Stage::set_with(&["--limit", &format!("actor_daily_bytes={QUOTA}")]).await;
     let admin = stage.members.identity(ACTOR, Role::Admin, "admin").unwrap();

@@ -77,7 +77,7 @@ async fn an_unfinal_block_that_raft_cannot_bring_is_taken_from_the_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "waits for most of a minute: `make test-long` runs it"]
+#[ignore = "long"]
 async fn a_peer_that_has_fetched_the_block_does_not_wait_for_the_entries_below_it() {
     let (mut stage, _clock) = block_above_a_bad_entry(true).await;
     stage
@@ -93,7 +93,7 @@ async fn a_peer_that_has_fetched_the_block_does_not_wait_for_the_entries_below_i
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "waits for most of a minute: `make test-long` runs it"]
+#[ignore = "long"]
 async fn a_block_that_the_next_leaders_log_leaves_out_is_taken_from_it() {
     let mut stage = Stage::set("majority").await;
     stage.liar.sign_no_votes();

@@ -69,7 +69,7 @@ async fn a_peer_with_a_fast_clock_takes_no_term_that_the_other_refuses() {
         liar.send(actor, liar.raft_id, MessageKind::Vote, body)
     };
     for actor in HONEST {
-        // The bound counts microseconds. It used to count milliseconds, by each peer's own clock.
+        // The bound counts microseconds.
         for term in [(now_nano() - HOUR) / 1000, ahead / 1_000_000] {
             let accepted = || async { Ok(ask(actor, term).await?) };
             eventually("the term is accepted", PATIENCE, accepted)

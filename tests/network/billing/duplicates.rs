@@ -1,22 +1,17 @@
 //! Events that a restored spool has recorded again.
 
-use super::old_rules::issue_unchecked;
 use super::{Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 use e2l_event::{Event, Observation};
 
 /// Records the events, and expects that they cost as much as two runs of 400 s in all.
-fn bills_two_runs(events: &[Vec<Event>], scene: Scene) -> Office {
+fn bills_two_runs(events: &[Vec<Event>], scene: Scene) {
     let office = Office::set(events, scene);
     office.agree_on(TARIFF);
     let network = &office.0.network;
-    assert_eq!(
-        network.json("user", &["statement", "draft"])["statement"]["total"],
-        "4.21"
-    );
+    assert_eq!(office.total(), "4.21");
     let usage = network.json("user", &["usage", "--since", "3h", "--by", "project"]);
     assert_eq!(usage[0]["run_seconds"], "400", "{usage}");
-    office
 }
 
 #[test]
@@ -29,15 +24,7 @@ fn a_removed_container_of_containerd_is_billed_once() {
             .for_each(|event| event.actor_id = "default/web".to_owned());
         life
     });
-    let office = bills_two_runs(&[lives.concat(), lives.concat()], scene);
-
-    // Rules 5 bill more.
-    issue_unchecked(&office, 1, 5, office.height());
-    office.is_refused(
-        "user",
-        &["statement", "accept", "provider/shop/1"],
-        "instead of 4.21",
-    );
+    bills_two_runs(&[lives.concat(), lives.concat()], scene);
 }
 
 #[test]

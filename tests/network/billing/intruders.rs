@@ -1,16 +1,8 @@
 //! A container tries to get onto another customer's bill, or to inflate it.
 
-use super::old_rules::issue_unchecked;
 use super::{Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 use e2l_event::{Resources, made_up_id};
-
-/// Expects that a statement of the rules 6 is refused, with its total and that of the current rules.
-fn has_totals(office: &Office, old: &str, current: &str) {
-    issue_unchecked(office, 1, 6, office.height());
-    let why = format!("{old} EUR instead of {current} EUR");
-    office.is_refused("user", &["statement", "accept", "provider/shop/1"], &why);
-}
 
 #[test]
 fn no_container_is_billed_for_more_than_its_host_has() {
@@ -32,11 +24,10 @@ fn no_container_is_billed_for_more_than_its_host_has() {
         .replace("\"second\"", "\"cpu-second\"")
         .replace("\"start\"", "\"gb-second\"");
     office.agree_on(&tariff.replace("0.105", "1"));
-    has_totals(&office, "3030.00", "2322.00");
+    assert_eq!(office.total(), "2322.00");
 
-    office.does("provider", &["statement", "cancel", "provider/shop/1"]);
     office.does("provider", &["statement", "issue"]);
-    let runs = office.does("user", &["statement", "show", "provider/shop/2", "--line", "1"]);
+    let runs = office.does("user", &["statement", "show", "provider/shop/1", "--line", "1"]);
     assert!(
         runs.contains("^2200") && runs.contains("exceeds its host's size"),
         "{runs}"
@@ -59,7 +50,7 @@ fn a_selected_id_bills_no_container_of_that_name() {
     let office = Office::set(&lives, scene);
     let selectors = [&full, short, name].map(|value| format!("container={value}"));
     office.agree_on(&TARIFF.replace("project=shop", &selectors.join("\", \"")));
-    has_totals(&office, "33.42", "3.21");
+    assert_eq!(office.total(), "3.21");
 
     let too_short = TARIFF
         .replace("project=shop", "container=74776f00")

@@ -1,6 +1,6 @@
 //! Bills for containers whose limits or end the collector has missed.
 
-use super::old_rules::{issue_unchecked, say_unchecked};
+use super::unchecked::say_unchecked;
 use super::{Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 use e2l_billing::Statement;
@@ -19,13 +19,8 @@ fn a_customer_does_not_pay_the_whole_host_for_unread_limits() {
     assert_eq!(usage["cpu_seconds"], "0", "{usage}");
     assert_eq!(usage["cpu_seconds_most"], "6400", "{usage}");
 
-    // Only the start is left to pay. The older rules are still computed, but an issuer cannot bill more with them.
-    issue_unchecked(&office, 1, 4, office.height());
-    office.is_refused(
-        "user",
-        &["statement", "accept", "provider/shop/1"],
-        "64.11 EUR instead of 0.11",
-    );
+    // Only the start is left to pay.
+    assert_eq!(office.total(), "0.11");
 }
 
 /// Four containers start 1,000 s ago with half a CPU. The collector reports last 600 s ago, and is back with an old spool 500 s ago.
@@ -105,12 +100,7 @@ fn a_run_or_a_pause_whose_end_was_lost_does_not_go_on_for_ever() {
         assert_eq!([&line[field], &line[format!("{field}_most")]], range, "{line}");
     }
     office.agree_on(TARIFF);
-    issue_unchecked(&office, 1, 4, office.height());
-    office.is_refused(
-        "user",
-        &["statement", "accept", "provider/shop/1"],
-        "40.42 EUR instead of 26.41",
-    );
+    assert_eq!(office.total(), "26.41");
 }
 
 #[test]

@@ -96,7 +96,7 @@ fn an_issuers_statements_share_one_read_limit_in_a_list() {
     let issue = |number: u32| {
         let until = office.0.now - 100 + i64::from(number);
         let deed = json!({"issue": {
-            "number": number, "since_nano": until - 1, "until_nano": until, "height": height, "rules": 2, "version": 1,
+            "number": number, "since_nano": until - 1, "until_nano": until, "height": height, "rules": 1, "version": 1,
             "lines": 999, "total": "1", "digest": "0".repeat(64),
         }});
         runtime.block_on(async {
@@ -123,7 +123,7 @@ fn false_statement() -> Office {
     // The tariff has two lines.
     let deed = json!({"issue": {
         "number": 1, "since_nano": now - 7_200_000_000_000, "until_nano": now - 100,
-        "height": network.view("provider").unwrap().final_height, "rules": 2, "version": 1,
+        "height": network.view("provider").unwrap().final_height, "rules": 1, "version": 1,
         "lines": 1, "total": "1", "digest": "0".repeat(64),
     }});
     office.0.runtime.block_on(async {

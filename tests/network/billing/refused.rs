@@ -1,6 +1,5 @@
 //! Bills for containers whose events the ledger has refused at first.
 
-use super::old_rules::issue_unchecked;
 use super::{Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 use e2l_ledger::attributes::REFUSED_AT;
@@ -24,11 +23,6 @@ fn a_customer_does_not_pay_for_a_run_that_has_overtaken_its_containers_end() {
     }
     office.record([others_run, end].concat());
 
-    // Rules 8 take the events in the order of their execution.
-    issue_unchecked(&office, 1, 8, office.height());
-    office.is_refused(
-        "user",
-        &["statement", "accept", "provider/shop/1"],
-        "6.21 EUR instead of 1.11 EUR",
-    );
+    // In the order of their execution, the events would cost 6.21.
+    assert_eq!(office.total(), "1.11");
 }

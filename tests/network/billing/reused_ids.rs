@@ -1,6 +1,5 @@
 //! Containers of containerd that had one id in turn.
 
-use super::old_rules::issue_unchecked;
 use super::{Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 
@@ -19,10 +18,7 @@ fn a_customer_pays_only_for_its_own_containers_under_an_id() {
     office.agree_on(TARIFF);
     let network = &office.0.network;
     // 400 s and two starts.
-    assert_eq!(
-        network.json("user", &["statement", "draft"])["statement"]["total"],
-        "4.21"
-    );
+    assert_eq!(office.total(), "4.21");
     let usage = network.json("user", &["usage", "--since", "3h", "--by", "project"]);
     let other = usage
         .as_array()
@@ -30,11 +26,4 @@ fn a_customer_pays_only_for_its_own_containers_under_an_id() {
         .iter()
         .find(|line| line["group"] == "other");
     assert_eq!(other.unwrap()["run_seconds"], "2000", "{usage}");
-
-    issue_unchecked(&office, 1, 3, office.height());
-    office.is_refused(
-        "user",
-        &["statement", "accept", "provider/shop/1"],
-        "24.32 EUR instead of 4.21",
-    );
 }

@@ -1,6 +1,6 @@
 //! The last bill of a tariff whose collectors have all stopped.
 
-use super::old_rules::{issue_unchecked, say_unchecked};
+use super::unchecked::{issue_unchecked, say_unchecked};
 use super::{DAY, Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 use e2l_reader::rfc3339;
@@ -22,7 +22,7 @@ fn a_day_after_its_end_a_statement_waits_for_no_collector() {
         &["statement", "issue", "--until", &recently],
         "has not reported",
     );
-    issue_unchecked(&office, 1, 4, office.height());
+    issue_unchecked(&office, 1, office.height());
     office.is_refused(
         "user",
         &["statement", "accept", "provider/shop/1"],
@@ -35,7 +35,7 @@ fn a_day_after_its_end_a_statement_waits_for_no_collector() {
     office.0.now = now - 2 * DAY + 1_000_000_000;
     office.record(Vec::new());
     office.0.now = now - DAY;
-    issue_unchecked(&office, 2, 4, old_height);
+    issue_unchecked(&office, 2, old_height);
     office.is_refused("user", &["statement", "accept", "provider/shop/2"], "leaves out");
     office.does("provider", &["statement", "cancel", "provider/shop/2"]);
 
@@ -65,7 +65,7 @@ fn a_day_after_its_end_a_statement_waits_for_no_collector() {
     office.0.now = now - 3 * DAY / 2;
     office.record(Vec::new());
     office.0.now = now - 3 * DAY / 4;
-    issue_unchecked(&office, 4, 4, old_height);
+    issue_unchecked(&office, 4, old_height);
     say_unchecked(
         &office,
         "user",
@@ -85,7 +85,7 @@ fn an_accepted_statement_is_not_refused_for_the_time_of_its_block() {
     let mut office = Office::set(&[scene.life("shop-1", 400, 100, &[PROJECT])], scene);
     office.agree_on(TARIFF);
     office.0.now += 1;
-    issue_unchecked(&office, 1, 4, office.height());
+    issue_unchecked(&office, 1, office.height());
     let show = ["statement", "show", "provider/shop/1"];
     office.is_refused("user", &show, "was issued before");
     say_unchecked(

@@ -1,6 +1,6 @@
 //! What a thief has signed stays on the ledger, but need not stay on the bills.
 
-use super::old_rules::{issue_unchecked, say_unchecked};
+use super::unchecked::say_unchecked;
 use super::{Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 use e2l_billing::Statement;
@@ -113,15 +113,14 @@ fn an_exclusion_keeps_the_collectors_other_events_and_binds_the_issuer() {
         );
     }
 
-    // Neither old rules nor an old height bring the invented run back.
-    let is_too_high = |name| {
-        office.is_refused("user", &["statement", "accept", name], "instead of 18.11 EUR");
-        office.does("provider", &["statement", "cancel", name]);
-    };
+    // An old height does not bring the invented run back.
     say_unchecked(&office, "provider", 1, json!({ "issue": old.issued() }));
-    is_too_high("provider/shop/1");
-    issue_unchecked(&office, 2, 9, office.height());
-    is_too_high("provider/shop/2");
+    office.is_refused(
+        "user",
+        &["statement", "accept", "provider/shop/1"],
+        "instead of 18.11 EUR",
+    );
+    office.does("provider", &["statement", "cancel", "provider/shop/1"]);
     assert_eq!(
         next(&mut office, "draft")["events"],
         json!({ "counted": 3, "routine": 200, "not_billed": 0 })

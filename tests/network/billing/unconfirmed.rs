@@ -1,6 +1,5 @@
 //! A collector sends heartbeats, but cannot confirm that its containers still run.
 
-use super::old_rules::issue_unchecked;
 use super::{Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 use e2l_event::made_up_id;
@@ -29,9 +28,6 @@ fn an_unconfirmed_run_is_billed_only_when_it_is_confirmed_again() {
     let all = format!("{hung} {late}:* malformed:*");
     assert_eq!(range_after(&mut office, "inventory", &all), ["10.00", "20.00"]);
 
-    issue_unchecked(&office, 1, 7, office.height());
-    let why = "20.21 EUR instead of 10.21 EUR";
-    office.is_refused("user", &["statement", "accept", "provider/shop/1"], why);
-    office.does("provider", &["statement", "cancel", "provider/shop/1"]);
+    assert_eq!(office.total(), "10.21");
     assert_eq!(range_after(&mut office, "inventory", ""), ["20.00", "20.00"]);
 }

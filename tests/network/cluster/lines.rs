@@ -54,7 +54,7 @@ fn term(network: &Network) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 async fn a_large_contract_is_deployed_over_slow_lines_and_ends_no_lead() {
     let (network, _lines) = network_over(Line::LONG).await;
     let before = term(&network);

@@ -119,7 +119,7 @@ fn a_torn_log_and_a_broken_namesake_hide_no_removal() {
 }
 
 #[test]
-#[ignore = "a minute of timeouts: `make test-long` runs it"]
+#[ignore = "long"]
 fn a_hanging_workload_hides_no_events_of_podman() {
     let Some(engine) = PodmanEngine::start("a_hanging_workload_hides_no_events_of_podman") else {
         return;

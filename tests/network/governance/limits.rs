@@ -207,7 +207,7 @@ const STEPS: [&[&str]; 4] = [
 ];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 async fn every_limit_goes_down_and_up_under_load_and_no_block_is_void_for_it() {
     let network = Network::start(2);
     let members = Members::of(&network).unwrap();

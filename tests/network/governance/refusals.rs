@@ -27,7 +27,7 @@ fn a_component_that_peers_refuse_and_a_proposal_that_is_rejected_change_nothing(
 
 /// Builds three contracts from nothing.
 #[test]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 fn a_source_that_is_another_is_not_approved() {
     let network = Network::start(1);
     // A package is proposed as the component that is in it.

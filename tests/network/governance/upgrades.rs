@@ -45,7 +45,7 @@ fn tell(seen: &[Latency], [begin, proposed, approved, active]: [Instant; 4]) {
 }
 
 #[test]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 fn an_upgrade_under_load_is_prepared_while_events_flow_and_loses_nothing() {
     let network = Network::start(2);
     let events = history() + EVENTS;

@@ -148,7 +148,7 @@ async fn an_actor_with_ever_more_members_shuts_out_neither_peers_nor_collectors(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 async fn an_actor_that_writes_without_end_is_held_to_its_quota_and_the_others_go_on() {
     let network = Network::start(1);
     let members = Members::of(&network).unwrap();
@@ -180,7 +180,7 @@ async fn an_actor_that_writes_without_end_is_held_to_its_quota_and_the_others_go
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "writes 70 MB to each ledger: in `make test-long`"]
+#[ignore = "long"]
 async fn batches_that_wait_in_the_pool_overdraw_a_quota_only_a_little() {
     const WAITING: usize = 24;
     let mut network = Network::start(1);

@@ -125,6 +125,14 @@ async fn raft_messages_in_anothers_name_or_without_sense_are_refused() {
             let reply = caller.call("Peering/Raft", &message).await.unwrap();
             reply.is(&what, code, says);
         }
+        let later = wire::RaftRequest {
+            sender: me,
+            target,
+            format: MESSAGE_FORMAT + 1,
+            ..Default::default()
+        };
+        let reply = caller.call("Peering/Raft", &later).await.unwrap();
+        reply.is("an unknown format", Code::FailedPrecondition, "of Raft messages");
         stage.is_unmoved(target_actor).await;
     }
     stage.goes_on(0).await;

@@ -501,7 +501,7 @@ fn a_peer_that_has_rejoined_does_not_rejoin_again_when_it_regains_its_vote() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "orders 1,100 blocks: `make test-long` runs it"]
+#[ignore = "long"]
 async fn blocks_become_final_while_a_long_restore_goes_on() {
     let mut network = Network::start(1);
     let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();

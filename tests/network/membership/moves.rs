@@ -62,26 +62,6 @@ fn collectors_and_commands_find_peers_that_have_moved() {
     collect(&network, 2);
 }
 
-/// The content of a collector's file `configuration-2` with these changes.
-fn in_former_format(members: &Members, proofs: &[Vec<u8>]) -> Vec<u8> {
-    let changes = proofs.iter().map(|bytes| {
-        let change = ConfigChange::decode(bytes).unwrap();
-        let header = change.finality.header;
-        (
-            header.height + 1,
-            Some(header.config_root),
-            change.config,
-            change.revoked,
-        )
-    });
-    let content = borsh::to_vec(&Vec::from_iter(changes)).unwrap();
-    [
-        blake3::keyed_hash(&members.digest().0, &content).as_bytes(),
-        &content[..],
-    ]
-    .concat()
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_collector_saves_changes_without_their_proofs() {
     let mut network = Network::start(1);
@@ -98,21 +78,18 @@ async fn a_collector_saves_changes_without_their_proofs() {
         Ok(Vec::from_iter(proofs.into_iter().map(Vec::from)))
     });
     let proofs: Vec<Vec<u8>> = both.await.unwrap();
-    // From here on, only saved changes lead the collector to a peer. It starts with the file of the release before.
-    network.stop_peer("developer");
-    let spool = network.collector_home(1).join("spool");
-    let (former, file) = (spool.join("configuration-2"), spool.join("configuration-3"));
-    let former_bytes = in_former_format(&members, &proofs);
-    std::fs::write(&former, &former_bytes).unwrap();
     collect(&network, 1);
-    assert!(!former.exists());
+    // From here on, only saved changes lead the collector to a peer.
+    network.stop_peer("developer");
     collect(&network, 1);
 
+    let file = network.collector_home(1).join("spool/configuration-1");
     let mut saved = std::fs::read(&file).unwrap();
-    assert!(
-        saved.len() < former_bytes.len() / 2,
-        "unchanged authorities are left out"
-    );
+    let authority = &members.config().actors[0].authorities[0];
+    let copies = saved
+        .windows(authority.len())
+        .filter(|bytes| *bytes == authority.as_slice());
+    assert_eq!(copies.count(), 0, "unchanged authorities are left out");
     let header = ConfigChange::decode(&proofs[0]).unwrap().finality.header.encode();
     assert!(!saved.windows(header.len()).any(|bytes| bytes == header));
 

@@ -6,7 +6,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 
 #[test]
-#[ignore = "waits for most of a minute: `make test-long` runs it"]
+#[ignore = "long"]
 fn what_two_managers_tell_of_a_service_occurs_once_and_has_a_witness() {
     let test = "what_two_managers_tell_of_a_service_occurs_once_and_has_a_witness";
     let Some(scene) = Scene::start(test) else { return };

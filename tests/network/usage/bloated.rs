@@ -194,7 +194,7 @@ pub fn peak_memory(scene: &Scene, limit: &str, arguments: &[&str]) -> u64 {
 }
 
 #[test]
-#[ignore = "writes 450 MB: `make test-long` runs it"]
+#[ignore = "long"]
 fn readers_do_not_keep_what_another_actor_has_padded() {
     let mut scene = Scene::set();
     scene.record(&scene.life("web", 200, 100, &[]));

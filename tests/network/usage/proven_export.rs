@@ -82,10 +82,7 @@ fn rows_are_computed_again_without_a_peer() {
     )
     .unwrap();
     verify(network, &updated, 1, "does not hold page");
-    forge(&updated, |forged| {
-        forged["version"] = 1.into();
-        forged.as_object_mut().unwrap().remove("proofs");
-    });
+    forge(&updated, |forged| forged["proofs"] = false.into());
     verify(network, &updated, 0, "The rows are NOT proven");
     let (manifest, genesis) = (updated.join("manifest.json"), network.root().join("genesis.json"));
     let strict = [
@@ -99,7 +96,7 @@ fn rows_are_computed_again_without_a_peer() {
 }
 
 #[test]
-fn changes_are_stored_once_and_the_former_layout_is_still_read() {
+fn changes_are_stored_once_and_unknown_versions_are_refused() {
     let mut scene = Scene::set();
     scene.network.decide(&["proposal", "create", "labels", "team"]);
     scene.record(&scene.life("web", 300_000, 100, &[]));
@@ -124,19 +121,9 @@ fn changes_are_stored_once_and_the_former_layout_is_still_read() {
     std::fs::remove_file(&change).unwrap();
     verify(&scene.network, &export, 1, "missing in _proofs/changes");
 
-    for head in heads {
-        std::fs::write(head.join(change.file_name().unwrap()), &bytes).unwrap();
-    }
-    forge(&export, |former| {
-        former["version"] = 5.into();
-        for file in former["files"].as_array_mut().unwrap() {
-            file.as_object_mut().unwrap().remove("rules");
-            file.as_object_mut().unwrap().remove("configuration_from");
-        }
-    });
-    verify(&scene.network, &export, 0, "the ledger gives exactly these rows");
+    std::fs::write(&change, &bytes).unwrap();
 
-    // An update of the last day leaves the other days in the former layout.
+    // An update of the last day leaves the other days valid.
     scene.network.decide(&["proposal", "create", "labels", "project"]);
     let (out, last) = (
         export.parent().unwrap().to_str().unwrap(),

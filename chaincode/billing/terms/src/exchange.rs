@@ -142,7 +142,6 @@ pub struct StatementState {
     /// The first moment after what it bills, nanoseconds since the Unix epoch.
     pub until_nano: i64,
     /// The height up to which it is computed.
-    #[serde(default)]
     pub height: u64,
     /// Whether the customer has accepted it.
     pub is_accepted: bool,

@@ -20,9 +20,9 @@ const DAYS_AT_ONCE: u32 = 1000;
 /// day. The host makes this version active before another event follows the last one.
 pub fn prepare(from: &str) -> Result<bool, Rejection> {
     // An index of a later version may have other keys.
-    if !matches!(from, "" | "1.0.0" | "1.0.1") {
+    if !matches!(from, "" | "1.0.0") {
         return Err(reject(format!(
-            "version {} follows version 1.0.0 or 1.0.1, not `{from}`",
+            "version {} follows version 1.0.0, not `{from}`",
             env!("CARGO_PKG_VERSION")
         )));
     }

@@ -13,17 +13,11 @@ struct Arguments {
     /// Where the component goes.
     #[arg(short, long, value_name = "FILE")]
     output: PathBuf,
-    /// Share compiled libraries and components with the tests through this directory. Its content is trusted.
-    #[arg(long, value_name = "DIRECTORY")]
-    cache: Option<PathBuf>,
 }
 
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
-    let built = match &arguments.cache {
-        Some(cache) => e2l_chaincode_builder::build_once(&arguments.source, cache)?,
-        None => e2l_chaincode_builder::build(&arguments.source)?,
-    };
+    let built = e2l_chaincode_builder::build(&arguments.source)?;
     let directory = arguments.output.parent().unwrap_or(std::path::Path::new("."));
     std::fs::create_dir_all(directory).with_context(|| format!("cannot create {}", directory.display()))?;
     let mut file = tempfile::NamedTempFile::new_in(directory)?;

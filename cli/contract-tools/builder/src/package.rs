@@ -349,7 +349,7 @@ mod tests {
         let contract = place.path().join("a/contract");
         for path in [
             "a/wit/other.wit",
-            "a/ledger/event/Cargo.toml",
+            "a/lib/event/Cargo.toml",
             "a/contract/wit/ledger.wit",
             "a/contract/Cargo.toml",
         ] {

@@ -1,5 +1,5 @@
 //! A new contract's crate. All that it needs is in this program: its author needs no checkout of this repository
-//! (docs/decisions/0021-scaffolded-contracts.md).
+//! (docs/decisions/0006-reproducible-contracts.md).
 
 use crate::build::TOOLCHAIN_FILE;
 use e2l_ledger::validate_name;

@@ -37,7 +37,7 @@ fn checkout(directory: &Path) -> PathBuf {
 }
 
 #[test]
-#[ignore = "minutes: `make test-long` runs it"]
+#[ignore = "long"]
 fn two_directories_and_two_toolchains_of_the_caller_give_the_same_bytes() {
     let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let deeper = other.path().join("a/much/longer/path/than/the/first");
@@ -80,6 +80,19 @@ fn two_directories_and_two_toolchains_of_the_caller_give_the_same_bytes() {
         assert!(
             import.starts_with("event2ledger:ledger/"),
             "foreign import {import}"
+        );
+    }
+}
+
+/// `e2l` embeds these files, and networks are founded with them.
+#[test]
+fn the_committed_contracts_are_what_their_sources_build_to() {
+    for name in ["eventdb", "billing"] {
+        let source = repository().join("chaincode").join(name);
+        let built = build_once(&source, Path::new(env!("CARGO_TARGET_TMPDIR"))).unwrap();
+        assert!(
+            std::fs::read(source.with_extension("wasm")).unwrap() == built.component,
+            "chaincode/{name}.wasm differs from its source: run `make chaincode`, and commit the file"
         );
     }
 }

@@ -9,7 +9,9 @@ use std::path::Path;
 use std::time::Duration;
 
 fn contract(source: &str, name: &str) -> Contract {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(source);
+    let source = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../../..")
+        .join(source);
     let built = build_once(&source, Path::new(env!("CARGO_TARGET_TMPDIR"))).unwrap();
     Contract {
         name: name.into(),

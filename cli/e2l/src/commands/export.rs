@@ -24,7 +24,7 @@ use columns::{FileFormat, What};
 use e2l_client::Verifier;
 use e2l_ledger::StateKey;
 use e2l_ledger::event::Day;
-use e2l_reader::{Checkpoint, DAY, EVENTS_CONTRACT, Gatherer, Metering};
+use e2l_reader::{Checkpoint, DAY, EVENTS_CONTRACT, Gatherer, RULES};
 use manifest::{DayFile, MANIFEST};
 use proofs::{ExportSource, HEAD, ROWS, check_age, events_on};
 use staged::Staged;
@@ -411,8 +411,7 @@ impl Export<'_> {
             blake3: file_digest(&place)?,
             events,
             settled: true,
-            next_hour: true,
-            rules: Metering::RULES,
+            rules: RULES,
             configuration_from: 0,
         })
     }

@@ -168,16 +168,12 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
     }
     let mut out = std::io::stdout().lock();
     let claim = manifest.as_of.as_ref().map(|proof| &proof.claim);
-    let older_rules = older_rules(manifest.oldest_metering());
     if format != Format::Table {
-        let mut verdict = serde_json::json!({
+        let verdict = serde_json::json!({
             "valid": true, "kind": manifest.kind, "files": manifest.files.len(), "as_of": claim,
             "rows_proven": manifest.proofs, "chaincode": manifest.chaincode, "days": manifest.days(),
             "recorded_by": manifest.recorded_by, "without": manifest.without,
         });
-        for (applies, key, _) in older_rules {
-            verdict[key] = applies.into();
-        }
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
     }
@@ -201,9 +197,6 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
     )?;
     if let Some(recorder) = &manifest.recorded_by {
         writeln!(out, "rows      ONLY what {} has recorded", quoted(recorder))?;
-    }
-    for (.., rule) in older_rules.iter().filter(|(applies, ..)| *applies) {
-        writeln!(out, "rows      by OLDER rules: {rule}")?;
     }
     for actor in &manifest.without {
         writeln!(out, "rows      WITHOUT what {} has recorded", quoted(actor))?;
@@ -348,47 +341,6 @@ fn sentence(file: &ProofFile) -> String {
             format!("block {} is {}; {}", claim["height"], text("block"), endorsers())
         }
     }
-}
-
-/// How older rules differ from the current ones: whether the difference applies to `rules`, its key in JSON, and its description.
-fn older_rules(rules: e2l_reader::Metering) -> [(bool, &'static str, &'static str); 7] {
-    [
-        (
-            !rules.splits_reused_ids,
-            "merges_reused_ids",
-            "a reused containerd id counts as its first container",
-        ),
-        (
-            !rules.doubts_missing_facts,
-            "assumes_missing_facts",
-            "unread limits and lost ends count in full",
-        ),
-        (
-            !rules.ignores_duplicates,
-            "counts_duplicates",
-            "events that were recorded twice count twice",
-        ),
-        (
-            !rules.caps_limits,
-            "counts_limits_above_host",
-            "limits above the host's size count in full",
-        ),
-        (
-            !rules.corrects_fast_clocks,
-            "trusts_fast_clocks",
-            "a fast clock can put later pauses in doubt",
-        ),
-        (
-            !rules.doubts_unconfirmed_runs,
-            "trusts_unconfirmed_runs",
-            "runs that a collector cannot confirm count in full",
-        ),
-        (
-            !rules.orders_refused_events,
-            "counts_refused_events_late",
-            "refused events can be out of order",
-        ),
-    ]
 }
 
 #[cfg(test)]

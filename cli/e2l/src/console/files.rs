@@ -15,7 +15,7 @@ macro_rules! files {
     ($($name:literal: $kind:literal,)*) => {
         const FILES: &[(&str, &str, &[u8])] = &[
             $(($name, $kind, include_bytes!(concat!("../../../console/page/", $name))),)*
-            ("verifier.wasm", "application/wasm", include_bytes!("../../../console/verifier.wasm")),
+            ("verifier.wasm", "application/wasm", include_bytes!(concat!(env!("OUT_DIR"), "/verifier.wasm"))),
         ];
     };
 }

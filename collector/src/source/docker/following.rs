@@ -1,4 +1,7 @@
 //! What a thread does that reads a subscription: nothing else.
+//!
+//! A blocking thread reads the stream, not an async task: waking the runtime for each event was most of a collector's
+//! CPU time, and a busy runtime must not delay reading. hyper cannot run on such a thread, so it uses `ureq-proto`.
 
 use super::behind::Behind;
 use super::dialect::Dialect;

@@ -298,7 +298,7 @@ impl Peer {
 
 pub fn executor(store: &LedgerStore, shelf: Shelf) -> Executor {
     let cache = concat!(env!("CARGO_TARGET_TMPDIR"), "/compiled");
-    let runtime = Arc::new(Runtime::with_test_cache(Some(cache)).unwrap());
+    let runtime = Arc::new(Runtime::with_test_cache(cache.as_ref()).unwrap());
     Executor::new(
         store,
         runtime,

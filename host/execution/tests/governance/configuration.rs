@@ -115,18 +115,12 @@ fn an_old_declaration_of_engines_does_not_undo_a_newer_one() {
             let call = governance(function::CAN_EXECUTE, argument.to_vec());
             stage.call(&members.peer, call).0
         };
-        // Earlier builds wrote version 1, here with an empty list. Their ledgers must give the same results.
-        let unnumbered = [1, 0, 0, 0, 0];
-        assert_eq!(declare(&unnumbered), ValidationCode::Valid);
-        assert_eq!(declare(&unnumbered), ValidationCode::Valid);
-
         let installed = Engines::default().next([members.genesis.config.engine.clone()]);
         let withdrawn = installed.next([]);
         assert_eq!(declare(&installed.encode()), ValidationCode::Valid);
         assert_eq!(declare(&withdrawn.encode()), ValidationCode::Valid);
         // A leader has kept other requests with the earlier arguments.
         assert_eq!(declare(&installed.encode()), ValidationCode::BadPayload);
-        assert_eq!(declare(&unnumbered), ValidationCode::BadPayload);
         // A stolen key cannot use up the numbers.
         let skipping = withdrawn.next([]).next([]);
         assert_eq!(declare(&skipping.encode()), ValidationCode::BadPayload);

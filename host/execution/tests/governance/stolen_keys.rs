@@ -5,7 +5,7 @@ use crate::common::members::{ACTOR, Identity, Members};
 use crate::common::stage::Stage;
 use crate::common::{count, deep};
 use e2l_ledger::governance::Change;
-use e2l_ledger::{Digest, Envelope, Limits, Member, PeerPlace, Signer, StateKey, ValidationCode};
+use e2l_ledger::{Digest, Envelope, Limits, PeerPlace, Signer, StateKey, ValidationCode};
 
 /// A network in which a collector of `ACTOR` and one of another actor have written.
 fn after_two_batches(members: &Members) -> Stage<'_> {
@@ -92,27 +92,5 @@ fn a_new_peer_cannot_take_the_name_of_an_earlier_one() {
             assert!(why.contains("an earlier peer was named"), "{why}");
         }
         decide(&mut stage, vec![replace("third")], Vec::new());
-    });
-}
-
-#[test]
-fn blocks_of_the_previous_engine_profile_are_replayed_under_its_rules() {
-    deep(|| {
-        let mut members = Members::new(Limits::default());
-        members.genesis.config.engine.configuration =
-            "a2e4b9201dd83a8ab2e78a86f377759012d48f89638a8de34d81935b78e91d7f"
-                .parse()
-                .unwrap();
-        let mut stage = after_two_batches(&members);
-        let keys = [members.collector.certificate().key_digest()].into();
-        decide(
-            &mut stage,
-            vec![Change::Revoke(keys), replace("second")],
-            Vec::new(),
-        );
-        decide(&mut stage, vec![replace("third"), replace("second")], Vec::new());
-        assert_eq!(quotas_in_use(&stage), [true; 3]);
-        let former = StateKey::former_peer(&Member::peer("user", "second"));
-        assert_eq!(stage.peers[0].state(&former), None);
     });
 }

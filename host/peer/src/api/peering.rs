@@ -13,7 +13,6 @@ use crate::proofs::NoProof;
 use crate::soundness::{Unsound, verified_proof};
 use crate::standing;
 use crate::standpoint::standpoint;
-use crate::told_standing::without_generation;
 use crate::vote_list::VoteList;
 use e2l_client::wire::peering_server::Peering;
 use e2l_client::wire::refusal::Reason;
@@ -221,9 +220,6 @@ impl Peering for PeeringApi {
         if kind == MessageKind::Vote {
             let signer = self.node.me.signer();
             reply.certificate = signer.certificate().der().to_vec().into();
-            if let Some(vote) = without_generation(&reply.standing, &*signer) {
-                reply.full_standing = std::mem::replace(&mut reply.standing, vote);
-            }
         }
         Ok(Response::new(reply))
     }

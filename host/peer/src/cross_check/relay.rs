@@ -73,7 +73,7 @@ impl Relay {
         now: Instant,
     ) -> Option<RelayedQuestion> {
         self.with(peer, |mailbox| {
-            // A peer of an earlier release calls too, but never answers. It is not waited for.
+            // A peer whose calls bring no answer is not waited for.
             if mailbox.is_unreachable && answer.is_some() {
                 mailbox.called = Some(now);
             }

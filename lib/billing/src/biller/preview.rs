@@ -5,9 +5,8 @@ use crate::error::BillingError;
 use crate::lines::{Book, amounts, parts, scopes};
 use crate::money::{Exact, fixed};
 use crate::record::Record;
-use crate::statement::RULES;
 use billing_terms::Exclusion;
-use e2l_reader::{Interval, Metering, Source};
+use e2l_reader::{Interval, Source};
 use std::collections::BTreeMap;
 
 /// What all usage of a tariff costs so far, billed or not. Each pair has the cost with some events, and then without them.
@@ -46,13 +45,13 @@ impl<S: Source> Biller<'_, S> {
             return Err(self.nobody_agreed(record));
         }
         let scopes = scopes(&versions, Interval::new(0, until_nano));
-        let mut views = [(); 2].map(|()| View::new(record, record.height, RULES, Metering::CURRENT));
+        let mut views = [(); 2].map(|()| View::new(record, record.height));
         views[0].excluded.remove(exclusion);
         views[1].excluded.insert(exclusion.clone());
         let mut preview = Preview::default();
         for (case, view) in views.iter().enumerate() {
             let read = self.read(&versions, view).await?;
-            let book = Book::of(&versions, &read, Metering::CURRENT);
+            let book = Book::of(&versions, &read);
             let total: Exact = amounts(&scopes, &book).iter().map(|amount| &amount.rounded).sum();
             preview.total[case] = fixed(&total, decimals(&versions));
             for recording in recordings(&read) {

@@ -3,35 +3,23 @@
 use super::Biller;
 use crate::error::BillingError;
 use crate::record::Record;
-use crate::statement::FIRST_RULES;
 use crate::terms::Terms;
 use billing_terms::Exclusion;
-use e2l_reader::{Budget, Excluded, Gathered, Gatherer, Interval, Metering, Question, Source, actor_of};
+use e2l_reader::{Budget, Excluded, Gathered, Gatherer, Interval, Question, Source, actor_of};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Which events count, and how they are read.
+/// Which events count.
 pub(super) struct View {
     height: u64,
-    /// They decide which pages are read.
-    rules: u32,
-    metering: Metering,
     pub excluded: BTreeSet<Exclusion>,
 }
 
 impl View {
     /// The ledger as of a height, with the exclusions that were in force there.
-    pub fn new(record: &Record, height: u64, rules: u32, metering: Metering) -> Self {
-        let excluded = match metering.applies_exclusions {
-            true => record.exclusions_at(height),
-            false => BTreeSet::new(),
-        };
-        Self {
-            height,
-            rules,
-            metering,
-            excluded,
-        }
+    pub fn new(record: &Record, height: u64) -> Self {
+        let excluded = record.exclusions_at(height);
+        Self { height, excluded }
     }
 }
 
@@ -58,13 +46,7 @@ impl<'a, S: Source> Biller<'a, S> {
     ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
         let gatherer = self
             .gatherer(view.height, &view.excluded)
-            .metering(view.metering)
             .within(Arc::new(Budget::new(self.budget.limit().clone())));
-        let gatherer = if view.rules == FIRST_RULES {
-            gatherer.reading_everything()
-        } else {
-            gatherer
-        };
         let mut read: Vec<Gathered> = Vec::new();
         let mut asked: BTreeSet<(&str, String)> = BTreeSet::new();
         for terms in versions {

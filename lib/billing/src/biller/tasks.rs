@@ -9,7 +9,7 @@ use crate::statement::Statement;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::{Index, Recording};
 use e2l_ledger::swarm::SERVICE_ID;
-use e2l_reader::{Container, Excluded, Gathered, Interval, Key, Metering, Source};
+use e2l_reader::{Container, Excluded, Gathered, Interval, Key, Source};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl<S: Source> Biller<'_, S> {
@@ -34,14 +34,8 @@ impl<S: Source> Biller<'_, S> {
         if services.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let metering = Metering::of(statement.rules);
-        let read = self
-            .read(
-                &versions,
-                &View::new(record, statement.height, statement.rules, metering),
-            )
-            .await?;
-        let parts = parts(&scopes, &Book::of(&versions, &read, metering));
+        let read = self.read(&versions, &View::new(record, statement.height)).await?;
+        let parts = parts(&scopes, &Book::of(&versions, &read));
         let billed = BTreeSet::from_iter(parts.iter().flatten().map(|part| &part.container));
         let mut claimants: BTreeMap<_, Vec<&Container>> = BTreeMap::new();
         for (container, watch) in read.iter().flat_map(Gathered::recordings) {
@@ -73,7 +67,7 @@ impl<S: Source> Biller<'_, S> {
     }
 
     /// The containers that an actor's managers have named as tasks: of the services with this name, or else of those that the `claimants` name by id.
-    /// A service that is older than its collectors is found only by id. The name of such a service is not checked (409 in THREAT_MODEL.md).
+    /// A service that is older than its collectors is found only by id. The name of such a service is not checked.
     /// Returns `None` if no manager has reported on any of these services.
     async fn tasks_of(
         &self,

@@ -1,22 +1,20 @@
-//! Checks what an issuer has chosen: the rules and the height of a statement.
+//! Checks the height that an issuer has chosen for a statement.
 
 use super::{Billed, Biller, Draft, Until};
 use crate::error::BillingError;
 use crate::money::parse;
 use crate::record::Record;
-use crate::statement::{FIRST_RULES, RULES, Statement};
-use billing_terms::Extra;
-use e2l_reader::{Metering, Recorder, Source, rfc3339};
+use crate::statement::Statement;
+use e2l_reader::{Recorder, Source, rfc3339};
 
 impl<S: Source> Biller<'_, S> {
     /// Computes a statement that was issued again from the ledger. If its issuer was honest, the result is the same.
     ///
     /// # Errors
-    /// As for [`record`](Self::record); there is no such statement; it is not accepted yet, and its older rules bill more than the current ones;
-    /// it treats a collector as silent that had reported more.
+    /// As for [`record`](Self::record); there is no such statement; it treats a collector as silent that had reported more.
     pub async fn again(&self, record: &Record, number: u32) -> Result<Statement, BillingError<S::Error>> {
         let (billed, extras) = self.as_issued(record, number)?;
-        let statement = self.checked_statement(record, number, billed, extras).await?;
+        let statement = self.statement(record, number, billed, extras).await?;
         // An issuer may give up waiting for a silent collector. It may not make one look silent by choosing an old height.
         if let Some((_, said)) = record.issued(number)
             && !record.is_accepted(number)
@@ -51,16 +49,7 @@ impl<S: Source> Biller<'_, S> {
         let (billed, extras) = self.as_issued(record, *number)?;
         let height = self.billable_height(&self.versions(record, *number)?, said.height);
         let then = self
-            .statement(
-                record,
-                *number,
-                Billed {
-                    height,
-                    metering: Metering::CURRENT,
-                    ..billed
-                },
-                extras,
-            )
+            .statement(record, *number, Billed { height, ..billed }, extras)
             .await?;
         if parse(total) <= parse(&then.total) {
             return Ok(());
@@ -91,38 +80,6 @@ impl<S: Source> Biller<'_, S> {
         Ok(false)
     }
 
-    /// Computes a statement. Its issuer chooses the rules, so older rules must not bill more than the current ones, unless the customer has accepted that.
-    pub(super) async fn checked_statement(
-        &self,
-        record: &Record,
-        number: u32,
-        billed: Billed,
-        extras: &[Extra],
-    ) -> Result<Statement, BillingError<S::Error>> {
-        let statement = self.statement(record, number, billed, extras).await?;
-        let metering = Metering::CURRENT;
-        if billed.metering == metering || record.is_accepted(number) {
-            return Ok(statement);
-        }
-        // Only the metering changes, so the proofs in a statement's file are enough. The exception is a file of an earlier release with exclusions in force.
-        let current = self
-            .statement(record, number, Billed { metering, ..billed }, extras)
-            .await?;
-        if parse(&statement.total) <= parse(&current.total) {
-            return Ok(statement);
-        }
-        let Statement {
-            rules,
-            total,
-            currency,
-            ..
-        } = statement;
-        Err(BillingError::Invalid(format!(
-            "version {rules} of the rules makes statement {number} too high: {total} {currency} instead of {} {currency}",
-            current.total
-        )))
-    }
-
     /// Computes what a statement that somebody shows must be: as it was issued, or else the next one up to its end.
     ///
     /// # Errors
@@ -142,7 +99,6 @@ impl<S: Source> Biller<'_, S> {
             height: shown.height,
             extras: shown.extras.clone(),
         };
-        self.draft_by(shown.rules.clamp(FIRST_RULES, RULES), record, &draft)
-            .await
+        self.draft(record, &draft).await
     }
 }

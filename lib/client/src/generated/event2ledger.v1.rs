@@ -507,7 +507,7 @@ pub struct PeerStatus {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CollectorsRequest {
-    /// Only the collectors of this actor; all if it is empty. An older peer ignores it.
+    /// Only the collectors of this actor; all if it is empty.
     #[prost(string, tag = "1")]
     pub actor: ::prost::alloc::string::String,
 }
@@ -629,9 +629,6 @@ pub struct RaftReply {
     /// In the answer to a request for a vote: the certificate that the standing is signed with, DER bytes.
     #[prost(bytes = "bytes", tag = "3")]
     pub certificate: ::prost::bytes::Bytes,
-    /// In the answer to a request for a vote, `standing` always has version 1. A receiver whose log has a generation adds version 2 here.
-    #[prost(bytes = "bytes", tag = "4")]
-    pub full_standing: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ForwardRequest {
@@ -712,7 +709,7 @@ pub struct AnnounceReply {
     /// The receiver's: a peer that nobody can call learns it only so.
     #[prost(message, optional, tag = "6")]
     pub outlook: ::core::option::Option<Outlook>,
-    /// The receiver's clock, in nanoseconds since the Unix epoch; 0 from earlier releases.
+    /// The receiver's clock, in nanoseconds since the Unix epoch.
     #[prost(int64, tag = "7")]
     pub clock_nano: i64,
 }
@@ -739,7 +736,7 @@ pub struct FetchBlocksRequest {
     /// Asks for executed blocks, final or not. They come without proofs and votes.
     #[prost(bool, tag = "3")]
     pub unproven: bool,
-    /// Asks for the proofs of final blocks, without blocks and votes. Earlier releases ignore it. It has no effect with `unproven`.
+    /// Asks for the proofs of final blocks, without blocks and votes. It has no effect with `unproven`.
     #[prost(bool, tag = "4")]
     pub proofs_only: bool,
 }

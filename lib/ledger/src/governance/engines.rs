@@ -11,46 +11,22 @@ const MOST: usize = 8;
 /// its place. The default is what the ledger assumes of a peer that has declared nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Engines {
-    /// Counts the peer's declarations from 1, so that a liar cannot bring an older one back. Version 1 has no number, and reads as 0.
+    /// Counts the peer's declarations from 1, so that a liar cannot bring an older one back.
     sequence: u64,
     profiles: Vec<EngineProfile>,
 }
 
 impl Canonical for Engines {
     const WHAT: &'static str = "engines of a peer";
-    const VERSION: u8 = 2;
-}
-
-/// Version 1 of [`Engines`].
-#[derive(BorshSerialize, BorshDeserialize)]
-struct Unnumbered(Vec<EngineProfile>);
-
-impl Canonical for Unnumbered {
-    const WHAT: &'static str = Engines::WHAT;
 }
 
 impl Engines {
-    /// Decodes version 1 or 2. Use this instead of `decode` for what is on a ledger.
-    ///
-    /// # Errors
-    /// The bytes are not the canonical encoding of either version.
-    pub fn read(bytes: &[u8]) -> Result<Self, DecodeError> {
-        if bytes.first() != Some(&Unnumbered::VERSION) {
-            return Self::decode(bytes);
-        }
-        let Unnumbered(profiles) = Unnumbered::decode(bytes)?;
-        Ok(Self {
-            sequence: 0,
-            profiles,
-        })
-    }
-
     /// Decodes a peer's declaration in the state. `None` means that it has declared nothing.
     ///
     /// # Errors
-    /// As [`read`](Self::read).
+    /// The value is not a canonical encoding.
     pub fn stored(value: Option<&[u8]>) -> Result<Self, DecodeError> {
-        value.map_or_else(|| Ok(Self::default()), Self::read)
+        value.map_or_else(|| Ok(Self::default()), Self::decode)
     }
 
     /// The declaration that replaces this one. It names each engine once, and at most eight.
@@ -81,8 +57,7 @@ impl Engines {
                 self.profiles.len()
             ));
         }
-        let are_unnumbered = self.sequence == 0 && replaced.sequence == 0;
-        if !are_unnumbered && self.sequence.checked_sub(1) != Some(replaced.sequence) {
+        if self.sequence.checked_sub(1) != Some(replaced.sequence) {
             return Err(format!(
                 "declaration {} does not follow declaration {} on the ledger",
                 self.sequence, replaced.sequence

@@ -1,4 +1,4 @@
-//! How the actors change together what the ledger does: contracts and configuration (DESIGN section 7).
+//! How the actors change together what the ledger does: contracts and configuration.
 //!
 //! An admin proposes, the actors' admins approve or reject, and when the lifecycle policy is met the changes are in
 //! force from the next height; contracts that export `prepare` come into force when they are prepared. All of it are calls to the

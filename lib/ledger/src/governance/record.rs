@@ -148,7 +148,7 @@ impl ProposalRecord {
     ///
     /// An actor's removal cannot wait for that actor: if a proposal does nothing but remove actors, the policy is met by the
     /// others, but never by fewer than a majority of all, or half of the actors could throw the others out. An actor alone
-    /// decides about its own peer: where that is found, and that one with an empty disk takes its place (DESIGN section 7). With `alone`
+    /// decides about its own peer: where that is found, and that one with an empty disk takes its place. With `alone`
     /// false it has done so [too often](super::OwnChanges), and the policy decides.
     /// Without its own approval nobody gives an actor other authorities: whoever has those can sign in its name.
     pub fn verdict(&self, config: &NetworkConfig, alone: bool) -> Verdict {

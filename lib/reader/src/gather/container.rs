@@ -2,7 +2,6 @@
 
 use super::attributes::Attributes;
 use super::duplicates::Suspicion;
-use super::metering::Metering;
 use super::recorder::Recorder;
 use super::reused_ids::{Reuse, can_be_reused};
 use crate::budget::ENTRY;
@@ -129,11 +128,9 @@ impl Container {
         self.size += ENTRY;
     }
 
-    /// Whether these rules can only be applied to its whole history, and not event by event.
-    pub(super) fn needs_history(&self, metering: Metering) -> bool {
-        metering.splits_reused_ids && self.has_reused_id
-            || metering.ignores_duplicates && self.duplicates.is_raised
-            || metering.orders_refused_events && self.has_refused_event
+    /// Whether it must be metered from its whole history, and not event by event.
+    pub(super) fn needs_history(&self) -> bool {
+        self.has_reused_id || self.duplicates.is_raised || self.has_refused_event
     }
 
     /// Whether all is known from its creation on, and later events can change nothing of its runs.
@@ -208,16 +205,6 @@ impl Container {
     /// What describes it besides its name and image: its labels.
     pub fn labels(&self) -> impl Iterator<Item = (&str, &str)> {
         self.described.iter().filter(|(key, _)| !NO_LABELS.contains(key))
-    }
-
-    /// Sets the rules by which its life is put together.
-    pub(super) fn meter_by(&mut self, metering: Metering) {
-        if !metering.doubts_missing_facts {
-            self.told.assume_missing_facts();
-        }
-        if !metering.caps_limits {
-            self.told.allow_limits_above_host();
-        }
     }
 
     /// Its life, without a copy of the events: afterwards nothing is left of them.

@@ -1,6 +1,6 @@
 //! What the log of one day tells of containers.
 
-use super::dating::Dating;
+use super::dating::limit_probe;
 use super::recorder::Recorder;
 use super::told::Told;
 use crate::budget::{COLLECTOR, ENTRY};
@@ -49,11 +49,10 @@ pub struct DayRecord {
 }
 
 impl Summary for DayRecord {
-    const NAME: &str = "day-4";
+    const NAME: &str = "day-1";
 
     fn push(&mut self, _: u64, entry: PageEntry) -> Result<u64, Unproven> {
-        let event =
-            Dating::ByCollector.limit_probe(Event::decode(&entry.value)?, entry.provenance.block_time_nano);
+        let event = limit_probe(Event::decode(&entry.value)?, entry.provenance.block_time_nano);
         let collectors = self.recorders.len();
         let recorder = self.number_of(&entry.provenance.sender);
         let mut grown = COLLECTOR * (self.recorders.len() - collectors) as u64;

@@ -7,7 +7,6 @@ use super::compared::{self, Told as Compared};
 use super::container::Container;
 use super::day::DayRecord;
 use super::key::{Filter, Key};
-use super::metering::Metering;
 use super::told::Told;
 use crate::budget::{Costs, ENTRY};
 use crate::usage::{Interval, Life, Usage, Watch};
@@ -29,14 +28,11 @@ pub struct Sum<'a> {
     pub of: Option<&'a Filter>,
     /// Whose recordings count.
     pub recorded_by: Option<&'a str>,
-    /// By which rules.
-    pub metering: Metering,
 }
 
 impl fmt::Display for Sum<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}\n{}\n", self.by, self.recorded_by.unwrap_or_default())?;
-        writeln!(f, "{:?}", self.metering)?;
         self.of.map_or(Ok(()), |filter| filter.fmt(f))
     }
 }
@@ -154,14 +150,12 @@ impl FoldedDay {
         told: &Told,
         day: Interval,
         watches: &'w [Arc<Watch>],
-        metering: Metering,
     ) -> Option<(Container, Life, &'w Watch)> {
         let recorder = self.rest.recorder(told.recorder)?.clone();
         let mut container = told
             .container(recorder)
-            .filter(|one| one.is_over() && !one.needs_history(metering))?;
+            .filter(|one| one.is_over() && !one.needs_history())?;
         let watch = &**watches.get(told.recorder as usize)?;
-        container.meter_by(metering);
         let life = container.take_life(watch);
         let is_within = life
             .runs
@@ -175,9 +169,7 @@ impl FoldedDay {
 
     /// Adds one container, if all its recordings are whole.
     fn fold(&mut self, recordings: &[Told], day: Interval, watches: &[Arc<Watch>], sum: Sum<'_>) -> bool {
-        let whole = recordings
-            .iter()
-            .map(|told| self.whole(told, day, watches, sum.metering));
+        let whole = recordings.iter().map(|told| self.whole(told, day, watches));
         let Some(mut whole) = whole.collect::<Option<Vec<_>>>() else {
             return false;
         };

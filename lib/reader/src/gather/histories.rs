@@ -1,6 +1,6 @@
 //! Reads the histories of single containers.
 
-use super::{Container, Dating, EventRef, Gatherer, Metering, Recorder, duplicates, refused, reused_ids};
+use super::{Container, EventRef, Gatherer, Recorder, dating, duplicates, refused, reused_ids};
 use crate::budget::decoded_size;
 use crate::usage::{Interval, is_sign_of_life, merged};
 use crate::verify::{Source, Unproven};
@@ -50,12 +50,8 @@ impl<S: Source> Gatherer<'_, S> {
     /// Those of the ids that are in the collector's list. They are all kept if the list is so long that looking them up costs less.
     async fn listed_of(&self, recorder: &Recorder, ids: Vec<String>) -> Result<Vec<String>, S::Error> {
         let list = Index::Host(&recorder.name).log(&recorder.actor);
-        let is_long = match self.verifier.first_of_log(self.chaincode, &list, 1).await {
-            Ok(first) => first.proof.head.length > LISTED_PER_ID * ids.len() as u64,
-            // An older file with proofs lacks this page. The result is the same without the check.
-            Err(_) => ids.len() <= MOST_NAMED,
-        };
-        if is_long {
+        let first = self.verifier.first_of_log(self.chaincode, &list, 1).await?;
+        if first.proof.head.length > LISTED_PER_ID * ids.len() as u64 {
             return Ok(ids);
         }
         let (mut unseen, mut listed) = (BTreeSet::from_iter(ids), Vec::new());
@@ -87,7 +83,7 @@ impl<S: Source> Gatherer<'_, S> {
     /// The containers that one collector has recorded under an id. They are charged to the budget.
     async fn containers(&self, recorder: Recorder, id: String) -> Result<Vec<Container>, S::Error> {
         let of = |entries: &[LogEntry], duplicates: &BTreeSet<u64>| {
-            whole(recorder.clone(), id.clone(), entries, duplicates, self.metering)
+            whole(recorder.clone(), id.clone(), entries, duplicates)
         };
         let charged = |container: Container| {
             self.budget
@@ -96,7 +92,7 @@ impl<S: Source> Gatherer<'_, S> {
         };
         let mut entries = self.entries(&recorder, &id, &[]).await?;
         let mut found = of(&entries, &BTreeSet::new())?;
-        // The whole history decides what is read, so a statement needs the same proofs under all rules.
+        // The whole history decides which routine events are read.
         let skipping = found.iter().filter(|one| one.skipped > 0);
         let needed = merged(skipping.flat_map(Container::doubtful_times).collect());
         if !needed.is_empty() {
@@ -105,18 +101,17 @@ impl<S: Source> Gatherer<'_, S> {
             found = of(&entries, &BTreeSet::new())?;
         }
         let mut doubts = found.as_ref().map(Container::doubtful_times);
-        let is_reordered =
-            self.metering.orders_refused_events && found.as_ref().is_some_and(|all| all.has_refused_event);
+        let is_reordered = found.as_ref().is_some_and(|all| all.has_refused_event);
         if is_reordered {
             refused::restore_order(&mut entries);
             found = of(&entries, &BTreeSet::new())?;
         }
         let is_suspect = found.as_ref().is_some_and(|all| all.duplicates.is_raised);
-        let duplicates = match self.metering.ignores_duplicates && is_suspect {
+        let duplicates = match is_suspect {
             true => duplicates::positions(&entries)?,
             false => BTreeSet::new(),
         };
-        let parts = match self.metering.splits_reused_ids && reused_ids::can_be_reused(&id) {
+        let parts = match reused_ids::can_be_reused(&id) {
             true => reused_ids::split(&entries, &duplicates)?,
             false => vec![reused_ids::Part {
                 entries: &entries,
@@ -165,15 +160,12 @@ fn whole(
     id: String,
     entries: &[LogEntry],
     duplicates: &BTreeSet<u64>,
-    metering: Metering,
 ) -> Result<Option<Container>, Unproven> {
     let events = entries.iter().map(|entry| {
         let event = Event::decode(&entry.value)?;
         Ok((
             Day::filed(event.time_nano, entry.provenance.block_time_nano),
-            metering
-                .dating
-                .limit_probe(event, entry.provenance.block_time_nano),
+            dating::limit_probe(event, entry.provenance.block_time_nano),
         ))
     });
     let events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
@@ -190,7 +182,7 @@ fn whole(
     deciding.sort_by_key(|event| event.time_nano);
     let mut placed = events.iter().map(|(_, event)| event).zip(entries);
     let last_sign = placed.rfind(|(event, _)| is_sign_of_life(&event.action));
-    let last_sign = last_sign.map(|(event, entry)| (metering.place_of(entry), event.time_nano));
+    let last_sign = last_sign.map(|(event, entry)| (refused::first_place(entry), event.time_nano));
     let mut events = Vec::from_iter(events.iter().zip(entries));
     events.sort_by_key(|((day, _), _)| *day);
     let Some((entry, ((_, first), _))) = entries.first().zip(events.first()) else {
@@ -205,10 +197,7 @@ fn whole(
             false => container.note(event),
         }
     }
-    if let (Dating::ByCollector, Some(last)) = (
-        metering.dating,
-        entries.iter().max_by_key(|entry| refused::place(entry)),
-    ) {
+    if let Some(last) = entries.iter().max_by_key(|entry| refused::place(entry)) {
         container.told.recorded_until(last.provenance.block_time_nano);
     }
     container.told.last_sign(last_sign);

@@ -38,7 +38,7 @@ impl<S: Source> Gatherer<'_, S> {
             let is_late = page
                 .last()
                 .is_none_or(|last| last.provenance.block_time_nano >= latest);
-            if is_late || read >= length || self.reads_one_page_after {
+            if is_late || read >= length {
                 return Ok(started);
             }
             page = self

@@ -18,7 +18,6 @@ mod late_starts;
 mod long_names;
 #[cfg(test)]
 mod many_collectors;
-mod metering;
 mod period;
 mod recorder;
 mod refused;
@@ -33,11 +32,9 @@ mod watches;
 
 pub use compared::compared_life;
 pub use container::{Container, EventRef, SHORT_ID};
-pub use dating::Dating;
 pub use day::{DAY, time_of};
 pub use excluded::Excluded;
 pub use key::{Filter, Key};
-pub use metering::Metering;
 pub use recorder::Recorder;
 pub use running::{Running, RunningNow};
 pub use search::{Object, Objects};
@@ -57,6 +54,9 @@ use seen::Seen;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
 
+/// Version of the rules that turn events into usage and bills (docs/spec/billing.md). Statements and exports name it, and a release
+/// refuses versions that it does not know. Raise it when the same ledger would give other rows, or another statement in any byte.
+pub const RULES: u32 = 1;
 /// The usual name of the contract that keeps events.
 pub const EVENTS_CONTRACT: &str = "eventdb";
 
@@ -167,9 +167,6 @@ pub struct Gatherer<'a, S> {
     /// What was recorded above this height is left out, and no older answer counts.
     up_to: Option<u64>,
     excluded: Vec<Excluded>,
-    metering: Metering,
-    skips_routine: bool,
-    reads_one_page_after: bool,
     budget: Arc<Budget>,
     /// Is told the unit, how many are read, and how many there are.
     progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
@@ -196,9 +193,6 @@ impl<'a, S: Source> Gatherer<'a, S> {
             shelf,
             up_to: None,
             excluded: Vec::new(),
-            metering: Metering::CURRENT,
-            skips_routine: true,
-            reads_one_page_after: false,
             budget: Arc::new(Budget::new(ReadLimit::NONE)),
             progress,
             as_of: std::sync::Mutex::default(),
@@ -225,27 +219,6 @@ impl<'a, S: Source> Gatherer<'a, S> {
     /// [left out](Budget::left_out). Without this there is no limit.
     pub fn within(self, budget: Arc<Budget>) -> Self {
         Self { budget, ..self }
-    }
-
-    /// Computes by these rules instead of the current ones.
-    pub fn metering(self, metering: Metering) -> Self {
-        Self { metering, ..self }
-    }
-
-    /// Reads routine events too. The usage is the same, but statements of the first rules carry the proofs of such a reading.
-    pub fn reading_everything(self) -> Self {
-        Self {
-            skips_routine: false,
-            ..self
-        }
-    }
-
-    /// Reads only the first page of the day after a period. Exports before version 5 carry the proofs of such a reading.
-    pub fn reading_one_page_after(self) -> Self {
-        Self {
-            reads_one_page_after: true,
-            ..self
-        }
     }
 
     /// Says which actors were left out.
@@ -287,7 +260,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             None => self.of_period(question).await?,
         };
         seen.retain(|recorder| self.counts(recorder, question));
-        let (mut containers, others) = seen.split(|one| one.is_whole() && !one.needs_history(self.metering));
+        let (mut containers, others) = seen.split(|one| one.is_whole() && !one.needs_history());
         self.budget.charge_all(seen.costs())?;
         // Lists have only what was recorded. Inventories may name anything.
         let others = match &lists {
@@ -295,7 +268,6 @@ impl<'a, S: Source> Gatherer<'a, S> {
             None => self.recorded(others).await?,
         };
         containers.extend(self.histories(others).await?);
-        containers.iter_mut().for_each(|one| one.meter_by(self.metering));
         let watches = self.watches(&seen.recorders, &containers).await?;
         if let Some(filter) = question.of {
             containers.retain(|container| {

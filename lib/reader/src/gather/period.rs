@@ -14,7 +14,7 @@ use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Part of the names on the shelf. Raise it when what is kept has another form, or when the same events come to something else.
-const VERSION: u32 = 10;
+const VERSION: u32 = 1;
 /// Days that are read at the same time: while one is computed, a peer prepares others.
 pub(super) const DAYS_AT_ONCE: usize = 3;
 
@@ -148,7 +148,6 @@ impl<S: Source> Gatherer<'_, S> {
             by,
             of: question.of,
             recorded_by: question.recorded_by,
-            metering: self.metering,
         };
         // Totals of a part of a day are not kept: they are rarely asked for again.
         let is_part = period.common(time) != Some(time);

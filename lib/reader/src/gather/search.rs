@@ -54,7 +54,7 @@ pub struct Objects {
 }
 
 impl Summary for Objects {
-    const NAME: &str = "objects-3";
+    const NAME: &str = "objects-1";
 
     fn push(&mut self, _: u64, entry: PageEntry) -> Result<u64, Unproven> {
         let (sender, mut grown) = (entry.provenance.sender.clone(), 0);

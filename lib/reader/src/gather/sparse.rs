@@ -10,7 +10,7 @@ use e2l_ledger::event::logs::routine;
 use futures::future::join_all;
 use std::ops::Range;
 
-// A statement's file holds the pages that were asked for. Other sizes would ask for pages that older files lack.
+// A statement's file holds the pages that were asked for. So a change of these sizes needs a new version of the `RULES`.
 /// Entries of the first page. Most histories are shorter.
 const FIRST_PAGE: u64 = 33;
 /// Most entries of the following pages.
@@ -30,9 +30,6 @@ impl<S: Source> Gatherer<'_, S> {
     ) -> Result<(), S::Error> {
         let excluded = ExcludedHeights::of(recorder, &self.excluded);
         let mut each = excluded.filter(each);
-        if !self.skips_routine {
-            return Ok(self.log(log).await?.into_iter().try_for_each(each)?);
-        }
         let first = self
             .verifier
             .first_of_log(self.chaincode, log, FIRST_PAGE)

@@ -1,6 +1,6 @@
-//! Makes a [`Watch`] from the entries of a collector's own history, by one version of the rules.
+//! Makes a [`Watch`] from the entries of a collector's own history.
 
-use super::{Dating, Metering};
+use super::{dating, refused};
 use crate::usage::Watch;
 use crate::verify::Unproven;
 use e2l_ledger::LogEntry;
@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 
 pub(super) struct WatchBuilder<'a> {
     watch: Watch,
-    metering: Metering,
     ids: &'a BTreeSet<&'a str>,
     height: u64,
     /// Time of the last `engine` event, nanoseconds since the Unix epoch.
@@ -18,14 +17,9 @@ pub(super) struct WatchBuilder<'a> {
 
 impl<'a> WatchBuilder<'a> {
     /// Of inventories it keeps only the containers in `ids`, whose events are complete up to `height`.
-    pub fn new(metering: Metering, ids: &'a BTreeSet<&'a str>, height: u64) -> Self {
-        let mut watch = Watch::default();
-        if !metering.doubts_unconfirmed_runs {
-            watch.trust_unconfirmed_runs();
-        }
+    pub fn new(ids: &'a BTreeSet<&'a str>, height: u64) -> Self {
         Self {
-            watch,
-            metering,
+            watch: Watch::default(),
             ids,
             height,
             engine_nano: i64::MIN,
@@ -43,19 +37,18 @@ impl<'a> WatchBuilder<'a> {
         if is_above && event.observation != Observation::Gap {
             return Ok(None);
         }
-        let (metering, block_time_nano) = (self.metering, entry.provenance.block_time_nano);
-        event.time_nano = event.time_nano.min(metering.dating.latest_nano(block_time_nano));
-        if metering.dating == Dating::ByCollector && event.action == "engine" {
+        let block_time_nano = entry.provenance.block_time_nano;
+        event.time_nano = event.time_nano.min(dating::latest_nano(block_time_nano));
+        if event.action == "engine" {
             // The newest host must stay the last one, even if the collector's clock was put back.
             self.engine_nano = self.engine_nano.max(event.time_nano);
             event.time_nano = self.engine_nano;
         }
         // Above the height it is not known which containers were recorded again.
-        let counts_losses = metering.doubts_missing_facts && !is_above;
-        if !(counts_losses
-            && self
+        if is_above
+            || !self
                 .watch
-                .note_loss(&event, metering.place_of(entry), block_time_nano))
+                .note_loss(&event, refused::first_place(entry), block_time_nano)
         {
             self.watch
                 .note_in_block(&event, block_time_nano, |id| self.ids.contains(id));
@@ -69,9 +62,7 @@ impl<'a> WatchBuilder<'a> {
     }
 
     pub fn finish(mut self) -> Watch {
-        if self.metering.corrects_fast_clocks {
-            self.watch.correct_fast_clock();
-        }
+        self.watch.correct_fast_clock();
         self.watch
     }
 }

@@ -61,7 +61,7 @@ impl<S: Source> Gatherer<'_, S> {
     ) -> Result<(Recorder, Arc<Watch>), S::Error> {
         let ids: BTreeSet<&str> = containers.iter().map(|one| one.id.as_str()).collect();
         let mut needed = merged(containers.iter().flat_map(|one| one.doubtful_times()).collect());
-        let builder = || WatchBuilder::new(self.metering, &ids, height);
+        let builder = || WatchBuilder::new(&ids, height);
         let mut read = self.read_own_log(&recorder, builder(), &needed).await?;
         if !read.missed.is_empty() {
             self.budget.refund(&recorder.actor, read.charged);
@@ -109,7 +109,7 @@ impl<S: Source> Gatherer<'_, S> {
             }
             next_position = entry.position + 1;
             let mut grown = builder.size() - before;
-            if self.metering.orders_refused_events && read.overtaken.note(&entry) {
+            if read.overtaken.note(&entry) {
                 grown += 2 * ENTRY + entry.value.len() as u64;
             }
             read.charged += grown;

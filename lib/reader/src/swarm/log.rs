@@ -57,7 +57,7 @@ impl From<Statement> for TaskStatement {
 }
 
 impl Summary for SwarmLog {
-    const NAME: &str = "swarm-2";
+    const NAME: &str = "swarm-1";
     // A short log comes with the one page that is needed in any case.
     const SHORTEST: u64 = 64;
 

@@ -89,7 +89,7 @@ impl Life {
             Some((since, _)) => self.breaks_off(watch).map(|last| last.max(*since)),
             None => Some(i64::MIN),
         };
-        let Some(last) = last.filter(|_| self.doubts_missing_facts) else {
+        let Some(last) = last else {
             return;
         };
         let both = self.resources.last().zip(other.resources.first());

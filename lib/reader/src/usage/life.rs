@@ -112,7 +112,7 @@ pub struct Unknown {
 /// In which quantities a limit counts for no more than the host has.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum HostCap {
-    /// In none: the rules lack [`Metering::caps_limits`](crate::Metering::caps_limits).
+    /// In neither. Bills use it to tell whether the cap has changed a quantity.
     Neither,
     /// Only in the lowest, because the host may be larger than its collector says.
     Lowest,
@@ -135,8 +135,6 @@ pub struct Life {
     pub runs_with_gaps: Vec<Interval>,
     /// What it might use from a moment on, ascending.
     pub resources: Vec<Held>,
-    /// See [`Metering::doubts_missing_facts`](crate::Metering::doubts_missing_facts).
-    pub doubts_missing_facts: bool,
     /// Which quantities its host's size limits.
     pub cap: HostCap,
     /// When it is not known what it might use, or when that was changed.
@@ -188,17 +186,15 @@ impl Life {
 
     /// Whether its limits were never read. They may then have been anything from nothing to the whole host.
     pub fn has_unread_limits(&self) -> bool {
-        self.doubts_missing_facts && self.resources.is_empty()
+        self.resources.is_empty()
     }
 
     /// Takes what its events say about limits.
     pub(super) fn set_limits(&mut self, mut told: LimitsTold, watch: &Watch) {
-        if self.doubts_missing_facts {
-            told.doubt_late_readings();
-        }
+        told.doubt_late_readings();
         let has_unread_update = told.has_unread_update;
         let (held, mut untold) = told.held();
-        for time in untold.iter_mut().filter(|_| self.doubts_missing_facts) {
+        for time in &mut untold {
             // The collector would have recorded an earlier change. Without a gap or an unread update, the start itself has made it.
             let lately = Interval::new(time.to.saturating_sub(COMPARED_WITHIN), time.to);
             let gap = watch.index().gaps.overlapping(lately).first();

@@ -2,7 +2,7 @@
 
 use super::blocks::{Blocks, Place};
 use super::interval::{Interval, merged};
-use super::life::{End, HostCap, Life, Run, Unknown, Why};
+use super::life::{End, Life, Run, Unknown, Why};
 use super::limits::LimitsTold;
 use super::losses::LedgerPlace;
 use super::watch::Watch;
@@ -108,9 +108,6 @@ pub struct LifeEvents {
     lost_end: Option<i64>,
     /// Moments at which a collector that had forgotten a run found it again. If it was paused then, a `pause` of that moment follows.
     found_running: Vec<i64>,
-    /// Whether the rules from before `Metering::doubts_missing_facts` apply.
-    assumes_missing_facts: bool,
-    cap: HostCap,
 }
 
 impl LifeEvents {
@@ -170,18 +167,6 @@ impl LifeEvents {
     /// Notes place and time of the last event that [shows a process](is_sign_of_life).
     pub(crate) fn last_sign(&mut self, sign: Option<(LedgerPlace, i64)>) {
         self.last_sign = sign;
-    }
-
-    /// Switches to the rules from before `Metering::doubts_missing_facts`. Call it after the last event.
-    pub(crate) fn assume_missing_facts(&mut self) {
-        self.assumes_missing_facts = true;
-        self.lost_end = None;
-        self.found_running.clear();
-    }
-
-    /// Switches to the rules from before `Metering::caps_limits`.
-    pub(crate) fn allow_limits_above_host(&mut self) {
-        self.cap = HostCap::Neither;
     }
 
     fn note_gap(&mut self, event: &Event) {
@@ -384,7 +369,6 @@ impl LifeEvents {
         self.alive.sort_unstable();
         let mut life = Life {
             is_removed: self.removed.is_some(),
-            cap: self.cap,
             ..Life::default()
         };
         let mut after = i64::MIN;
@@ -400,7 +384,6 @@ impl LifeEvents {
             life.doubt_open_run(self.last_sign.map_or(since, |(_, alive)| alive.max(since)));
         }
         life.doubt_pauses(watch);
-        life.doubts_missing_facts = !self.assumes_missing_facts;
         life.set_limits(self.limits, watch);
         life
     }
@@ -439,9 +422,7 @@ impl LifeEvents {
         let (ended, end) = match (run.ended, before) {
             // That `die` belongs to a later run, whose start was missed.
             (Some((ended, _)), Some(before))
-                if !self.assumes_missing_facts
-                    && !ended.is_exact
-                    && ended.nano.saturating_sub(before) > TOLD_WITHIN =>
+                if !ended.is_exact && ended.nano.saturating_sub(before) > TOLD_WITHIN =>
             {
                 (before, End::Unknown)
             }

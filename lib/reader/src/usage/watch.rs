@@ -56,7 +56,6 @@ pub struct Watch {
     fast_clock: FastClock,
     /// From its last heartbeat or inventory.
     pub(super) unconfirmed: Unconfirmed,
-    trusts_unconfirmed_runs: bool,
     /// The collector, as its last gap names it.
     id: String,
     /// What the engine ran on from a moment on. The second part of the key keeps the order of the ledger within one moment.
@@ -129,7 +128,7 @@ impl Watch {
         self.first.get_or_insert(event.time_nano);
         self.last = self.last.max(Some(event.time_nano.min(block_time_nano)));
         self.size += 32 * u64::from(self.days.insert(Day::of(event.time_nano)));
-        if matches!(event.action.as_str(), "heartbeat" | INVENTORY) && !self.trusts_unconfirmed_runs {
+        if matches!(event.action.as_str(), "heartbeat" | INVENTORY) {
             self.unconfirmed = Unconfirmed::parse(attribute("unconfirmed").unwrap_or_default(), &wanted);
         }
         match event.action.as_str() {
@@ -209,11 +208,6 @@ impl Watch {
                 }
             }
         }
-    }
-
-    /// Switches to the rules from before `Metering::doubts_unconfirmed_runs`. Call it before the first event.
-    pub(crate) fn trust_unconfirmed_runs(&mut self) {
-        self.trusts_unconfirmed_runs = true;
     }
 
     /// The first loss of its spool that was recorded after an event.

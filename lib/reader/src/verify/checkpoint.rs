@@ -13,7 +13,7 @@ const AHEAD: u32 = 1024;
 /// Headers kept, 40 bytes each.
 const KEPT: usize = 1 << 20;
 
-/// A final header that was proven once (DESIGN section 2).
+/// A final header that was proven once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Checkpoint {
     /// Its height.

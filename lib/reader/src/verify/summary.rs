@@ -206,7 +206,7 @@ pub(crate) fn is_sender(wanted: &str, actor: &str, name: &str) -> bool {
 struct Entries(Vec<(u64, PageEntry)>);
 
 impl Summary for Entries {
-    const NAME: &str = "entries-2";
+    const NAME: &str = "entries-1";
     // A short log comes with the one page that is needed in any case.
     const SHORTEST: u64 = 64;
 

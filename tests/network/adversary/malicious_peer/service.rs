@@ -85,6 +85,7 @@ impl Peering for Service {
         let claim = RaftStanding {
             network: self.network,
             raft_id: 1,
+            generation: 0,
             term: u64::MAX,
             leader: u64::MAX,
             entry: u64::MAX,

@@ -1,4 +1,7 @@
 //! `e2l chaincode dev`: what is saved is built, tested and deployed to a network on this machine, again and again.
+//!
+//! The loop signs nothing itself. It runs one child process per actor to propose or approve, so no process reads two
+//! actors' keys. It approves without review, and therefore accepts only local development networks.
 
 mod deployment;
 mod place;

@@ -12,28 +12,15 @@ use crate::strict_json;
 use e2l_ledger::Digest;
 use e2l_ledger::event::Day;
 use e2l_ledger::proof::{Anchor, FinalHeaderProof};
-use e2l_reader::{Metering, ReadLimit, time_of};
+use e2l_reader::{RULES, ReadLimit, time_of};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 /// Name of the file.
 pub const MANIFEST: &str = "manifest.json";
-/// Version 2 added `proofs`, version 3 `recorded_by`, version 4 `without`, and version 5 each file's `next_hour`.
-/// Version 6 stores the changes of the configuration once, and adds each file's `configuration_from`.
-/// Versions 7 to 10 have the [`RULE_FLAGS`]. Version 11 replaces them by each file's `rules`.
-const VERSION: u32 = 11;
-/// The rules of the first exports.
-const FIRST_RULES: u32 = 3;
-/// The flags by which older manifests name a file's rules, each with the version of the rules that added it.
-const RULE_FLAGS: [(&str, u32); 5] = [
-    ("splits_reused_ids", 4),
-    ("doubts_missing_facts", 5),
-    ("ignores_duplicates", 6),
-    ("caps_limits", 7),
-    ("corrects_fast_clocks", 7),
-];
+/// Version of the manifest's format.
+const VERSION: u32 = 1;
 
 /// The one word that tells a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,7 +47,6 @@ pub struct Manifest {
     /// Form of the files.
     pub format: FileFormat,
     /// Whether the export has the proofs of its rows.
-    #[serde(default)]
     pub proofs: bool,
     /// The only actor or collector whose recordings the rows have, as `ACTOR` or `ACTOR/NAME`. Without it they have everybody's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -93,34 +79,10 @@ pub struct DayFile {
     /// Whether the next export may keep the file. An event of any later day can change a day's runs and usage, so these are only kept
     /// when an interrupted export goes on.
     pub settled: bool,
-    /// Whether the rows include starts that were recorded in the first hour of the next day. Older files include only those on the first
-    /// page of that day's log, and have proofs of no more.
-    #[serde(default)]
-    pub next_hour: bool,
-    /// The version of the rules by which the rows were computed: see [`Metering::of`].
+    /// The version of the rules by which the rows were computed: [`RULES`].
     pub rules: u32,
     /// First height of the newest configuration that was known when the day's proofs were fetched.
-    #[serde(default)]
     pub configuration_from: u64,
-}
-
-/// Replaces the [`RULE_FLAGS`] of each file in an older manifest by `rules`.
-fn number_rules(manifest: &mut Value) {
-    let files = manifest.get_mut("files").and_then(Value::as_array_mut);
-    for file in files.into_iter().flatten().filter_map(Value::as_object_mut) {
-        let mut rules = FIRST_RULES;
-        for (flag, since) in RULE_FLAGS {
-            // A flag of another type stays, so that the manifest is refused.
-            let Some(&Value::Bool(is_set)) = file.get(flag) else {
-                continue;
-            };
-            file.remove(flag);
-            if is_set {
-                rules = since;
-            }
-        }
-        file.entry("rules").or_insert(rules.into());
-    }
 }
 
 impl Manifest {
@@ -176,15 +138,6 @@ impl Manifest {
             one => one.iter().map(Day::to_string).collect(),
         };
         stretches.map(words).collect()
-    }
-
-    /// The oldest rules by which a file was computed. The exporter can choose them, so its reader must be told. Rows of events depend on no rules.
-    pub fn oldest_metering(&self) -> Metering {
-        let metered = self.files.iter().filter(|_| self.rows_of != What::Events);
-        metered
-            .map(|file| file.rules)
-            .min()
-            .map_or(Metering::CURRENT, Metering::of)
     }
 
     /// Leaves out the same actors as the export did, and limits no other.
@@ -246,24 +199,20 @@ impl Manifest {
                 "use the release of e2l that has written it, or a later one",
             )
         };
-        let mut given = strict_json::parse(text).map_err(malformed)?;
+        let given = strict_json::parse(text).map_err(malformed)?;
         // The version is read first, because a later one has fields that this release does not know.
-        match given["version"].as_u64() {
-            Some(1..=10) => number_rules(&mut given),
-            Some(version) if version != u64::from(VERSION) => {
-                return Err(unknown(format!("version {version}")));
-            }
-            _ => {}
+        if let Some(version) = given["version"]
+            .as_u64()
+            .filter(|version| *version != u64::from(VERSION))
+        {
+            return Err(unknown(format!("version {version}")));
         }
         let manifest: Self = strict_json::convert(&given).map_err(malformed)?;
         let mut rules = manifest.files.iter().map(|file| file.rules);
-        if let Some(rules) = rules.find(|rules| !(FIRST_RULES..=Metering::RULES).contains(rules)) {
+        if let Some(rules) = rules.find(|rules| *rules != RULES) {
             return Err(unknown(format!("rows by version {rules} of the rules")));
         }
-        Ok(Self {
-            version: VERSION,
-            ..manifest
-        })
+        Ok(manifest)
     }
 
     /// Writes it in the place of an older one: there is always a whole one.
@@ -367,27 +316,4 @@ fn data_files(directory: &Path) -> CliResult<BTreeSet<PathBuf>> {
     }
     found.remove(&directory.join(MANIFEST));
     Ok(found)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn the_flags_of_older_manifests_become_a_version_of_the_rules() {
-        let mut manifest = json!({"files": [
-            {},
-            {"splits_reused_ids": true, "doubts_missing_facts": true, "ignores_duplicates": false},
-            {"splits_reused_ids": true, "doubts_missing_facts": true, "ignores_duplicates": true, "caps_limits": true, "corrects_fast_clocks": true},
-        ]});
-        number_rules(&mut manifest);
-        assert_eq!(
-            manifest["files"],
-            json!([{"rules": 3}, {"rules": 5}, {"rules": 7}])
-        );
-        let mut malformed = json!({"files": [{"caps_limits": "yes"}]});
-        number_rules(&mut malformed);
-        assert_eq!(malformed["files"][0]["caps_limits"], "yes");
-    }
 }

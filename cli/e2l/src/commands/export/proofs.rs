@@ -13,7 +13,7 @@ use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::of_day;
 use e2l_ledger::proof::{Anchor, ConfigChange};
 use e2l_ledger::{Canonical, Domain};
-use e2l_reader::{Budget, Gatherer, Heights, Metering, Source, Unproven, Verifier, learn_changes};
+use e2l_reader::{Budget, Gatherer, Heights, Source, Unproven, Verifier, learn_changes};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -237,16 +237,9 @@ pub async fn verify_day(
     });
     let again = tempfile::NamedTempFile::new()?;
     let is_same = async {
-        // Up to version 5, each day had its own copy of the changes.
-        learn_changes(head.source(), &anchor).await?;
         let events = events_on(&head, &manifest.chaincode, day).await?;
         let gatherer = Gatherer::new(&rows, &manifest.chaincode, None, &|_, _, _| {});
-        let mut gatherer = gatherer
-            .within(Arc::new(Budget::new(manifest.read_limit())))
-            .metering(Metering::of(file.rules));
-        if !file.next_hour {
-            gatherer = gatherer.reading_one_page_after();
-        }
+        let gatherer = gatherer.within(Arc::new(Budget::new(manifest.read_limit())));
         let count = write_day(&gatherer, manifest, day, again.reopen()?).await?;
         // Old pages of events stay good while the day has no new events. Runs and usage also depend on other days.
         let is_events = manifest.rows_of == What::Events;

@@ -1,0 +1,50 @@
+//! Messages that reach the billing contract without the checks of `e2l`.
+
+use super::padded::say;
+use super::{Office, PROJECT, TARIFF};
+use crate::usage::Scene;
+use e2l_ledger::Role;
+use e2l_reader::RULES;
+use e2l_tests::Members;
+use serde_json::{Value, json};
+
+/// The provider issues a statement up to now, with a made-up total.
+pub fn issue_unchecked(office: &Office, number: u32, height: u64) {
+    issue_by_rules(office, number, RULES, height);
+}
+
+fn issue_by_rules(office: &Office, number: u32, rules: u32, height: u64) {
+    let deed = json!({"issue": {
+        "number": number, "since_nano": 0, "until_nano": office.0.now, "height": height, "rules": rules, "version": 1,
+        "lines": 2, "total": "1", "digest": "0".repeat(64),
+    }});
+    say_unchecked(office, "provider", number, deed);
+}
+
+/// An actor's admin puts a deed on the ledger without the checks of `e2l`. Each of its deeds needs another `number`.
+pub fn say_unchecked(office: &Office, actor: &str, number: u32, deed: Value) {
+    let members = Members::of(&office.0.network).unwrap();
+    let admin = members.identity(actor, Role::Admin, "admin").unwrap();
+    office.0.runtime.block_on(async {
+        let client = members.client(&admin, "user").unwrap();
+        assert!(say(&client, (members.digest(), &admin), number.into(), deed).await);
+    });
+}
+
+#[test]
+fn a_statement_by_unknown_rules_is_refused_and_can_be_cancelled() {
+    let scene = Scene::set();
+    let office = Office::set(&[scene.life("web", 400, 100, &[PROJECT])], scene);
+    office.agree_on(TARIFF);
+    issue_by_rules(&office, 1, RULES + 1, office.height());
+    for command in ["show", "accept"] {
+        office.is_refused(
+            "user",
+            &["statement", command, "provider/shop/1"],
+            "use a later release",
+        );
+    }
+    office.does("provider", &["statement", "cancel", "provider/shop/1"]);
+    office.does("provider", &["statement", "issue"]);
+    office.does("user", &["statement", "accept", "provider/shop/2"]);
+}
