@@ -324,7 +324,8 @@ class Reader:
         return dict(index=self.u32(), count=self.u32(), path=self.list(self.hash))
 
     def vote(self):
-        return dict(kind=self.tag(2), network=self.hash(), height=self.u64(), of=self.hash())
+        assert self.u8() == 1, "unknown tag"
+        return dict(network=self.hash(), height=self.u64(), of=self.hash())
 
     def final_header(self):
         return dict(header=self.span(self.header), descendants=self.list(lambda: self.span(self.header)),
@@ -918,7 +919,7 @@ def endorsers(proof, endorsed, own, above, judge):
     of, actors = digest("header", b"\1" + encoded), []
     check(len(proof["certificates"]) == len(proof["endorsements"]), "Endorsement")
     for ((vote, said), signature), der in zip(proof["endorsements"], proof["certificates"]):
-        check(vote == dict(kind=1, network=header["network"], height=header["height"], of=of), "Endorsement")
+        check(vote == dict(network=header["network"], height=header["height"], of=of), "Endorsement")
         signer = Certificate(der)
         actor, role, name = signer.member
         check(role == ROLES.index("peer") and own.voters.get(actor) == above.voters.get(actor) == name, "Endorsement")
@@ -1101,12 +1102,12 @@ def verify_config_change(proof, anchor):
 def verify_evidence(proof, anchor):
     kind, *pieces = proof
     statements = [statement for (statement, _), _, _ in pieces]
-    place = (("kind", "height"), ("term", "height"), ("incarnation", "sequence"))[kind]
+    place = (("height",), ("term", "height"), ("incarnation", "sequence"))[kind]
     check(len({tuple(statement[field] for field in place) for statement in statements}) == 1, "NoContradiction")
     digests, signers = [], []
     for (statement, encoded), signature, der in pieces:
         if kind == 0:
-            domain, encoded = ("acknowledgement", "endorsement")[statement["kind"]], encoded[1:]
+            domain, encoded = "endorsement", encoded[1:]
         else:
             domain = ("proposal", "batch")[kind - 1]
         digests.append(digest(domain, b"\1" + encoded))
@@ -1250,14 +1251,13 @@ def main():
         same("packed envelope", decode(h(packed["encoding"]), "packed_envelope"), envelope["encoding"])
 
     for name, kind in [("batch_header", "batch"), ("request_header", "request"), ("header", "header"),
-                       ("proposal_header", "proposal"), ("acknowledgement", "acknowledgement"),
+                       ("proposal_header", "proposal"),
                        ("endorsement", "endorsement"), ("config", "config"), ("genesis_header", "header")]:
         object_(name, kind)
-    for vote, name in zip(vectors["signed_votes"], ("acknowledgement", "endorsement")):
-        reader = Reader(h(vote["encoding"]))
-        assert reader.u8() == 1 and reader.u8() == ("acknowledgement", "endorsement").index(name)
-        reader.take(72)
-        signed(name, reader.signature(), h(vectors[name]["digest"]))
+    reader = Reader(h(vectors["signed_vote"]["encoding"]))
+    assert reader.u8() == 1
+    reader.vote()
+    signed("endorsement", reader.signature(), h(vectors["endorsement"]["digest"]))
 
     entry = vectors["log_entry"]
     same("log entry", digest("log entry", h(entry["provenance"]) + h(entry["value_digest"])), entry["digest"])

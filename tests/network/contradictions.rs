@@ -4,11 +4,9 @@ use bytes::Bytes;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::{Channel, Target, connect, wire};
 use e2l_identity::Identity;
-use e2l_ledger::{Acknowledgement, Canonical, Digest, Endorsement, Envelope, Role, SignedVote, Signer, Vote};
+use e2l_ledger::{Canonical, Digest, Endorsement, Envelope, Role, SignedVote, Signer, Vote};
 use e2l_store::Intruder;
-use e2l_tests::{
-    Members, Network, PATIENCE, TestCollector, announce, copy_dir, event, eventually, said, wait_until,
-};
+use e2l_tests::{Members, Network, PATIENCE, TestCollector, announce, copy_dir, event, said, wait_until};
 use serde_json::Value;
 use std::sync::Arc;
 
@@ -147,95 +145,10 @@ async fn a_peer_that_endorses_two_headers_is_convicted_and_stops_nobody() {
     let ledger = members.home(&told, "peer").join("data/ledger");
     let votes = Intruder::open(&ledger).unwrap().records("votes").unwrap();
     let of_liar = votes.iter().filter(|vote| {
-        let endorsement = vote.key.starts_with(&[&2_u64.to_be_bytes()[..], b"e"].concat());
+        let endorsement = vote.key.starts_with(&2_u64.to_be_bytes());
         endorsement && vote.key.windows(liar.len()).any(|part| part == liar.as_bytes())
     });
     assert_eq!(of_liar.count(), 2);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn one_false_acknowledgement_stops_finality_for_a_while_only() {
-    let mut network = Network::start(1);
-    let members = Members::of(&network).unwrap();
-    let mut collector = members.collector(1, "provider").unwrap();
-    collector.submit(vec![event("web", "start")]).await.unwrap();
-    members.settled(&Network::actors(), 1).await.unwrap();
-    let (liar, others) = kill_a_follower(&mut network);
-    let identity = members.identity(liar, Role::Peer, "peer").unwrap();
-    for actor in &others {
-        let false_vote = Vote::Acknowledgement(Acknowledgement {
-            network: members.digest(),
-            height: 2,
-            proposal: Digest([7; 32]),
-        });
-        let mut stub = speak_as(&members, &identity, actor).await;
-        announce(&mut stub, says(&identity, false_vote)).await.unwrap();
-    }
-    let waits = tokio::spawn(async move { collector.submit(vec![event("web", "die")]).await });
-    let status = |actor: &str| {
-        let reader = members.reader(actor).unwrap();
-        async move { reader.status().await }
-    };
-    for actor in &others {
-        let disputes = || async {
-            let alarms = status(actor).await?.alarms;
-            let about = alarms
-                .iter()
-                .any(|alarm| alarm.contains("acknowledgement of height 2"));
-            anyhow::ensure!(about, "{alarms:?}");
-            Ok(())
-        };
-        eventually("it has noticed", PATIENCE, disputes).await.unwrap();
-    }
-    for actor in &others {
-        let goes_on = || async {
-            let status = status(actor).await?;
-            anyhow::ensure!(status.final_height >= 2, "{status:?}");
-            Ok(())
-        };
-        eventually("it goes on", PATIENCE, goes_on).await.unwrap();
-        let incidents = network.json(actor, &["incidents"]).to_string();
-        assert!(
-            incidents.contains(&format!("dispute with {liar}")) && incidents.contains("other peers"),
-            "{incidents}"
-        );
-    }
-    waits.abort();
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "long"]
-async fn a_false_acknowledgement_of_a_height_with_other_voters_stops_finality_for_a_while_only() {
-    let mut network = Network::start(1);
-    let members = Members::of(&network).unwrap();
-    let mut collector = members.collector(1, "provider").unwrap();
-    network.decide(&["proposal", "create", "vote", "user", "no"]);
-    // Only the liar and the provider vote about this block.
-    let old = collector.submit(vec![event("web", "start")]).await.unwrap();
-    let id = network.run("provider", &["proposal", "create", "vote", "user", "yes"]);
-    network.run("developer", &["proposal", "approve", &id]);
-    wait_until("three vote again", PATIENCE, || {
-        let changes = network
-            .peer_log("provider")
-            .matches("the Raft group has the voters")
-            .count();
-        (changes == 2).then_some(())
-    });
-    collector.submit(vec![event("web", "pause")]).await.unwrap();
-    network.kill_peer("developer");
-    let identity = members.identity("developer", Role::Peer, "peer").unwrap();
-    let false_vote = Vote::Acknowledgement(Acknowledgement {
-        network: members.digest(),
-        height: old.height,
-        proposal: Digest([7; 32]),
-    });
-    let mut stub = speak_as(&members, &identity, "provider").await;
-    announce(&mut stub, says(&identity, false_vote)).await.unwrap();
-    wait_until("the dispute ends", PATIENCE, || {
-        let incidents = network.json("provider", &["incidents"]).to_string();
-        incidents.contains("dispute with developer").then_some(())
-    });
-    collector.submit(vec![event("web", "die")]).await.unwrap();
 }
 
 /// Kills a follower's peer, so that the test can lie with its key. Returns its actor and the other actors.
@@ -271,36 +184,6 @@ fn endorses(members: &Members, identity: &Arc<Identity>, height: u64, header: u8
         header: Digest([header; 32]),
     });
     says(identity, vote)
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_peer_that_tells_two_peers_two_headers_is_convicted_by_both() {
-    let mut network = Network::start(1);
-    let members = Members::of(&network).unwrap();
-    let mut collector = members.collector(1, "provider").unwrap();
-    collector.submit(vec![event("web", "start")]).await.unwrap();
-    members.settled(&Network::actors(), 1).await.unwrap();
-    let (liar, others) = kill_a_follower(&mut network);
-    let identity = members.identity(liar, Role::Peer, "peer").unwrap();
-    for (header, actor) in (1..).zip(&others) {
-        let mut stub = speak_as(&members, &identity, actor).await;
-        announce(&mut stub, endorses(&members, &identity, 2, header))
-            .await
-            .unwrap();
-    }
-    // Neither knows of the other's yet, and neither has a result of its own.
-    for actor in &others {
-        assert_eq!(found(&network, actor), []);
-    }
-    collector.submit(vec![event("web", "die")]).await.unwrap();
-    let guilty = [(
-        format!("{liar}/peer/peer"),
-        "endorsed two headers at height 2".to_owned(),
-    )];
-    all_find(&network, &others, &guilty);
-    verify_offline(&network, others[0]);
-    // One result each of one actor stops nobody.
-    collector.submit(vec![event("web", "start")]).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

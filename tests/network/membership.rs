@@ -417,8 +417,7 @@ async fn endorse_newest_block(members: &Members, actor: &str, height: u64) {
             async move {
                 let told = announce(&mut stub, AnnounceRequest::default()).await?.votes;
                 let mut votes = told.iter().map(|vote| SignedVote::decode(vote).unwrap().vote);
-                let found =
-                    votes.find(|vote| matches!(vote, Vote::Endorsement(_)) && vote.height() == height);
+                let found = votes.find(|vote| vote.height() == height);
                 found.context("not yet")
             }
         });

@@ -46,6 +46,7 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
         None => (Exchange::default(), true),
     };
     let place = Place {
+        digest: blake3::derive_key("event2ledger v1 value", argument),
         height: context.height,
         time_nano: context.block_time_nano,
     };

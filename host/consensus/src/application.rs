@@ -1,20 +1,9 @@
 //! What Raft drives.
 
-use crate::rewind::MAX_ABOVE_BLOCK;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::Arc;
-
-/// Who votes from a height on.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Electorate {
-    /// First height.
-    pub from: u64,
-    /// Raft ids of the voters.
-    pub voters: BTreeSet<u64>,
-}
 
 /// An entry that is committed.
 #[derive(Debug, Clone)]
@@ -25,16 +14,6 @@ pub struct Committed {
     pub proposal: Option<Bytes>,
     /// Where Raft stands after it; to be stored in one write with its effects.
     pub marker: Vec<u8>,
-}
-
-/// What became of committed entries.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Applied {
-    /// All are applied.
-    All,
-    /// The application stopped before a proposal, because other peers were told something else. The log must be
-    /// [rewound](crate::RaftNode::rewind).
-    Contested,
 }
 
 /// A proposal that a leader wants to append.
@@ -96,12 +75,6 @@ impl OrderedAt {
         let has_same_leader = (self.term, self.leader) == (earlier.term, earlier.leader);
         self.index > earlier.index && (self.term > earlier.term || has_same_leader)
     }
-
-    /// Whether a leader could send this entry to a follower that accepts terms up to `highest_term`, and whose newest block has the
-    /// entry `newest`.
-    pub fn could_be_sent(&self, newest: &Self, highest_term: u64) -> bool {
-        self.follows(newest) && self.index - newest.index <= MAX_ABOVE_BLOCK && self.term <= highest_term
-    }
 }
 
 impl fmt::Display for OrderedAt {
@@ -145,29 +118,17 @@ pub trait Application: Send + Sync + 'static {
     /// It cannot be read.
     fn applied(&self) -> Result<Option<Vec<u8>>, ApplicationError>;
 
-    /// Executes committed entries in order. Durable when it is done. `upcoming` are committed entries that later calls will bring.
+    /// Executes committed entries in order. Durable when it is done.
     ///
     /// # Errors
     /// The ledger failed; the peer stops.
-    fn apply(
-        &self,
-        entries: Vec<Committed>,
-        upcoming: Vec<Committed>,
-    ) -> BoxFuture<'_, Result<Applied, ApplicationError>>;
+    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>>;
 
     /// The newest final block; the log may be purged up to there.
     fn snapshot_point(&self) -> Option<SnapshotPoint>;
 
     /// The newest block, final or not. It is the genesis at first.
     fn newest_block(&self) -> SnapshotPoint;
-
-    /// Whether the block of a height was made from this payload.
-    fn is_proposal_of(&self, height: u64, payload: &[u8]) -> bool;
-
-    /// Whether the entry at this index makes a block that this node has acknowledged, and that its ledger lacks. A crash or a restore leaves such an entry.
-    fn has_acknowledged(&self, _index: u64, _payload: &[u8]) -> bool {
-        false
-    }
 
     /// Stores a marker that no applied entry has brought. Durable when it is done.
     ///
@@ -192,19 +153,11 @@ pub trait Application: Send + Sync + 'static {
     /// Nobody proves one of the blocks now, or the last has another header.
     fn catch_up(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>>;
 
-    /// Raft ids of the other nodes whose signatures this node has that they have voted for `leader` in `term`, or followed it.
-    fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64>;
-
     /// The slowest of the voters' clocks, as far as they are known, in nanoseconds since the Unix epoch. It bounds the terms that are
     /// accepted. Asked with every message. By default it is this node's clock.
     fn slowest_clock_nano(&self) -> i64 {
         let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
         i64::try_from(now.as_nanos()).unwrap_or(i64::MAX)
-    }
-
-    /// Whether a node says that it has executed fewer blocks than this one.
-    fn is_behind(&self, _node: u64) -> bool {
-        false
     }
 
     /// Index of the newest entry whose block this node has, and another node says that it has executed. `None` if that is not known.
@@ -220,7 +173,9 @@ pub trait Application: Send + Sync + 'static {
         BTreeSet::new()
     }
 
-    /// The voters that governance has decided on, as far as is known here: those of the genesis first. Asked with every
-    /// message.
-    fn electorates(&self) -> Arc<[Electorate]>;
+    /// Whether a node votes in the newest configuration that is known here, executed or not. Asked with every message.
+    fn is_voter(&self, node: u64) -> bool;
+
+    /// The node that holds a new network's first election: the lowest Raft id of the genesis.
+    fn founder(&self) -> Option<u64>;
 }

@@ -3,20 +3,17 @@
 //! vote for it (Raft's "pre-vote"): that changes nothing anywhere. It stands when a majority would.
 
 use crate::application::Application;
-use crate::electorates::Electorates;
-use crate::followers::Followers;
+use crate::members::Members;
 use crate::participation::{Participation, SharedParticipation};
 use crate::patience::Patience;
-use crate::rewind::{MAX_ABOVE_BLOCK, NOBODY};
-use crate::stall::Stall;
-use crate::state_machine::Progress;
+use crate::state_machine::snapshot;
 use crate::transport::{MessageKind, Transport};
-use crate::types::{TypeConfig, decode, encode, log_id};
+use crate::types::{NOBODY, Pointer, TypeConfig, decode, encode, log_id};
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};
-use openraft::error::RaftError;
+use openraft::error::{Fatal, RaftError};
 use openraft::raft::VoteRequest;
-use openraft::{EmptyNode, LogId, Raft, RaftMetrics, ServerState, Vote};
+use openraft::{LogId, Raft, ServerState, Vote};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -29,7 +26,7 @@ use tokio::time::Instant;
 
 /// An election takes a few times as long as the question before it: asking the others, and two writes to disks.
 const ELECTION: u32 = 3;
-/// How long a node does not stand after it has rewound its log: time for a few elections.
+/// Time for a few elections.
 const HOLD_BACK: Duration = Duration::from_secs(3);
 /// How many election timeouts longer a node waits after it has stepped aside.
 const STEP_ASIDE_TIMEOUTS: u32 = 4;
@@ -39,8 +36,6 @@ const FOUNDER_FIRST: Duration = Duration::from_secs(30);
 
 /// How long a leader waits for a majority to follow it. Then it asks for another election.
 const UNFOLLOWED: Duration = Duration::from_secs(5);
-/// How long nothing may become final while a follower refuses its leader. Then the leader gives up the lead.
-const STALLED: Duration = Duration::from_secs(10);
 
 /// Asks another node whether it would vote for the sender.
 #[derive(Debug, Serialize, Deserialize)]
@@ -91,19 +86,9 @@ impl Elections {
         self.patience.lock().wait(Instant::now(), least, chance());
     }
 
-    /// This node has given up a part of its log. It lets the nodes that have more stand first.
-    pub fn hold_back(&self) {
-        self.hold_back_for(HOLD_BACK);
-    }
-
     /// This node cannot do a leader's work. It gives the others time to miss their leader, and then to hold a few elections.
     pub fn step_aside(&self) {
-        self.hold_back_for(self.election_timeout * STEP_ASIDE_TIMEOUTS + HOLD_BACK);
-    }
-
-    fn hold_back_for(&self, time: Duration) {
-        let mut until = self.held_back.lock();
-        *until = (*until).max(Instant::now() + time);
+        *self.held_back.lock() = Instant::now() + self.election_timeout * STEP_ASIDE_TIMEOUTS + HOLD_BACK;
     }
 
     /// This node votes from now on.
@@ -164,14 +149,14 @@ fn chance() -> f64 {
 /// A node that stands for election when it is needed.
 pub(crate) struct Candidate {
     pub node_id: u64,
-    pub voters: BTreeSet<u64>,
+    pub members: Members,
     pub raft: Raft<TypeConfig>,
     pub participation: Arc<SharedParticipation>,
     pub elections: Arc<Elections>,
     pub transport: Arc<dyn Transport>,
     pub application: Arc<dyn Application>,
-    pub progress: Arc<Progress>,
-    pub followers: Arc<Followers>,
+    /// See [`Lasting::appending`](crate::instance::Lasting::appending).
+    pub appending: Arc<tokio::sync::Mutex<()>>,
     /// See [`Network::others_first`](crate::network::Network::others_first).
     pub others_first: Duration,
 }
@@ -180,7 +165,7 @@ impl Candidate {
     /// Runs until ordering stops.
     pub async fn run(self) {
         let started = Instant::now();
-        let (mut stood, mut stall) = (started, Stall::default());
+        let mut stood = started;
         loop {
             self.elections.due().await;
             let metrics = self.raft.metrics().borrow().clone();
@@ -188,17 +173,10 @@ impl Candidate {
                 return;
             }
             let leads = metrics.state == ServerState::Leader;
-            if leads && let Some(why) = self.reason_to_resign(&metrics, &mut stall) {
-                tracing::info!("{why}: it gives up the lead");
-                self.elections.wait(Duration::ZERO);
-                if self.leave(metrics.current_term).await.is_err() {
-                    return;
-                }
-                continue;
-            }
-            let is_followed =
-                || (self.followers).are_majority(&metrics.vote, &self.voters, UNFOLLOWED, Instant::now());
-            if leads && (stood.elapsed() < UNFOLLOWED || is_followed()) {
+            let silence = metrics
+                .millis_since_quorum_ack
+                .map_or(Duration::MAX, Duration::from_millis);
+            if leads && stood.elapsed().min(silence) < UNFOLLOWED {
                 self.elections.heard_leader();
                 continue;
             }
@@ -208,7 +186,7 @@ impl Candidate {
                 || metrics.last_log_index > Some(0)
                 || self.application.newest_block().height > 0;
             let waits_for_founder = !is_founded && started.elapsed() < FOUNDER_FIRST;
-            if waits_for_founder || !self.may_stand() || self.is_bloated(metrics.last_log_index) {
+            if waits_for_founder || !self.may_stand() {
                 self.elections.wait(Duration::ZERO);
                 continue;
             }
@@ -221,57 +199,18 @@ impl Candidate {
             };
             self.elections.wait(least);
             if would_win && self.lacks_newest_block() {
-                // This node has fetched its blocks, and no leader will fill its log. The log must go on from the newest block.
-                self.progress
-                    .divergence
-                    .report("its log ends before its newest block, and nobody leads".to_owned());
+                if self.install_newest_block().await.is_err() {
+                    return;
+                }
             } else if would_win {
                 stood = Instant::now();
-                // The others may refuse a leader for its whole term, as when they know that the key of one of its votes is revoked.
+                // The others may refuse a leader for its whole term, after it has sent an entry that they do not accept.
                 let has_failed = leads && self.leave(metrics.current_term).await.is_err();
                 if has_failed || self.raft.trigger().elect().await.is_err() {
                     return;
                 }
             }
         }
-    }
-
-    /// Why another election is needed although a majority may follow this leader.
-    fn reason_to_resign(
-        &self,
-        metrics: &RaftMetrics<u64, EmptyNode>,
-        stall: &mut Stall,
-    ) -> Option<&'static str> {
-        let (term, now) = (metrics.current_term, Instant::now());
-        if !self.can_show_election(term) {
-            return Some("the votes that elected this leader do not count any more");
-        }
-        // A follower may be unable to verify one of the votes. That matters only if finality needs this follower.
-        let final_height = self.application.snapshot_point().map_or(0, |point| point.height);
-        let stalled = stall.note(term, final_height, self.application.newest_block().height, now);
-        (stalled >= STALLED
-            && self.followers.is_shunned(&metrics.vote, STALLED, now)
-            && !self.is_sending(metrics, now))
-        .then_some("nothing becomes final, and a follower refuses every message of this leader")
-    }
-
-    /// Whether a node that follows this leader still lacks entries. Finality may wait for that node, and an election would make a long
-    /// transfer begin again.
-    fn is_sending(&self, metrics: &RaftMetrics<u64, EmptyNode>, now: Instant) -> bool {
-        let mut nodes = metrics.replication.iter().flatten();
-        nodes.any(|(node, matched)| {
-            matched.map(|id| id.index) < metrics.last_log_index
-                && self.followers.has_followed(*node, &metrics.vote, STALLED, now)
-        })
-    }
-
-    /// Whether a follower that starts now would accept this node's election. Voters may have left since, and keys may have been revoked.
-    fn can_show_election(&self, term: u64) -> bool {
-        let electorates = Electorates(self.application.electorates());
-        let supporters = self.application.supporters(self.node_id, term);
-        // While a change is not final, Raft's voters may be those of no configuration. A follower then accepts a majority of any.
-        let from = electorates.of(&self.voters).unwrap_or(0);
-        self.voters.len() == 1 || electorates.have_elected(from, self.node_id, &supporters)
     }
 
     /// Gives up the lead of a term. It fails only if Raft has stopped.
@@ -287,25 +226,26 @@ impl Candidate {
         block.height > 0 && self.raft.data_metrics().borrow().last_log < Some(log_id(&block.ordered))
     }
 
+    /// Installs a snapshot of this node's own newest block. The node has fetched its blocks, and no leader will fill its log.
+    async fn install_newest_block(&self) -> Result<(), Fatal<u64>> {
+        let _turn = self.appending.lock().await;
+        let block = self.application.newest_block();
+        // openraft takes a snapshot only from a leader. This one's term is later than the block's, so terms never go back in the log.
+        let term = self.raft.metrics().borrow().current_term.max(block.ordered.term);
+        let vote = Vote::new_committed(term.saturating_add(1), NOBODY);
+        let pointer = Pointer {
+            height: block.height,
+            header: block.header,
+        };
+        let snapshot = snapshot(pointer, log_id(&block.ordered), self.members.stored());
+        self.raft.install_full_snapshot(vote, snapshot).await.map(drop)
+    }
+
     fn may_stand(&self) -> bool {
         self.participation.get() == Participation::Voting
             && self.elections.reached.load(Ordering::Acquire)
             && *self.elections.held_back.lock() <= Instant::now()
-            && self.voters.contains(&self.node_id)
-    }
-
-    /// Whether a log that ends at this index has too many entries without a block. If so, asks for a rewind.
-    fn is_bloated(&self, last: Option<u64>) -> bool {
-        let above = last
-            .unwrap_or(0)
-            .saturating_sub(self.application.newest_block().ordered.index);
-        let is_bloated = above > MAX_ABOVE_BLOCK / 2;
-        if is_bloated {
-            self.progress
-                .divergence
-                .report(format!("no block has come of its last {above} entries"));
-        }
-        is_bloated
+            && self.members.voters.contains(&self.node_id)
     }
 
     /// Whether a majority would vote for this node.
@@ -317,6 +257,7 @@ impl Candidate {
         let poll = Bytes::from(poll);
         let timeout = self.elections.patience.lock().next_poll();
         let mut answers: FuturesUnordered<_> = self
+            .members
             .voters
             .iter()
             .copied()
@@ -330,7 +271,7 @@ impl Candidate {
             })
             .collect();
         let mut agree = BTreeSet::from([self.node_id]);
-        while 2 * agree.len() <= self.voters.len() {
+        while 2 * agree.len() <= self.members.voters.len() {
             match answers.next().await {
                 Some(answer) => agree.extend(answer),
                 None => return false,

@@ -9,20 +9,16 @@ pub use error::HandleError;
 
 use crate::application::{Application, Refusal, Retry};
 use crate::elections::Poll;
-use crate::electorates::Electorates;
 use crate::instance::Lasting;
 use crate::network::SnapshotMessage;
 use crate::participation::{Participation, SharedParticipation};
 use crate::refused_leaders::RefusedLeaders;
-use crate::state_machine::Progress;
 use crate::terms::highest_term;
 use crate::turns::Turns;
 use crate::types::{TypeConfig, decode, log_id};
 use e2l_store::RaftLog;
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
-use openraft::{Entry, LeaderId, LogId, Vote};
-use parking_lot::Mutex;
-use std::collections::BTreeSet;
+use openraft::{Entry, LogId, Vote};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
@@ -34,15 +30,12 @@ pub const MAX_BODY: usize = 64 << 20;
 pub struct Guard {
     application: Arc<dyn Application>,
     log: RaftLog,
-    progress: Arc<Progress>,
+    /// Index of the last entry applied.
+    applied: Arc<AtomicU64>,
     /// Index up to which Raft was told to commit. It notes that in the log only after it has answered.
     told_committed: AtomicU64,
     refused: RefusedLeaders,
     participation: Arc<SharedParticipation>,
-    /// First height of the electorate that Raft has.
-    electorate: AtomicU64,
-    /// The last leader that has shown who voted for it.
-    elected: Mutex<Option<LeaderId<u64>>>,
     /// Held while blocks are fetched for a pointer of a leader.
     fetching: Turns,
 }
@@ -69,12 +62,11 @@ impl Guard {
         Self {
             application: node.application.clone(),
             log: node.log.clone(),
-            progress: node.progress.clone(),
+            applied: node.applied.clone(),
             told_committed: AtomicU64::new(0),
             refused: RefusedLeaders::default(),
             participation: node.participation.clone(),
-            electorate: AtomicU64::new(0),
-            elected: Mutex::default(),
+
             fetching: Turns::default(),
         }
     }
@@ -84,7 +76,7 @@ impl Guard {
     }
 
     fn applied(&self) -> u64 {
-        self.progress.applied.load(Ordering::Acquire)
+        self.applied.load(Ordering::Acquire)
     }
 
     /// Raft has taken a message that commits the log up to this entry.
@@ -93,21 +85,9 @@ impl Guard {
             .fetch_max(commit.map_or(0, |id| id.index), Ordering::AcqRel);
     }
 
-    /// Raft was started with these voters. It knows of no commit but the one in the log.
-    pub fn restarted(&self, voters: &BTreeSet<u64>) {
+    /// Raft was restarted. It knows of no commit but the one in the log.
+    pub fn restarted(&self) {
         self.told_committed.store(0, Ordering::Release);
-        if let Some(from) = self.electorates().of(voters) {
-            self.electorate.store(from, Ordering::Release);
-        }
-    }
-
-    /// The leaders whose messages are refused.
-    pub(crate) fn refused(&self) -> &RefusedLeaders {
-        &self.refused
-    }
-
-    fn electorates(&self) -> Electorates {
-        Electorates(self.application.electorates())
     }
 
     fn check_vote(&self, sender: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
@@ -118,7 +98,7 @@ impl Guard {
         if named != sender {
             return Err(HandleError::OtherCandidate { sender, named });
         }
-        if !self.electorates().votes(sender) {
+        if !self.application.is_voter(sender) {
             return Err(HandleError::NotAVoter(sender));
         }
         let own = self.own_vote()?.map_or(0, |own| own.leader_id.term);
@@ -130,28 +110,14 @@ impl Guard {
         Ok(())
     }
 
-    /// Checks that a majority voted for the sender. Otherwise any node could claim to lead and displace the real leader.
-    fn check_elected(&self, vote: &Vote<u64>) -> Result<(), HandleError> {
-        let LeaderId {
-            term,
-            node_id: leader,
-        } = vote.leader_id;
-        if *self.elected.lock() == Some(vote.leader_id) {
-            return Ok(());
-        }
-        let supporters = self.application.supporters(leader, term);
-        let floor = self.electorate.load(Ordering::Acquire);
-        if !vote.committed || !self.electorates().have_elected(floor, leader, &supporters) {
-            return Err(HandleError::NotElected { leader, term });
-        }
-        *self.elected.lock() = Some(vote.leader_id);
-        Ok(())
-    }
-
     /// Checks that the sender leads by this vote, and is not refused for what it has sent.
     pub fn check_leader(&self, sender: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
         self.check_vote(sender, vote)?;
-        self.check_elected(vote)?;
+        if !vote.committed {
+            return Err(HandleError::Malformed(
+                "a leader says that it has not won".to_owned(),
+            ));
+        }
         self.check_heard(sender, vote.leader_id.term)
     }
 
@@ -175,7 +141,7 @@ impl Guard {
     pub fn poll(&self, sender: u64, body: &[u8]) -> Result<Poll, HandleError> {
         let poll: Poll = parse(body)?;
         match self.participation() {
-            Participation::Voting if self.electorates().votes(sender) => Ok(poll),
+            Participation::Voting if self.application.is_voter(sender) => Ok(poll),
             Participation::Voting => Err(HandleError::NotAVoter(sender)),
             Participation::Following => Err(HandleError::Rejoining),
             Participation::Waiting => Err(HandleError::NotReady),
@@ -228,13 +194,6 @@ impl Guard {
     /// The vote that this node has stored.
     pub fn own_vote(&self) -> Result<Option<Vote<u64>>, HandleError> {
         self.log.vote()?.map(|bytes| parse(&bytes)).transpose()
-    }
-
-    /// Reports that this node has committed another entry than the leader has, or holds another content under the same id.
-    fn diverged(&self, index: u64) -> HandleError {
-        let error = HandleError::Diverged(index);
-        self.progress.divergence.report(error.to_string());
-        error
     }
 
     /// Entries or a heartbeat. May block: it reads the log and asks the application.

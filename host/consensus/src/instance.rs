@@ -1,4 +1,4 @@
-//! One run of openraft, with fixed voters. A node starts another one when the voters change, and after it has rewound its log.
+//! One run of openraft, with fixed voters. A node starts another one when the voters change.
 
 use crate::application::Application;
 use crate::elections::{Candidate, Elections};
@@ -9,14 +9,14 @@ use crate::log_store::LogStore;
 use crate::members::Members;
 use crate::network::Network;
 use crate::participation::SharedParticipation;
-use crate::rewind::{NOBODY, finish_rewind};
-use crate::state_machine::{Progress, StateMachine};
-use crate::tasks::{Proposed, bound_log, follow, hand_over, watch_refusals};
-use crate::types::{TypeConfig, encode, encode_entry};
+use crate::state_machine::StateMachine;
+use crate::tasks::{Proposed, bound_log, follow, hand_over};
+use crate::types::{NOBODY, TypeConfig, decode, encode, encode_entry};
 use e2l_store::RaftLog;
 use openraft::{Config, Entry, EntryPayload, LogId, Raft, Vote};
 use std::sync::Arc;
-use tokio::sync::{mpsc, watch};
+use std::sync::atomic::AtomicU64;
+use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
 /// Proposals that wait to be handed to Raft.
@@ -31,7 +31,10 @@ pub(crate) struct Lasting {
     pub network: Network,
     pub participation: Arc<SharedParticipation>,
     pub elections: Arc<Elections>,
-    pub progress: Arc<Progress>,
+    /// Index of the last entry applied.
+    pub applied: Arc<AtomicU64>,
+    /// Held while a message with entries is judged and appended, a snapshot is installed, or openraft is restarted.
+    pub appending: Arc<Mutex<()>>,
     pub leadership: watch::Sender<Leadership>,
     /// Why ordering has stopped for good.
     pub fatal: watch::Sender<Option<String>>,
@@ -52,10 +55,10 @@ impl Instance {
         let not_started = |error: &dyn std::fmt::Display| ConsensusError::Start(error.to_string());
         begin(&node.log)?;
         let machine = StateMachine::new(node.application.clone(), node.log.clone())?;
-        finish_rewind(&node.log, machine.applied())?;
+        drop_outdated_log(&node.log, machine.applied())?;
         let store = LogStore::new(node.log.clone())?;
         let recent = store.recent();
-        let machine = machine.of_group(&members, node.progress.clone(), recent.clone());
+        let machine = machine.of_group(&members, node.applied.clone());
         catch_up_term(&node.log, machine.applied().leader_id.term)?;
         let raft = Raft::new(
             node.node_id,
@@ -72,23 +75,17 @@ impl Instance {
 
         let mut work = JoinSet::new();
         work.spawn(bound_log(raft.clone(), recent));
-        work.spawn(watch_refusals(
-            raft.clone(),
-            node.network.followers.clone(),
-            node.progress.clone(),
-        ));
         let (proposals, queue) = mpsc::channel(QUEUE);
         work.spawn(hand_over(raft.clone(), queue));
         let candidate = Candidate {
             node_id: node.node_id,
-            voters: members.voters.clone(),
+            members: members.clone(),
             raft: raft.clone(),
             participation: node.participation.clone(),
             elections: node.elections.clone(),
             transport: node.network.transport.clone(),
             application: node.application.clone(),
-            progress: node.progress.clone(),
-            followers: node.network.followers.clone(),
+            appending: node.appending.clone(),
             others_first: node.network.others_first,
         };
         work.spawn(candidate.run());
@@ -134,6 +131,17 @@ fn begin(log: &RaftLog) -> Result<(), ConsensusError> {
     };
     log.append(&[(0, encode_entry(&first)?)])?;
     Ok(log.flush()?)
+}
+
+/// Empties a log that has another entry in the place of the last applied one, as an older backup of the log can.
+fn drop_outdated_log(log: &RaftLog, applied: LogId<u64>) -> Result<(), ConsensusError> {
+    let held = log.entries(applied.index..applied.index.saturating_add(1))?;
+    if let Some((_, bytes)) = held.first()
+        && decode::<Entry<TypeConfig>>(bytes)?.log_id != applied
+    {
+        log.reset_to(applied.index, &encode(&applied)?)?;
+    }
+    Ok(())
 }
 
 /// Moves the vote up to the term of the last applied entry. That entry may be of a fetched block, or older than a new log. A node

@@ -4,8 +4,8 @@
 //! before Raft sees it. The ledger behind it is an [`Application`], the network a [`Transport`]. A Raft snapshot
 //! is only a pointer to a final height.
 //!
-//! The ledger has the last word. It says who votes, and a log that contradicts it is given up
-//! (docs/decisions/0020-fork-disputes-and-recovery.md).
+//! The ledger says who votes. A leader that lies can leave a node with a log that Raft cannot continue. Nothing here repairs that
+//! (docs/decisions/0020-safety-by-counting.md).
 
 // openraft's errors are large, and its traits fix them.
 #![allow(clippy::result_large_err)]
@@ -14,10 +14,8 @@
 mod answers;
 mod application;
 mod elections;
-mod electorates;
 mod error;
 mod flusher;
-mod followers;
 #[doc(hidden)]
 pub mod forge;
 mod guard;
@@ -34,9 +32,7 @@ mod patience;
 mod reached;
 mod recent_entries;
 mod refused_leaders;
-mod rewind;
 mod runtime;
-mod stall;
 mod state_machine;
 mod tasks;
 mod terms;
@@ -46,8 +42,7 @@ mod types;
 mod window;
 
 pub use application::{
-    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal, Retry,
-    SnapshotPoint,
+    Application, ApplicationError, Committed, Incoming, OrderedAt, Refusal, Retry, SnapshotPoint,
 };
 pub use error::{ConsensusError, ProposeError};
 pub use guard::HandleError;

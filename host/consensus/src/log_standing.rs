@@ -126,32 +126,6 @@ pub(crate) fn step_down(log: &RaftLog, node_id: u64) -> Result<(), ConsensusErro
     Ok(())
 }
 
-/// Forgets that entries above `index` are committed, so that a node applies none of them while it starts. Its port is still closed
-/// then, so other peers cannot cross-check with it. The next leader commits them again.
-///
-/// A proposal that the node has acknowledged stays committed: it has passed its cross-check.
-pub(crate) fn forget_commit_above(
-    log: &RaftLog,
-    index: u64,
-    is_acknowledged: impl Fn(u64, &[u8]) -> bool,
-) -> Result<(), ConsensusError> {
-    let noted = log.committed()?.map(|bytes| decode::<Option<LogId<u64>>>(&bytes));
-    let Some(noted) = noted.transpose()?.flatten().filter(|noted| noted.index > index) else {
-        return Ok(());
-    };
-    let mut committed = None;
-    // Entries are read one at a time, because each can have megabytes.
-    for at in index..=noted.index {
-        for (_, bytes) in log.entries(at..at.saturating_add(1))? {
-            let entry: Entry<TypeConfig> = decode(&bytes)?;
-            if at == index || proposal(&entry).is_some_and(|payload| is_acknowledged(at, payload)) {
-                committed = Some(entry.log_id);
-            }
-        }
-    }
-    Ok(log.save_committed(&encode(&committed)?)?)
-}
-
 fn unreadable(dir: &Path, record: &str, why: &dyn std::fmt::Display) -> StoreError {
     StoreError::Corrupt {
         dir: dir.to_owned(),
@@ -159,33 +133,5 @@ fn unreadable(dir: &Path, record: &str, why: &dyn std::fmt::Display) -> StoreErr
         record: record.to_owned(),
         why: why.to_string(),
         remedy: "start the peer with --rejoin (docs/how-to/recovery.md)",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::types::Payload;
-    use openraft::{CommittedLeaderId, EntryPayload};
-
-    #[test]
-    fn a_start_keeps_the_commit_of_an_acknowledged_proposal_and_no_later_one() {
-        let directory = tempfile::tempdir().unwrap();
-        let log = RaftLog::open(directory.path()).unwrap();
-        let id = |index: u8| LogId::new(CommittedLeaderId::new(1, 1_u64), index.into());
-        for index in 1..=5 {
-            let entry = Entry::<TypeConfig> {
-                log_id: id(index),
-                payload: EntryPayload::Normal(Payload(vec![index].into())),
-            };
-            log.append(&[(index.into(), encode(&entry).unwrap())]).unwrap();
-        }
-        // Entry 1 is executed, and entry 5 is not committed.
-        for (acknowledged, kept) in [(3, 3), (5, 1), (0, 1)] {
-            log.save_committed(&encode(&Some(id(4))).unwrap()).unwrap();
-            forget_commit_above(&log, 1, |_, payload| payload == [acknowledged]).unwrap();
-            let committed: Option<LogId<u64>> = decode(&log.committed().unwrap().unwrap()).unwrap();
-            assert_eq!(committed, Some(id(kept)));
-        }
     }
 }

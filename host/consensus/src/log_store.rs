@@ -145,7 +145,6 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<()> {
-        self.recent.lock().commit(committed.map_or(0, |id| id.index));
         let bytes = io!(Logs, Write, encode(&committed))?;
         io!(Logs, Write, self.log.save_committed(&bytes))
     }

@@ -6,7 +6,6 @@
 
 use crate::answers::{FalseAnswer, believed_append, believed_vote};
 use crate::application::Application;
-use crate::followers::Followers;
 use crate::leadership::Leadership;
 use crate::reached::Reached;
 use crate::transport::{MessageKind, Transport, TransportError};
@@ -17,10 +16,9 @@ use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
 };
-use openraft::{EmptyNode, LeaderId, LogId, OptionalSend, Snapshot, Vote};
+use openraft::{EmptyNode, LogId, OptionalSend, Snapshot, Vote};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,8 +61,6 @@ pub struct Network {
     pub heartbeat: Duration,
     /// How long a candidate keeps back an answer that names a later vote. It does not stand again meanwhile.
     pub others_first: Duration,
-    /// Who follows this node when it leads.
-    pub followers: Arc<Followers>,
     /// Knows who votes.
     pub application: Arc<dyn Application>,
 }
@@ -104,14 +100,8 @@ enum CallError {
     Form(#[from] postcard::Error),
     #[error("the answer is not believed: {0}")]
     False(#[from] FalseAnswer),
-    #[error("it says that it votes for this node, and does not sign it: nobody else would believe the vote")]
-    UnsignedVote,
     #[error("this node does not lead any more")]
     LeadsNoMore,
-    #[error(
-        "it has voted in term {0}, and a majority follows this node: it is believed if it says so for long"
-    )]
-    Outnumbered(u64),
 }
 
 impl<E: std::error::Error> From<CallError> for RPCError<u64, EmptyNode, E> {
@@ -135,11 +125,8 @@ impl Connection {
     }
 
     /// Longest time that a message of so many bytes may take. The copies for all followers share the leader's line.
-    fn patience(&self, bytes: usize) -> Duration {
-        let electorates = self.network.application.electorates();
-        let followers = electorates
-            .last()
-            .map_or(0, |newest| newest.voters.len().saturating_sub(1));
+    fn timeout(&self, bytes: usize) -> Duration {
+        let followers = self.network.application.voters().len().saturating_sub(1);
         ANSWER + Duration::from_millis((bytes * followers.max(1)) as u64 * 1000 / SLOWEST_LINE)
     }
 
@@ -161,26 +148,9 @@ impl Connection {
         request: &AppendEntriesRequest<TypeConfig>,
     ) -> Result<AppendEntriesResponse<u64>, CallError> {
         let answer = self.call(MessageKind::AppendEntries, encode_append(request), |bytes| {
-            self.patience(bytes)
+            self.timeout(bytes)
         });
-        let answer = believed_append(request, answer.await?, self.clock_nano())?;
-        match &answer {
-            AppendEntriesResponse::HigherVote(later) => self.believe(&request.vote, later)?,
-            _ => (self.network.followers).follows(self.target, &request.vote, Instant::now()),
-        }
-        Ok(answer)
-    }
-
-    /// Whether this node's lead has ended because the other one has voted later.
-    fn believe(&self, own: &Vote<u64>, later: &Vote<u64>) -> Result<(), CallError> {
-        let electorates = self.network.application.electorates();
-        let newest = electorates.last();
-        let voters = newest.map_or_else(BTreeSet::new, |newest| newest.voters.clone());
-        let followers = &self.network.followers;
-        if later <= own || followers.believes(self.target, own, &voters, Instant::now()) {
-            return Ok(());
-        }
-        Err(CallError::Outnumbered(later.leader_id.term))
+        Ok(believed_append(request, answer.await?, self.clock_nano())?)
     }
 
     /// Shows that the leader of this vote is alive.
@@ -312,16 +282,10 @@ impl RaftNetwork<TypeConfig> for Connection {
         let answer = self.append_beside_heartbeats(&rpc).await;
         let is_refused = matches!(answer, Err(CallError::Transport(TransportError::Refused(_))));
         self.needs_heartbeat = is_refused || (self.needs_heartbeat && answer.is_err());
-        if is_refused {
-            (self.network.followers).has_refused(self.target, &rpc.vote, Instant::now());
-        }
         let Some(last) = rpc.entries.last() else {
             return Ok(answer?);
         };
         let taken = answer.as_ref().ok().and_then(|answer| taken(&rpc, answer));
-        // A follower that is still executing takes nothing for a while, and has nothing against the entries.
-        let refuses = is_refused || (taken == Some(0) && !self.network.application.is_behind(self.target));
-        (self.network.followers).refuses(self.target, &rpc.vote, refuses, Instant::now());
         if let Some(taken) = taken {
             self.window.note(taken, rpc.entries.len());
             // `probe` never returns `Success`, so that answer means the entries were sent.
@@ -344,18 +308,6 @@ impl RaftNetwork<TypeConfig> for Connection {
         self.network.reached.note(&rpc.vote, None);
         let mut answer: VoteResponse<u64> = self.call(MessageKind::Vote, encode(&rpc), |_| ANSWER).await?;
         answer.vote = believed_vote(&rpc.vote, answer.vote, self.clock_nano()).map_err(CallError::from)?;
-        if answer.vote_granted {
-            // With votes that it cannot show it would lead, and nobody would follow.
-            let LeaderId { term, node_id } = rpc.vote.leader_id;
-            if !self
-                .network
-                .application
-                .supporters(node_id, term)
-                .contains(&self.target)
-            {
-                return Err(CallError::UnsignedVote.into());
-            }
-        }
         if answer.vote > rpc.vote {
             // openraft ends its candidacy for one such answer, and a liar's may be the first. Those who vote for this node come before it.
             tokio::time::sleep(self.network.others_first).await;
@@ -378,7 +330,7 @@ impl RaftNetwork<TypeConfig> for Connection {
             let answer = self.call(MessageKind::Snapshot, encode(&message), |_| SNAPSHOT_TIMEOUT);
             let mut answer: SnapshotResponse<u64> = answer.await?;
             answer.vote = believed_vote(&vote, answer.vote, self.clock_nano())?;
-            self.believe(&vote, &answer.vote)?;
+
             Ok(answer)
         };
         tokio::select! {

@@ -1,28 +1,24 @@
 //! A Raft node.
 
 mod messages;
-mod restart;
+mod voters;
 
 use crate::application::Application;
 use crate::elections::Elections;
-use crate::electorates::Electorates;
 use crate::error::{ConsensusError, ProposeError};
-use crate::followers::Followers;
 use crate::guard::Guard;
 use crate::instance::{Instance, Lasting};
 use crate::leadership::{Leadership, RaftRole};
-use crate::log_standing::{forget_commit_above, step_down};
+use crate::log_standing::step_down;
 use crate::members::Members;
 use crate::network::Network;
 use crate::options::RaftOptions;
 use crate::participation::{Participation, SharedParticipation};
 use crate::reached::Place;
-use crate::rewind::NOBODY;
-use crate::state_machine::Progress;
 use crate::tasks::Proposed;
 use crate::transport::Transport;
 use crate::turns::Turns;
-use crate::types::{Payload, TypeConfig};
+use crate::types::{NOBODY, Payload, TypeConfig};
 use bytes::Bytes;
 use e2l_store::RaftLog;
 use openraft::raft::VoteRequest;
@@ -57,8 +53,6 @@ pub struct RaftNode {
     lasting: Lasting,
     instance: RwLock<Arc<Instance>>,
     guard: Arc<Guard>,
-    /// Held while a message with entries is judged and appended, a snapshot is installed, or openraft is restarted.
-    appending: Arc<Mutex<()>>,
     /// Held while a sender's request for a vote, or its bare heartbeat, is in openraft's queue. That queue has no limit of its own.
     /// Do not wait for `appending` while holding it.
     queueing: Turns,
@@ -98,11 +92,6 @@ impl RaftNode {
         step_down(&log, options.node_id)?;
         options.reached.note_generation(log.generation()?);
         let newest = application.newest_block().ordered.index;
-        // After a restore, only the log may know how far this node had come.
-        let (_, executed) = log.executed()?;
-        forget_commit_above(&log, newest, |index, payload| {
-            index == executed || application.has_acknowledged(index, payload)
-        })?;
         log.note_height(options.height)?;
         log.note_executed(options.height, newest)?;
         let [lease, shortest] =
@@ -117,25 +106,25 @@ impl RaftNode {
                 leadership: leadership.subscribe(),
                 heartbeat: Duration::from_millis(options.heartbeat_ms),
                 others_first: Duration::from_millis(options.election_timeout_min_ms),
-                followers: Arc::new(Followers::new(options.node_id, lease)),
+
                 application: application.clone(),
             },
             application,
             log,
             participation: Arc::new(SharedParticipation::new(options.participation)),
             elections: Arc::new(Elections::new(lease, (shortest, lease))),
-            progress: Arc::new(Progress::default()),
+            applied: Arc::default(),
+            appending: Arc::default(),
             leadership,
             fatal: watch::Sender::new(None),
         };
         let instance = Instance::start(&lasting, Members::of(&*lasting.application)).await?;
         let guard = Arc::new(Guard::new(&lasting));
-        guard.restarted(&instance.members.voters);
+
         Ok(Self {
             lasting,
             instance: RwLock::new(Arc::new(instance)),
             guard,
-            appending: Arc::default(),
             queueing: Turns::default(),
             is_shut_down: Mutex::default(),
             lease,
@@ -156,7 +145,7 @@ impl RaftNode {
     /// # Errors
     /// Ordering has stopped.
     pub async fn initialize(&self) -> Result<(), ConsensusError> {
-        let founder = Electorates(self.lasting.application.electorates()).founder();
+        let founder = self.lasting.application.founder();
         let Reach { term, last, .. } = self.reach();
         let has_blocks = self.lasting.application.newest_block().height > 0;
         if founder != Some(self.lasting.node_id) || term > 0 || last > 0 || has_blocks {

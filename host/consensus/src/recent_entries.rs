@@ -17,8 +17,6 @@ pub struct RecentEntries {
     bytes: usize,
     /// Bytes of older entries of the log; what was there at the start is not counted.
     older: usize,
-    /// Index of the last committed entry.
-    committed: u64,
 }
 
 impl RecentEntries {
@@ -49,17 +47,6 @@ impl RecentEntries {
         }
         let (from, to) = ((range.start - first) as usize, (range.end - first) as usize);
         Some(self.entries.range(from..to).cloned().collect())
-    }
-
-    /// Notes how far the log is committed.
-    pub fn commit(&mut self, index: u64) {
-        self.committed = index;
-    }
-
-    /// The committed entries after an index; none unless all of them are here.
-    pub fn committed_after(&self, index: u64) -> Vec<Entry<TypeConfig>> {
-        self.get(index.saturating_add(1)..self.committed.saturating_add(1))
-            .unwrap_or_default()
     }
 
     /// Forgets entry `index` and all after it.
@@ -137,9 +124,6 @@ mod tests {
         for missing in [4..6, 9..11, 7..7, 10..12] {
             assert_eq!(indexes(recent.get(missing)), None);
         }
-        recent.commit(8);
-        assert_eq!(indexes(Some(recent.committed_after(6))), Some(vec![7, 8]));
-        assert!(recent.committed_after(8).is_empty());
         recent.truncate_from(8);
         assert_eq!(indexes(recent.get(7..8)), Some(vec![7]));
         assert_eq!(indexes(recent.get(8..9)), None);

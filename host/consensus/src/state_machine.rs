@@ -1,9 +1,7 @@
 //! openraft's state machine over the application.
 
-use crate::application::{Application, ApplicationError, Applied, Committed, OrderedAt};
+use crate::application::{Application, ApplicationError, Committed, OrderedAt};
 use crate::members::Members;
-use crate::recent_entries::RecentEntries;
-use crate::rewind::Divergence;
 use crate::types::{Marker, Pointer, TypeConfig, decode, encode, log_id};
 use e2l_store::RaftLog;
 use openraft::storage::RaftStateMachine;
@@ -11,7 +9,6 @@ use openraft::{
     AnyError, EmptyNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, OptionalSend,
     RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StorageIOError, StoredMembership,
 };
-use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -25,23 +22,12 @@ pub struct StateMachine {
     /// It is not stored: the ledger says who votes.
     membership: StoredMembership<u64, EmptyNode>,
     log: RaftLog,
-    recent: Arc<Mutex<RecentEntries>>,
-    progress: Arc<Progress>,
+    /// Index of the last entry applied, for the rest of the node.
+    applied: Arc<AtomicU64>,
     /// Whether entries are ignored from now on. It is locked while the application works.
     retired: Arc<tokio::sync::Mutex<bool>>,
     /// Whether openraft has still to ask for the snapshot that it starts with. Later ones go to followers.
     is_starting: bool,
-}
-
-/// What the state machine tells the rest of the node.
-#[derive(Default)]
-pub(crate) struct Progress {
-    /// Index of the last entry applied.
-    pub applied: AtomicU64,
-    /// Reported when the application does not go on with this log.
-    pub divergence: Divergence,
-    /// How many messages about the log this node has answered or refused.
-    pub messages: AtomicU64,
 }
 
 fn failed(error: &dyn std::fmt::Display, verb: ErrorVerb) -> StorageError<u64> {
@@ -69,27 +55,20 @@ impl StateMachine {
             last: marker.last,
             membership: StoredMembership::default(),
             log,
-            recent: Arc::default(),
-            progress: Arc::default(),
+            applied: Arc::default(),
             retired: Arc::default(),
             is_starting: false,
         })
     }
 
     /// Makes it the state machine of a group with these members. Entry 0, which every node has, counts as applied.
-    pub(crate) fn of_group(
-        self,
-        members: &Members,
-        progress: Arc<Progress>,
-        recent: Arc<Mutex<RecentEntries>>,
-    ) -> Self {
+    pub(crate) fn of_group(self, members: &Members, applied: Arc<AtomicU64>) -> Self {
         let last = self.last.unwrap_or_default();
-        progress.applied.store(last.index, Ordering::Release);
+        applied.store(last.index, Ordering::Release);
         Self {
             last: Some(last),
             membership: members.stored(),
-            progress,
-            recent,
+            applied,
             is_starting: true,
             ..self
         }
@@ -127,7 +106,7 @@ impl StateMachine {
     /// Fits a snapshot for openraft's own use. It must end between the last purged and the last applied entry.
     ///
     /// Fetched blocks may lie beyond the applied entry. With their snapshot openraft would purge entries that it has still to apply, and
-    /// ignore a leader's pointer to the same block. A rewind may have purged the log beyond the final block, and openraft would then panic.
+    /// ignore a leader's pointer to the same block. A snapshot of its own newest block may have purged the log beyond the final block, and openraft would then panic.
     fn within_log(&self, mut snapshot: Snapshot<TypeConfig>) -> Result<Snapshot<TypeConfig>> {
         let (applied, last) = (self.applied(), &mut snapshot.meta.last_log_id);
         let purged = self
@@ -148,7 +127,7 @@ impl StateMachine {
     fn reached(&mut self, last: Option<LogId<u64>>) {
         self.last = last;
         let index = last.map_or(0, |last| last.index);
-        self.progress.applied.store(index, Ordering::Release);
+        self.applied.store(index, Ordering::Release);
     }
 }
 
@@ -219,26 +198,13 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         }
         let answers = vec![(); entries.len()];
         let last = entries.last().map(|entry| entry.log_id).or(self.last);
-        let upcoming = self
-            .recent
-            .lock()
-            .committed_after(last.map_or(0, |last| last.index));
-        let mut retired = self.retired.clone().lock_owned().await;
+        let retired = self.retired.clone().lock_owned().await;
         if *retired {
             return Ok(answers);
         }
-        let applied = self
-            .application
-            .apply(committed(entries)?, committed(upcoming)?)
-            .await;
-        match applied.map_err(|error| failed(&error, ErrorVerb::Write))? {
-            Applied::All => self.reached(last),
-            Applied::Contested => {
-                *retired = true;
-                let why = "another peer was told another block than the next one in this peer's log";
-                self.progress.divergence.report(why.to_owned());
-            }
-        }
+        let applied = self.application.apply(committed(entries)?).await;
+        applied.map_err(|error| failed(&error, ErrorVerb::Write))?;
+        self.reached(last);
         let newest = self.application.newest_block();
         self.log
             .note_executed(newest.height, newest.ordered.index)

@@ -1,10 +1,8 @@
 //! What runs beside openraft for as long as it does.
 
 use crate::error::ProposeError;
-use crate::followers::Followers;
 use crate::leadership::Leadership;
 use crate::recent_entries::RecentEntries;
-use crate::state_machine::Progress;
 use crate::types::{Payload, TypeConfig};
 use openraft::Raft;
 use parking_lot::Mutex;
@@ -12,12 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{JoinHandle, JoinSet};
-use tokio::time::Instant;
 
 /// How often it is looked whether the log is too large.
 const LOG_CHECK: Duration = Duration::from_millis(250);
-/// How long a leader's entries may be refused before it gives them up.
-const REFUSED: Duration = Duration::from_secs(5);
 
 /// A proposal on its way to Raft, and who waits for it.
 pub(crate) struct Proposed {
@@ -37,33 +32,6 @@ pub(crate) async fn bound_log(raft: Raft<TypeConfig>, recent: Arc<Mutex<RecentEn
         let trigger = raft.trigger();
         if trigger.snapshot().await.is_err() || trigger.purge_log(last).await.is_err() {
             return;
-        }
-    }
-}
-
-/// Asks for a rewind when this node leads, commits nothing, and a follower refuses its entries.
-///
-/// A liar may have given this node an entry that another honest node does not take. This node has the longer log, so it would
-/// win every election and never commit again.
-pub(crate) async fn watch_refusals(
-    raft: Raft<TypeConfig>,
-    followers: Arc<Followers>,
-    progress: Arc<Progress>,
-) {
-    let (mut committed, mut since) = (None, Instant::now());
-    loop {
-        tokio::time::sleep(LOG_CHECK).await;
-        let state = raft
-            .with_raft_state(|state| (*state.vote_ref(), state.committed))
-            .await;
-        let Ok((vote, now_committed)) = state else { return };
-        if now_committed != committed || raft.data_metrics().borrow().last_log <= now_committed {
-            (committed, since) = (now_committed, Instant::now());
-        }
-        if since.elapsed().min(followers.refused_for(&vote, Instant::now())) >= REFUSED {
-            progress
-                .divergence
-                .report("it leads, and another peer refuses entries that it needs to commit".to_owned());
         }
     }
 }

@@ -8,6 +8,9 @@ use openraft::{CommittedLeaderId, EmptyNode, Entry, EntryPayload, LogId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
+/// No node has this id.
+pub(crate) const NOBODY: u64 = 0;
+
 /// Canonical bytes of a proposal; Raft does not look into them.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Payload(pub Bytes);

@@ -1,7 +1,7 @@
 //! Messages that a correct node never sends: each is refused before Raft sees it, for its own reason.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-mod rewinding;
+mod snapshots;
 
 use crate::support;
 
@@ -11,7 +11,6 @@ use e2l_consensus::{HandleError, MessageKind, RaftNode, RaftOptions, Reached};
 use futures::FutureExt;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Membership, Vote};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use support::{MemoryLedger, Wires, eventually};
 
@@ -274,26 +273,11 @@ async fn what_is_applied_is_not_replaced() {
 }
 
 #[tokio::test]
-async fn who_says_that_it_leads_shows_who_voted_for_it() {
-    let follower = Follower::new().await;
-    for supporters in [BTreeSet::new(), BTreeSet::from([3, 4])] {
-        *follower.ledger.supporters.lock() = Some(supporters);
-        let error = follower.refused(&Follower::heartbeat(3)).await;
-        assert!(
-            matches!(error, HandleError::NotElected { leader: 3, term: 3 }),
-            "{error}"
-        );
-        let body = pointer([7; 32]);
-        let changed = encode(&Vote::<u64>::new_committed(3, 3)).unwrap();
-        let of_other = [&changed[..], &body[changed.len()..]].concat().into();
-        let answer = follower.node.handle(3, 3, MessageKind::Snapshot, of_other).await;
-        let error = answer.unwrap_err();
-        assert!(matches!(error, HandleError::NotElected { .. }), "{error}");
-    }
-    // Its leader needs to show it once.
-    follower.append(&Follower::heartbeat(1)).await.unwrap();
-    *follower.ledger.supporters.lock() = Some(BTreeSet::from([1]));
-    follower.append(&Follower::heartbeat(3)).await.unwrap();
+async fn a_candidate_appends_nothing() {
+    let mut heartbeat = Follower::heartbeat(3);
+    heartbeat.vote.committed = false;
+    let error = Follower::new().await.refused(&heartbeat).await;
+    assert!(matches!(error, HandleError::Malformed(_)), "{error}");
 }
 
 #[tokio::test]

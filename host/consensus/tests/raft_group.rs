@@ -5,7 +5,7 @@ use crate::support;
 
 use bytes::Bytes;
 use e2l_consensus::conformance::encode;
-use e2l_consensus::{Electorate, MessageKind};
+use e2l_consensus::{MessageKind, OrderedAt};
 use openraft::raft::{AppendEntriesResponse, VoteRequest};
 use openraft::{CommittedLeaderId, LogId, Vote};
 use std::sync::atomic::Ordering;
@@ -218,9 +218,7 @@ async fn a_follower_that_answers_with_lies_ends_no_ordering() {
     let liar = group.ids().into_iter().find(|id| *id != leader).unwrap();
     let term = group.node(leader).leadership().borrow().term;
     let far = LogId::new(CommittedLeaderId::new(term, leader), u64::MAX);
-    let lies: [AppendEntriesResponse<u64>; 6] = [
-        AppendEntriesResponse::HigherVote(Vote::new(term + 1, liar)),
-        AppendEntriesResponse::HigherVote(Vote::new_committed(term + 1, leader)),
+    let lies: [AppendEntriesResponse<u64>; 4] = [
         AppendEntriesResponse::HigherVote(Vote::new(u64::MAX, liar)),
         AppendEntriesResponse::HigherVote(Vote::new(0, liar)),
         AppendEntriesResponse::PartialSuccess(Some(far)),
@@ -247,9 +245,7 @@ async fn a_made_up_vote_for_one_node_does_not_keep_another_from_electing_it() {
     let fooled = group.leader().await;
     let others: Vec<u64> = group.ids().into_iter().filter(|id| *id != fooled).collect();
     let (named, liar) = (others[0], others[1]);
-    // A leader believes a later vote at once if nobody else has followed it lately.
     group.wires.cut((fooled, named), true);
-    tokio::time::sleep(Duration::from_secs(2)).await;
     let lie = AppendEntriesResponse::HigherVote(Vote::new(FAR, named));
     group.wires.lie(liar, Some(encode(&lie).unwrap().into()));
     support::eventually("it is believed", || async {
@@ -271,72 +267,20 @@ async fn a_made_up_vote_for_one_node_does_not_keep_another_from_electing_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_whose_election_is_no_longer_accepted_stands_again() {
+async fn nodes_whose_logs_end_before_their_newest_block_elect_a_leader() {
     let mut group = Group::found().await;
     let leader = group.leader().await;
-    let others: Vec<u64> = group.ids().into_iter().filter(|id| *id != leader).collect();
-    group.stop(others[0]).await;
-    propose_all(&group, 0..1).await;
-    group.stop(others[1]).await;
-    // The only other node has the shorter log, and does not accept the votes that the leader shows.
-    *group.ledger(others[0]).supporters.lock() = Some([].into());
-    let term = |group: &Group| group.node(leader).leadership().borrow().term;
-    let refused = term(&group);
-    group.start(others[0]).await;
-    support::eventually("it stands again", || async { term(&group) > refused }).await;
-    *group.ledger(others[0]).supporters.lock() = None;
-    propose_all(&group, 1..2).await;
-}
-
-/// One of the votes may be signed with a certificate that this follower cannot know before the next block is final.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_one_follower_refuses_gives_up_the_lead_if_nothing_becomes_final() {
-    let mut group = Group::found().await;
-    let leader = group.leader().await;
-    let doubter = group.ids().into_iter().find(|id| *id != leader).unwrap();
-    group.stop(doubter).await;
-    *group.ledger(doubter).supporters.lock() = Some([].into());
-    group.start(doubter).await;
-    let lacks_endorsements = &group.ledger(leader).lacks_endorsements;
-    lacks_endorsements.store(true, std::sync::atomic::Ordering::SeqCst);
-    propose_all(&group, 0..1).await;
-    let term = || group.node(leader).leadership().borrow().term;
-    let refused = term();
-    support::eventually("another election", || async { term() > refused }).await;
-}
-
-/// A follower that restarts would refuse it for the rest of its term, while the others keep it in office.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_whose_votes_do_not_count_any_more_gives_up_the_lead() {
-    let group = Group::found().await;
-    let leader = group.leader().await;
-    *group.ledger(leader).supporters.lock() = Some([].into());
-    support::eventually("it gives up", || async {
-        !group.node(leader).leadership().borrow().is_leader()
-    })
-    .await;
-    *group.ledger(leader).supporters.lock() = None;
-    propose_all(&group, 0..1).await;
-}
-
-/// Nobody would believe its lead, and it would keep the others from leading.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_cannot_show_the_votes_it_got_does_not_lead() {
-    let mut group = Group::found().await;
-    propose_all(&group, 0..1).await;
-    let leader = group.leader().await;
-    let others: Vec<u64> = group.ids().into_iter().filter(|id| *id != leader).collect();
-    for id in &others {
-        // Each knows of no signature but its own.
-        *group.ledger(*id).supporters.lock() = Some([*id].into());
-    }
     group.stop(leader).await;
-    tokio::time::sleep(Duration::from_secs(5)).await;
-    for id in &others {
-        assert!(!group.node(*id).leadership().borrow().is_leader());
-        *group.ledger(*id).supporters.lock() = None;
+    let (index, term) = (70, 50);
+    for id in group.ids() {
+        group
+            .ledger(id)
+            .import("proposal 0", OrderedAt { index, term, leader });
     }
     propose_all(&group, 1..2).await;
+    assert!(is_in_order(&group.agreed(2).await));
+    let reach = group.node(group.leader().await).reach();
+    assert!(reach.last > index && reach.term > term, "{reach:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -376,28 +320,10 @@ async fn a_leader_keeps_the_lead_when_the_voters_change() {
 
 /// A node's ledger names these voters from now on.
 async fn decide_on(group: &Group, id: u64, voters: &[u64]) {
-    let voters = voters.iter().copied().collect();
-    *group.ledger(id).later.lock() = Some(Electorate { from: 2, voters });
+    *group.ledger(id).later.lock() = Some(voters.iter().copied().collect());
     assert!(!group.node(id).has_ledgers_voters());
     group.node(id).adopt_voters().await;
     assert!(group.node(id).has_ledgers_voters());
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_gives_up_entries_that_the_only_other_node_refuses() {
-    let mut group = Group::found().await;
-    propose_all(&group, 0..1).await;
-    group.agreed(1).await;
-    let leader = group.leader().await;
-    group
-        .stop(group.ids().into_iter().find(|id| *id != leader).unwrap())
-        .await;
-    // Its log is the longer one from now on, so the other node cannot be elected.
-    group.propose_at(leader, "bad idea");
-    group.node(leader).diverged().await;
-    group.node(leader).rewind().await;
-    propose_all(&group, 1..2).await;
-    assert!(is_in_order(&group.agreed(2).await));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -6,8 +6,6 @@ use crate::block_time::{TimeError, allowed_drift_ms, check_time, slowest_clock_n
 use crate::catch_up::{catch_up, ordered_at};
 use crate::chain::{ChainError, check_calls, leader_certificate};
 use crate::chain_thread::ChainThread;
-use crate::cross_check::{cross_check, wait_for_trust};
-use crate::election::{is_of_peer, supporters};
 use crate::evidence::check_proposals;
 use crate::finality::Finality;
 use crate::links::Links;
@@ -17,8 +15,7 @@ use crate::proposal_cache::Kept;
 use crate::rotation::wait_for_new_key;
 use crate::unfinal::{FullPile, check_pile, peers_of_actor};
 use e2l_consensus::{
-    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal, Retry,
-    SnapshotPoint,
+    Application, ApplicationError, Committed, Incoming, OrderedAt, Refusal, Retry, SnapshotPoint,
 };
 use e2l_execution::{VoidProposal, check_proposal, is_preparing};
 use e2l_ledger::{
@@ -67,37 +64,22 @@ fn comes_next(header: &ProposalHeader, newest: u64) -> bool {
     header.height == newest.saturating_add(1)
 }
 
-/// Executes committed entries, each proposal after the other peers were asked about it. It may never return once the peer is stopping.
+/// Executes committed entries. It may never return once the peer is stopping.
 ///
 /// # Errors
 /// The store or the engine failed.
-pub(crate) async fn execute(
-    (node, links, chain): (&Arc<Node>, &Links, &ChainThread),
-    mut entries: Vec<Committed>,
-    mut upcoming: Vec<Committed>,
-) -> Result<Applied, ChainError> {
-    let mut block_time_nano = i64::MIN;
+async fn execute(node: &Node, chain: &ChainThread, mut entries: Vec<Committed>) -> Result<(), ChainError> {
     loop {
-        // Nobody cross-checks with a peer that has lost its vote, so a leader could fork it. It takes further blocks only with their proofs.
-        if !node.me.votes_under(&node.config()) {
-            entries.iter_mut().for_each(|entry| entry.proposal = None);
-            upcoming.clear();
-        }
-        if entries.iter().any(|entry| entry.proposal.is_some()) {
-            wait_for_new_key(node, block_time_nano).await;
-            wait_for_trust(node, links, chain).await?;
-        }
-        let contested = cross_check(node, links, &entries, &upcoming).await;
         let executed = chain.run(move |chain| chain.apply(entries));
-        match executed.await.map_err(|_| ChainError::Stopped)?? {
-            None => return Ok(Applied::All),
+        let Some(postponed) = executed.await.map_err(|_| ChainError::Stopped)?? else {
+            return Ok(());
+        };
+        if node.stopping.has_begun() {
             // The rest is executed after the next start.
-            Some(_) if node.stopping.has_begun() => return std::future::pending().await,
-            Some(rest) if contested == Some(rest.first) => return Ok(Applied::Contested),
-            Some(rest) => (entries, block_time_nano) = (rest.entries, rest.time_nano),
+            return std::future::pending().await;
         }
-        // What is still cleared is not what comes next.
-        node.intentions.withdraw(node.newest().header.height);
+        wait_for_new_key(node, postponed.time_nano).await;
+        entries = postponed.entries;
     }
 }
 
@@ -115,8 +97,6 @@ pub struct LedgerApplication {
     chain: ChainThread,
     links: Arc<Links>,
     latest_time: Mutex<LatestTime>,
-    /// Those of the configurations that are known.
-    electorates: Mutex<Arc<[Electorate]>>,
     budgets: ProposalBudgets,
     full_pile: FullPile,
 }
@@ -132,7 +112,7 @@ impl LedgerApplication {
                 nano: i64::MIN,
                 drift_ms: 0,
             }),
-            electorates: Mutex::new(Arc::new([])),
+
             budgets: ProposalBudgets::default(),
             full_pile: FullPile::default(),
         }
@@ -351,13 +331,9 @@ impl Application for LedgerApplication {
         Ok(marker)
     }
 
-    fn apply(
-        &self,
-        entries: Vec<Committed>,
-        upcoming: Vec<Committed>,
-    ) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
+    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>> {
         async {
-            execute((&self.node, &self.links, &self.chain), entries, upcoming)
+            execute(&self.node, &self.chain, entries)
                 .await
                 .map_err(|error| ApplicationError::new(&error))
         }
@@ -373,18 +349,13 @@ impl Application for LedgerApplication {
         let proposal = self.node.newest().view.proposal_statement(height).ok()??;
         Some(SnapshotPoint {
             height,
-            header: self.node.own_at(height)?.header.0,
+            header: self.node.header_at(height)?.0,
             ordered: ordered_at(&self.node.anchor, &proposal.header),
         })
     }
 
     fn newest_block(&self) -> SnapshotPoint {
         point_of(&self.node.newest())
-    }
-
-    fn is_proposal_of(&self, height: u64, payload: &[u8]) -> bool {
-        let executed = self.node.own_at(height);
-        executed.is_some_and(|executed| is_valid_copy(&self.node, payload, executed.proposal))
     }
 
     fn go_on_at(&self, marker: Vec<u8>) -> BoxFuture<'_, Result<(), ApplicationError>> {
@@ -412,15 +383,6 @@ impl Application for LedgerApplication {
         Ok(())
     }
 
-    fn has_acknowledged(&self, index: u64, payload: &[u8]) -> bool {
-        PackedProposal::decode(payload).is_ok_and(|PackedProposal { header, .. }| {
-            // A leader can append a copy further on, with other blocks before it.
-            header.raft_index == index
-                && header.height > self.node.newest().header.height
-                && self.node.store.signed().ack == Some((header.height, header.digest()))
-        })
-    }
-
     fn contradiction(&self, held: &[u8], sent: &[u8]) {
         // Only what was signed counts: it need not unpack.
         let signed = |bytes| PackedProposal::decode(bytes).map(PackedProposal::into_statement);
@@ -436,19 +398,8 @@ impl Application for LedgerApplication {
         catch_up(&self.node, &self.links, &self.chain, height, Digest(header)).boxed()
     }
 
-    fn supporters(&self, leader: u64, term: u64) -> BTreeSet<u64> {
-        supporters(&self.node, leader, term)
-    }
-
     fn slowest_clock_nano(&self) -> i64 {
         slowest_clock_nano(&self.node)
-    }
-
-    fn is_behind(&self, node: u64) -> bool {
-        let newest = self.node.newest().header.height;
-        self.links.get(node).is_some_and(|link| {
-            (1..newest).contains(&self.node.with_finality(|finality| finality.claimed(&link.actor)))
-        })
     }
 
     fn executed_index(&self, node: u64) -> Option<u64> {
@@ -479,19 +430,16 @@ impl Application for LedgerApplication {
         &self.unfinal_voters() - &self.voters()
     }
 
-    fn electorates(&self) -> Arc<[Electorate]> {
-        let mut known = self.electorates.lock();
-        // One is also learned below the newest, where a change was skipped.
-        if known.len() != self.node.anchor.count() {
-            let epochs = self.node.anchor.epochs().into_iter();
-            *known = epochs
-                .map(|epoch| Electorate {
-                    from: epoch.from,
-                    voters: voters(&epoch.config),
-                })
-                .collect();
-        }
-        known.clone()
+    fn is_voter(&self, node: u64) -> bool {
+        self.node
+            .anchor
+            .newest()
+            .voters()
+            .any(|(_, peer)| peer.raft_id == node)
+    }
+
+    fn founder(&self) -> Option<u64> {
+        voters(&self.node.anchor.config_at(0)).first().copied()
     }
 }
 
@@ -508,7 +456,7 @@ pub(crate) fn check_signed(node: &Node, proposal: &SignedProposal) -> Result<Cer
     let certificate = leader_certificate(node, proposal).map_err(|error| error.to_string())?;
     let certificate = certificate.ok_or("its signer's certificate is not known here")?;
     let signer = &proposal.header.leader;
-    if certificate.member() != signer || !is_of_peer(node, &certificate, |_| true) {
+    if certificate.member() != signer || !is_of_peer(node, &certificate) {
         return Err(format!(
             "{signer} is no peer of a configuration that is known here"
         ));
@@ -519,21 +467,14 @@ pub(crate) fn check_signed(node: &Node, proposal: &SignedProposal) -> Result<Cer
     Ok(certificate)
 }
 
-/// Whether a payload is the proposal with this digest, and has the content that was signed.
-pub fn is_valid_copy(node: &Node, payload: &[u8], digest: Digest) -> bool {
-    let Ok(packed) = PackedProposal::decode(payload) else {
-        return false;
-    };
-    let config = node.anchor.config_at(packed.header.height);
-    packed.header.digest() == digest
-        && inspect(node, payload, &config.limits).is_ok_and(|inspected| {
-            let proposal = &inspected.proposal;
-            let certificate = leader_certificate(node, proposal).ok().flatten();
-            let is_signed = certificate.is_some_and(|certificate| {
-                check_proposal(proposal, &certificate, &node.network, &config, &node.signatures).is_ok()
-            });
-            is_signed && check_calls(&inspected).is_ok()
-        })
+/// Whether a certificate is that of a peer in some configuration that is known here.
+fn is_of_peer(node: &Node, certificate: &Certificate) -> bool {
+    let mut epochs = node.anchor.epochs();
+    epochs.retain(|epoch| epoch.config.peer_of(certificate.member()).is_some());
+    epochs.dedup_by(|epoch, before| epoch.trusts_like(before));
+    epochs
+        .iter()
+        .any(|epoch| certificate.check_issued(&epoch.config).is_ok())
 }
 
 /// Raft ids of a configuration's voters.

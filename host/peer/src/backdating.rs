@@ -93,7 +93,7 @@ fn is_void_for_good(node: &Node, header: &ProposalHeader, signer: &Certificate) 
         || node.config().revokes(signer)
 }
 
-/// Whether a voter other than the signer has executed this height. If that was another proposal, the cross-check stops this one.
+/// Whether a voter other than the signer has executed this height.
 fn is_executed_elsewhere(node: &Node, header: &ProposalHeader) -> bool {
     let config = node.config();
     let mut others = other_voters(node, &config).filter(|actor| *actor != header.leader.actor);

@@ -59,7 +59,7 @@ pub async fn catch_up(
         }
         tracing::info!(reached, height, "catching up");
     }
-    let found = node.own_at(height).map(|own| own.header).unwrap_or_default();
+    let found = node.header_at(height).unwrap_or_default();
     if found != expected {
         return Err(format!("its header is {found}, the pointer names {expected}"));
     }
@@ -148,6 +148,13 @@ pub(crate) async fn fetch_up_to(
                 Ok(Next::OfPage(block, _)) if block.header.height != from + u64::from(taken) => {
                     return Ok(Err(format!("it sent block {} out of order", block.header.height)));
                 }
+                Ok(Next::OfPage(block, _)) if conflicts(node, &block) => {
+                    node.on_conflict(&link.actor, block.header.height - 1);
+                    return Ok(Err(format!(
+                        "its block {} continues another chain",
+                        block.header.height
+                    )));
+                }
                 Ok(Next::OfPage(block, proof)) => (block, proof, false),
                 Ok(Next::Overtaken(block, proof)) => (block, proof, true),
                 Ok(Next::End) => break,
@@ -179,6 +186,12 @@ pub(crate) async fn fetch_up_to(
         }
     }
     Ok(Ok(()))
+}
+
+/// Whether a block above the genesis has another parent than this peer's block at that height.
+fn conflicts(node: &Node, block: &Block) -> bool {
+    let parent = node.header_at(block.header.height - 1);
+    parent.is_some_and(|parent| parent != block.header.previous)
 }
 
 /// At intervals, makes the fetched blocks final and logs the progress.

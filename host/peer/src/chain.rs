@@ -1,8 +1,5 @@
 //! The chain of blocks: turns committed proposals and fetched blocks into executed, durable blocks. All of it
 //! runs on one thread with a stack that deep contract calls need.
-//!
-//! A large block is acknowledged before it is executed, so that nobody waits for the slowest execution. A small block is
-//! acknowledged together with its endorsement: executing it takes less time than a second sync and a second message.
 
 use crate::admission::inspect;
 use crate::backdating::report_backdated;
@@ -18,18 +15,11 @@ use e2l_execution::{
 };
 use e2l_ledger::proof::MapProof;
 use e2l_ledger::{
-    Acknowledgement, Block, Canonical, Certificate, Digest, Domain, Endorsement, Envelope, Header, InForce,
-    InspectedProposal, PackedProposal, PackedProposalError, ProposalHeader, SignedProposal, SignedVote,
-    StateKey, Vote,
+    Block, Canonical, Certificate, Digest, Domain, Endorsement, Envelope, Header, InForce, InspectedProposal,
+    PackedProposal, PackedProposalError, ProposalHeader, SignedProposal, SignedVote, StateKey, Vote,
 };
-use e2l_store::{ActorVote, BlockWrite, SignOnceError, Statement, StoreError, View};
+use e2l_store::{ActorVote, BlockWrite, StoreError, View};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
-
-/// Transactions of a block that may be acknowledged when it is executed.
-const SMALL_BLOCK: usize = 100;
-/// About what a sync and a message to the others take: executing a block takes less, or its next is acknowledged first.
-const QUICK: Duration = Duration::from_millis(5);
 
 /// Cause of the alarm that this peer has signed something else than its ledger has.
 const SIGNED_OTHERWISE: &str = "signed otherwise";
@@ -92,9 +82,7 @@ pub(crate) fn check_calls(inspected: &InspectedProposal) -> Result<(), Void> {
 }
 
 /// Committed entries that are not applied, because the first is a valid proposal that this peer may not execute now.
-pub struct Unchecked {
-    /// Digest of that proposal.
-    pub first: Digest,
+pub struct Postponed {
     /// Time of that proposal, in nanoseconds since the Unix epoch.
     pub time_nano: i64,
     /// The entries.
@@ -109,8 +97,7 @@ pub struct Chain {
     /// Of the next height.
     config: Arc<InForce>,
     marker: Vec<u8>,
-    /// Whether the last block was executed in no time.
-    quick: bool,
+
     /// Whether the executor is ahead of the store. Nothing is executed any more.
     is_spoiled: bool,
 }
@@ -128,7 +115,7 @@ impl Chain {
             executor,
             tip: tip.header,
             marker: tip.raft_applied.unwrap_or_default(),
-            quick: true,
+
             is_spoiled: false,
         })
     }
@@ -137,14 +124,13 @@ impl Chain {
     ///
     /// # Errors
     /// The store or the engine failed; the peer must stop.
-    pub fn apply(&mut self, entries: Vec<Committed>) -> Result<Option<Unchecked>, ChainError> {
-        let (mut entries, mut saved, mut unchecked) = (entries.into_iter(), true, None);
+    pub fn apply(&mut self, entries: Vec<Committed>) -> Result<Option<Postponed>, ChainError> {
+        let (mut entries, mut saved, mut postponed) = (entries.into_iter(), true, None);
         while let Some(entry) = entries.next() {
             let valid = self.valid_proposal(&entry)?;
             let header = valid.as_ref().map(|valid| &valid.proposal.header);
             if let Some(header) = header.filter(|header| !self.may_execute(header)) {
-                unchecked = Some(Unchecked {
-                    first: header.digest(),
+                postponed = Some(Postponed {
                     time_nano: header.time_nano,
                     entries: [entry].into_iter().chain(entries).collect(),
                 });
@@ -154,22 +140,19 @@ impl Chain {
             // The marker is written with a block.
             saved = valid.is_some();
             if let Some(inspected) = valid {
-                self.acknowledge_and_execute(inspected)?;
+                self.execute(inspected)?;
             }
         }
         if !saved {
             self.node.store.save_raft_applied(&self.marker)?;
         }
-        Ok(unchecked)
+        Ok(postponed)
     }
 
-    /// Whether a proposal may become a block without a proof. The cross-check must have cleared it, and the other peers must still
-    /// cross-check with this one. They do not if it has closed its port, has lost its vote, or has no valid certificate.
+    /// Whether a proposal is executed now. A voter waits while its key could not endorse the block.
     fn may_execute(&self, header: &ProposalHeader) -> bool {
-        self.node.intentions.is_cleared(&header.digest())
-            && !self.node.stopping.has_begun()
-            && self.node.me.votes_under(&self.config)
-            && !needs_new_key(&self.node, header.time_nano)
+        let lacks_key = self.node.me.votes_under(&self.config) && needs_new_key(&self.node, header.time_nano);
+        !lacks_key && !self.node.stopping.has_begun()
     }
 
     /// The proposal of an entry, if the next block can come of it.
@@ -194,7 +177,7 @@ impl Chain {
             tracing::warn!(%ordered, %why, "a committed proposal is void: no block comes of it");
         }
         self.node.pool.unpropose();
-        self.node.intentions.on_void(self.tip.height, ordered.index);
+
         Ok(None)
     }
 
@@ -258,68 +241,29 @@ impl Chain {
         Ok(checked.inspect_err(|error| self.node.stopping.demand(error.to_string()))?)
     }
 
-    /// Says, before executing, which proposal was committed at this height.
-    fn acknowledge(&self, proposal: &SignedProposal) -> Result<(), ChainError> {
-        let (height, digest) = (proposal.header.height, proposal.header.digest());
-        match self.node.store.reserve_acknowledgement(height, &digest) {
-            Ok(()) => {
-                self.node.cast(self.acknowledgement(height, digest));
-                Ok(())
-            }
-            Err(StoreError::SignOnce(conflict)) => {
-                self.refuse_acknowledgement(height, &conflict);
-                Ok(())
-            }
-            Err(error) => Err(error.into()),
-        }
-    }
-
-    fn acknowledgement(&self, height: u64, proposal: Digest) -> Vote {
-        Vote::Acknowledgement(Acknowledgement {
-            network: self.node.network,
-            height,
-            proposal,
-        })
-    }
-
-    fn refuse_acknowledgement(&self, height: u64, conflict: &SignOnceError) {
-        let signed = (conflict.signed_height, conflict.signed_digest);
-        self.signs_not(Statement::Acknowledgement, height, signed);
-    }
-
-    /// Raises an alarm if this peer has signed a different `statement` for this height. [`report_signed_ahead`] covers later heights.
-    fn signs_not(&self, statement: Statement, height: u64, (last, digest): (u64, Digest)) {
+    /// Raises an alarm if this peer has endorsed another header at this height. [`report_signed_ahead`] covers later heights.
+    fn signs_not(&self, height: u64, (last, digest): (u64, Digest)) {
         if last == height {
             self.node.alarms.tell_first(
                 SIGNED_OTHERWISE,
                 format!(
-                    "this peer's {statement} of height {height} was of {digest}, and its ledger has something else there \
+                    "this peer's endorsement of height {height} was of {digest}, and its ledger has something else there \
                      now: it signs nothing at this height; compare its ledger with the others' (`e2l audit`)"
                 ),
             );
         }
     }
 
-    /// A large block, or one after a slow one, is acknowledged before it is executed, so that nobody waits for the slowest
-    /// peer's execution. For any other that would only be one more sync and one more message: the acknowledgement goes
-    /// with the endorsement.
-    fn acknowledge_and_execute(&mut self, inspected: InspectedProposal) -> Result<(), ChainError> {
+    fn execute(&mut self, inspected: InspectedProposal) -> Result<(), ChainError> {
         self.check_can_execute()?;
         report_backdated(&self.node, &inspected.proposal);
-        let votes = self.node.me.votes_under(&self.config);
-        let together = self.quick && inspected.proposal.transactions() <= SMALL_BLOCK;
-        if votes && !together {
-            self.acknowledge(&inspected.proposal)?;
-        }
         let base = self.node.newest().view;
-        let begun = Instant::now();
         let execution = self.executor.execute(inspected, &self.tip, &self.config, base)?;
-        self.quick = begun.elapsed() < QUICK;
-        self.write(execution, votes && together)
+        self.write(execution)
     }
 
-    /// Makes a block durable together with this peer's votes about it, and tells the others.
-    fn write(&mut self, execution: Execution, acknowledges: bool) -> Result<(), ChainError> {
+    /// Makes a block durable together with this peer's endorsement, and tells the others.
+    fn write(&mut self, execution: Execution) -> Result<(), ChainError> {
         let Execution {
             block,
             writes,
@@ -336,31 +280,17 @@ impl Chain {
             // The next start would take an unsigned tip for damage.
             sign_receipt(&self.node, &block.header)?;
         }
-        let mut write = BlockWrite {
+        self.node.store.write_block(&BlockWrite {
             block: &block,
             state: writes.state,
             logs: writes.logs,
             packed,
             raft_applied: &self.marker,
-            acknowledges,
             endorsement: vote.as_ref(),
-        };
-        match self.node.store.write_block(&write) {
-            Err(StoreError::SignOnce(conflict))
-                if acknowledges && conflict.statement == Statement::Acknowledgement =>
-            {
-                self.refuse_acknowledgement(height, &conflict);
-                write.acknowledges = false;
-                self.node.store.write_block(&write)?;
-            }
-            written => written?,
+        })?;
+        if let Some((_, vote)) = &vote {
+            self.node.votes.push(vote);
         }
-        let acknowledgement = write.acknowledges.then(|| {
-            let vote = self.acknowledgement(height, block.header.proposal);
-            SignedVote::sign(vote, &*self.node.me.signer())
-        });
-        let endorsement = vote.as_ref().map(|(_, vote)| vote);
-        self.node.offer(acknowledgement.iter().chain(endorsement));
         self.tip = block.header.clone();
         if let Some(config) = next_config {
             self.node.on_config(height + 1, config);
@@ -383,20 +313,16 @@ impl Chain {
         Ok(())
     }
 
-    /// Signs the header, unless this peer has signed another one at this height or above, or what it computes is not
-    /// what the others do.
+    /// Signs the header, unless this peer has signed another one at this height or above, or has halted.
     fn endorse(&self, height: u64, header: Digest) -> Result<Option<ActorVote>, ChainError> {
-        if !self.node.me.votes_under(&self.config) {
+        if !self.node.me.votes_under(&self.config) || self.node.is_halted() {
             return Ok(None);
         }
-        if self.node.with_finality(|finality| finality.outvoted()).is_some() {
-            return Ok(None);
-        }
-        let signed = self.node.store.signed().endorsement;
+        let signed = self.node.store.signed();
         let in_the_way =
             |(last, digest): &(u64, Digest)| *last > height || (*last == height && *digest != header);
         if let Some(signed) = signed.filter(in_the_way) {
-            self.signs_not(Statement::Endorsement, height, signed);
+            self.signs_not(height, signed);
             return Ok(None);
         }
         let vote = Vote::Endorsement(Endorsement {
@@ -421,7 +347,7 @@ impl Chain {
         if let Some(vote) = self.endorse(height, header)? {
             self.node.store.reserve_endorsement(height, &header)?;
             self.node.store.save_votes(std::slice::from_ref(&vote))?;
-            self.node.offer([&vote.1]);
+            self.node.votes.push(&vote.1);
             self.node.on_endorsed(height);
         }
         Ok(())
@@ -465,7 +391,7 @@ impl Chain {
             return Err(ChainError::Stopped);
         }
         self.node.heights.on_proven(height);
-        self.write(execution, false)
+        self.write(execution)
     }
 
     /// Proof of what the state holds under a key, and the height as of which.
@@ -537,7 +463,6 @@ impl Chain {
     /// # Errors
     /// The store failed.
     pub fn save_marker(&mut self, marker: Vec<u8>) -> Result<(), ChainError> {
-        self.node.intentions.withdraw(self.tip.height);
         self.marker = marker;
         Ok(self.node.store.save_raft_applied(&self.marker)?)
     }

@@ -37,7 +37,15 @@ pub(crate) async fn fetch_block(
     found.map_err(|said| said.join("; "))
 }
 
-async fn block_of(node: &Node, link: &Link, height: u64) -> Result<(Block, FinalHeaderProof), String> {
+/// Fetches a block with its proof from one peer.
+///
+/// # Errors
+/// The peer sends no valid block of that height.
+pub(crate) async fn block_of(
+    node: &Node,
+    link: &Link,
+    height: u64,
+) -> Result<(Block, FinalHeaderProof), String> {
     let reply = fetch_one(link, Fetch::Blocks, height).await?;
     let (block, proof) = checked_block(node, link, &reply).await?;
     if block.header.height != height {

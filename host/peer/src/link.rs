@@ -6,10 +6,9 @@ use e2l_client::wire::ledger_client::LedgerClient;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::wire::submit_reply::Outcome;
 use e2l_client::wire::{
-    AnnounceReply, AnnounceRequest, ConfigChangesReply, ConfigChangesRequest, CrossCheckReply,
-    CrossCheckRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, FetchProposalReply,
-    FetchProposalRequest, ForwardReply, ForwardRequest, GetBlockReply, RaftReply, RaftRequest, StandingReply,
-    StandingRequest, SubmitRequest,
+    AnnounceReply, AnnounceRequest, ConfigChangesReply, ConfigChangesRequest, FetchBlocksRequest,
+    FetchLogReply, FetchLogRequest, ForwardReply, ForwardRequest, GetBlockReply, RaftReply, RaftRequest,
+    StandingReply, StandingRequest, SubmitRequest,
 };
 use e2l_client::{Channel, MAX_MESSAGE_BYTES, Target, Threads, connect_lazy};
 use e2l_ledger::{ActorConfig, PeerConfig, StateKey};
@@ -32,7 +31,7 @@ const LONG_ANSWER: Duration = Duration::from_secs(30);
 const SLOW_FOR: Duration = Duration::from_secs(600);
 /// Messages between Raft nodes up to this size go with those that must not wait.
 const SMALL_MESSAGE: usize = 16 << 10;
-/// Longest answer to a cross-check or an announcement, bytes. It holds a header, a few votes and two certificates at most.
+/// Longest answer to an announcement, bytes. It holds a vote and a certificate.
 const MAX_SHORT_ANSWER: usize = 64 << 10;
 
 /// Longest wait until what was submitted is final.
@@ -46,12 +45,7 @@ const RENEWAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest wait for the answer to a message of so many bytes. `sharing` peers may send such a message over the same line. If they
 /// gave up too early and sent it again, the line would stay full for ever.
 fn patience(bytes: usize, sharing: usize) -> Duration {
-    CALL_TIMEOUT + transfer_time(bytes, sharing)
-}
-
-/// How long the slowest line takes for this many copies of a message.
-fn transfer_time(bytes: usize, copies: usize) -> Duration {
-    Duration::from_millis((bytes * copies / (SLOWEST_LINE / 1000)) as u64)
+    CALL_TIMEOUT + Duration::from_millis((bytes * sharing / (SLOWEST_LINE / 1000)) as u64)
 }
 
 /// What [`Link::fetch`] asks for.
@@ -65,12 +59,10 @@ pub enum Fetch {
     UnprovenBlocks,
 }
 
-/// Three connections to one peer. On a slow line a block or a contract takes seconds: elections, heartbeats and votes must not
+/// Two connections to one peer. On a slow line a block or a contract takes seconds: elections, heartbeats and votes must not
 /// wait behind it.
 #[derive(Clone)]
 pub struct Lines {
-    /// For cross-checks alone. A late answer to one can fork the ledger.
-    urgent: Channel,
     /// For what is small and must come soon.
     quick: Channel,
     /// For everything else.
@@ -78,9 +70,8 @@ pub struct Lines {
 }
 
 impl Lines {
-    fn to(urgent: &Target, quick: &Target, bulk: &Target) -> Self {
+    fn to(quick: &Target, bulk: &Target) -> Self {
         Self {
-            urgent: connect_lazy(urgent),
             quick: connect_lazy(quick),
             bulk: connect_lazy(bulk),
         }
@@ -94,8 +85,6 @@ pub struct Link {
     /// Its peer.
     pub peer: PeerConfig,
     target: Target,
-    /// How the connection for cross-checks is opened.
-    urgent: Target,
     /// How the connection for large messages is opened.
     bulk: Target,
     /// Shared by all links.
@@ -103,13 +92,10 @@ pub struct Link {
     lines: watch::Sender<Lines>,
     /// Notified when this peer has a new certificate.
     renewal: Notify,
-    /// The election that the other peer has last accepted from this one.
-    shown_election: Mutex<Vec<Bytes>>,
     /// When it last let somebody wait for a block.
     slow: Mutex<Option<Instant>>,
-    /// One thread runs the connection for cross-checks, and one the other two. On a shared thread one peer could keep the others'
-    /// answers from being read.
-    _threads: [Threads; 2],
+    /// Runs both connections. On a shared thread, one peer could keep the others' answers from being read.
+    _thread: Threads,
 }
 
 impl Link {
@@ -123,23 +109,21 @@ impl Link {
         target: Target,
         downloads: Arc<Downloads>,
     ) -> std::io::Result<Self> {
-        let threads = [Threads::one("ask-urgent")?, Threads::one("ask")?];
-        let urgent = target.clone().for_urgent_calls().running_on(&threads[0]);
-        let target = target.running_on(&threads[1]);
+        let thread = Threads::one("ask")?;
+        let target = target.running_on(&thread);
         let bulk = target.clone().for_large_messages();
         downloads.add(&actor.name, &bulk);
         Ok(Self {
             actor: actor.name.clone(),
             peer: peer.clone(),
-            lines: watch::Sender::new(Lines::to(&urgent, &target, &bulk)),
+            lines: watch::Sender::new(Lines::to(&target, &bulk)),
             target,
-            urgent,
             bulk,
             downloads,
             renewal: Notify::new(),
-            shown_election: Mutex::default(),
+
             slow: Mutex::default(),
-            _threads: threads,
+            _thread: thread,
         })
     }
 
@@ -186,18 +170,14 @@ impl Link {
     }
 
     async fn reconnect(&self) -> Result<(), Status> {
-        let lines = Lines::to(&self.urgent, &self.target, &self.bulk);
-        let (mut quick, mut urgent) = (peering(&lines.quick), with_short_answers(&lines.urgent));
-        tokio::try_join!(
-            within(RENEWAL_TIMEOUT, quick.standing(StandingRequest {})),
-            within(RENEWAL_TIMEOUT, urgent.cross_check(CrossCheckRequest::default())),
-        )?;
+        let lines = Lines::to(&self.target, &self.bulk);
+        within(
+            RENEWAL_TIMEOUT,
+            peering(&lines.quick).standing(StandingRequest {}),
+        )
+        .await?;
         self.lines.send_replace(lines);
         Ok(())
-    }
-
-    fn urgent(&self) -> PeeringClient<Channel> {
-        with_short_answers(&self.lines.borrow().urgent)
     }
 
     fn quick(&self) -> PeeringClient<Channel> {
@@ -220,10 +200,6 @@ fn peering(channel: &Channel) -> PeeringClient<Channel> {
         .max_encoding_message_size(MAX_MESSAGE_BYTES)
 }
 
-fn with_short_answers(channel: &Channel) -> PeeringClient<Channel> {
-    peering(channel).max_decoding_message_size(MAX_SHORT_ANSWER)
-}
-
 impl Link {
     /// Begins to tell votes.
     ///
@@ -231,41 +207,22 @@ impl Link {
     /// No link, or the other side refuses.
     pub async fn announcements(&self) -> Result<Announcements, Status> {
         let (requests, sent) = mpsc::channel(1);
-        let mut stub = with_short_answers(&self.lines.borrow().quick);
+        let mut stub = self.quick().max_decoding_message_size(MAX_SHORT_ANSWER);
         let replies = within(CALL_TIMEOUT, stub.announce(ReceiverStream::new(sent))).await?;
         Ok(Announcements { requests, replies })
     }
 
-    /// Sends a message of one Raft node to another, and waits at most `limit` for its answer. The election is left out if
-    /// the other peer already has it. A liar can pad its vote to 8 KB, which would otherwise go with every heartbeat.
-    /// If the election is sent, `limit` grows by the time that sending it to all `followers` can take.
+    /// Sends a message of one Raft node to another, and waits at most `limit` for its answer.
     ///
     /// # Errors
     /// No link, or the other side refuses.
-    pub async fn raft(
-        &self,
-        mut request: RaftRequest,
-        limit: Duration,
-        followers: usize,
-    ) -> Result<RaftReply, Status> {
+    pub async fn raft(&self, request: RaftRequest, limit: Duration) -> Result<RaftReply, Status> {
         let mut stub = if request.body.len() <= SMALL_MESSAGE {
             self.quick()
         } else {
             self.bulk()
         };
-        if *self.shown_election.lock() == request.election {
-            request.election.clear();
-        }
-        let election = request.election.clone();
-        let limit = limit + transfer_time(election.iter().map(Bytes::len).sum(), followers);
-        let answer = within(limit, stub.raft(request)).await;
-        match &answer {
-            Ok(_) if election.is_empty() => {}
-            Ok(_) => *self.shown_election.lock() = election,
-            // It may have restarted.
-            Err(_) => self.shown_election.lock().clear(),
-        }
-        answer
+        within(limit, stub.raft(request)).await
     }
 
     /// Sends envelopes to the leader. `sharing` is the number of peers that may share the leader's line.
@@ -298,8 +255,7 @@ impl Link {
             proofs_only: what == Fetch::Proofs,
         };
         // The answer waits behind what the other side has already sent of an abandoned one.
-        self.long_answer(CALL_TIMEOUT, self.bulk().fetch_blocks(request))
-            .await
+        self.long_answer(self.bulk().fetch_blocks(request)).await
     }
 
     /// The next block of an answer; `None` at its end. A large block is awaited while it arrives. A caller that cannot wait so long
@@ -321,10 +277,9 @@ impl Link {
     /// Waits for an answer whose size a third actor may have chosen, or that waits behind such an answer.
     async fn long_answer<T>(
         &self,
-        first: Duration,
         call: impl Future<Output = Result<tonic::Response<T>, Status>>,
     ) -> Result<T, Status> {
-        let answer = self.download(first, LONG_ANSWER, call).await;
+        let answer = self.download(CALL_TIMEOUT, LONG_ANSWER, call).await;
         Ok(answer.map_err(Status::deadline_exceeded)??.into_inner())
     }
 
@@ -360,8 +315,7 @@ impl Link {
     /// No link, or the other side refuses.
     pub async fn config_changes(&self, after: u64) -> Result<ConfigChangesReply, Status> {
         let request = ConfigChangesRequest { after };
-        self.long_answer(CALL_TIMEOUT, self.ledger().config_changes(request))
-            .await
+        self.long_answer(self.ledger().config_changes(request)).await
     }
 
     /// Submits an envelope, and waits until the peer calls it final or refuses it.
@@ -408,8 +362,7 @@ impl Link {
     pub async fn fetch_log(&self, log: &StateKey, from: u64, limit: u32) -> Result<FetchLogReply, Status> {
         let log = log.as_bytes().to_vec().into();
         let request = FetchLogRequest { log, from, limit };
-        self.long_answer(CALL_TIMEOUT, self.bulk().fetch_log(request))
-            .await
+        self.long_answer(self.bulk().fetch_log(request)).await
     }
 
     /// Asks what the other side knows of itself and of this peer.
@@ -418,33 +371,6 @@ impl Link {
     /// No link, or the other side refuses.
     pub async fn standing(&self) -> Result<StandingReply, Status> {
         within(CALL_TIMEOUT, self.quick().standing(StandingRequest {})).await
-    }
-
-    /// Asks whether the peer was told other proposals, and waits at most `limit` for its answer.
-    ///
-    /// # Errors
-    /// No link, or the other side refuses.
-    pub async fn cross_check(
-        &self,
-        request: CrossCheckRequest,
-        limit: Duration,
-    ) -> Result<CrossCheckReply, Status> {
-        within(limit, self.urgent().cross_check(request)).await
-    }
-
-    /// Asks what the peer was told about a height, and says what this one was told. `sharing` peers may ask it at the same time.
-    ///
-    /// # Errors
-    /// No link, or the other side has nothing, or not yet.
-    pub async fn fetch_proposal(
-        &self,
-        request: FetchProposalRequest,
-        sharing: usize,
-    ) -> Result<FetchProposalReply, Status> {
-        let first = patience(request.votes.iter().map(Bytes::len).sum(), sharing);
-        // On a long line, a new connection needs seconds before the answer begins.
-        let first = first.max(BLOCK_TIMEOUT);
-        self.long_answer(first, self.bulk().fetch_proposal(request)).await
     }
 }
 

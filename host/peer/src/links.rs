@@ -3,7 +3,6 @@
 pub use crate::link::{BLOCK_TIMEOUT, Fetch, Link};
 
 use crate::downloads::Downloads;
-use crate::election::hear_vote;
 use crate::node::Node;
 use crate::options::MovedPeer;
 use bytes::Bytes;
@@ -253,7 +252,6 @@ impl Transport for Links {
         body: Bytes,
         timeout: Duration,
     ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
-        let leads = matches!(kind, MessageKind::AppendEntries | MessageKind::Snapshot);
         let request = RaftRequest {
             sender: self.node.me.raft_id().unwrap_or_default(),
             target,
@@ -261,10 +259,6 @@ impl Transport for Links {
             body,
             format: MESSAGE_FORMAT,
             standing: self.node.raft_standing(),
-            election: match leads {
-                true => self.node.standing.election(),
-                false => Vec::new(),
-            },
         };
         async move {
             let Some(link) = self.get(target) else {
@@ -272,12 +266,9 @@ impl Transport for Links {
                     "no peer has Raft id {target}"
                 )));
             };
-            match link.raft(request, timeout, self.count()).await {
+            match link.raft(request, timeout).await {
                 Ok(reply) => {
                     self.node.standing.hear(target, &reply.standing, None);
-                    if kind == MessageKind::Vote {
-                        hear_vote(&self.node, target, &reply.standing, &reply.certificate);
-                    }
                     Ok(reply.body)
                 }
                 Err(status) if status.code() == tonic::Code::FailedPrecondition => {

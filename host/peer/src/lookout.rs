@@ -106,7 +106,7 @@ fn tell(node: &Node, links: &Links, told: &mut BTreeSet<String>, now: Instant) {
     match situation
         .trouble(now)
         .or_else(rumour)
-        .filter(|_| !node.is_disputed())
+        .filter(|_| !node.is_halted())
     {
         Some(trouble) => node.alarms.tell(STANDSTILL, trouble),
         None => node.alarms.end(STANDSTILL),

@@ -1,7 +1,7 @@
 //! A peer that has lost its ledger signs nothing until most other voters have confirmed its ledger.
 //!
 //! A liar could otherwise show it only a part of the history, and the two would be a majority for a second chain
-//! (docs/decisions/0020-fork-disputes-and-recovery.md).
+//! (docs/decisions/0020-safety-by-counting.md).
 
 mod marks;
 mod proven_change;
@@ -132,7 +132,7 @@ async fn ask_and_fetch(
         warn_of_unusable_blocks(&answers, &failures, height);
     }
     lower_to_proven(node, links, &mut answers).await;
-    node.count_stored_votes();
+    node.count_stored_endorsements();
     Ok((*config == *node.config()).then_some(answers))
 }
 

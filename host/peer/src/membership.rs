@@ -2,9 +2,8 @@
 
 use crate::announcer::announce;
 use crate::chain_thread::ChainThread;
-use crate::cross_check::stay_in_touch;
 use crate::finality::Finality;
-use crate::inquiry::inquire;
+use crate::fork::{conflict_alarm, watch_for_fork};
 use crate::join::{fetch_new, no_peer_since, observe};
 use crate::links::{Link, Links};
 use crate::lost_data::Marks;
@@ -35,15 +34,14 @@ const RELINK: Duration = Duration::from_secs(5);
 /// The tasks that one link has. A peer that answers slowly holds up only its own.
 struct Company {
     link: Arc<Link>,
-    tasks: [AbortHandle; 5],
+    tasks: [AbortHandle; 4],
 }
 
 impl Company {
     fn begin(node: &Arc<Node>, link: Arc<Link>, leadership: watch::Receiver<Leadership>) -> Self {
         let tasks = [
             node.run(announce(node.clone(), link.clone(), leadership)),
-            node.run(inquire(node.clone(), link.clone())),
-            node.run(stay_in_touch(node.clone(), link.clone())),
+            node.run(watch_for_fork(node.clone(), link.clone())),
             node.run(learn_finality(node.clone(), link.clone())),
             node.run(link.clone().keep_renewed()),
         ];
@@ -78,6 +76,7 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
             let stays = talks_to(&known.link);
             if !stays {
                 node.on_link(&known.link.actor, false);
+                node.alarms.end(&conflict_alarm(&known.link.actor));
             }
             stays
         });
@@ -228,24 +227,42 @@ fn is_needed(node: &Node, links: &Links, removal: u64) -> bool {
         .any(|link| node.heard_peers.is_linked(&link.actor) || may_return(link))
 }
 
-/// A peer that votes and finds no leader may have missed who does by now: it asks the others for what is final. Runs until
-/// the process ends.
+/// Fetches the final blocks that Raft does not bring to a voter. Runs until the process ends.
 pub async fn keep_up(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, chain: ChainThread) {
-    let leadership = raft.leadership();
-    let mut heard = Instant::now();
-    let mut ticks = tokio::time::interval(TICK);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
-        ticks.tick().await;
-        if leadership.borrow().leader.is_some() || !node.me.votes_under(&node.config()) {
+        tokio::select! {
+            () = until_leaderless(&raft) => {}
+            () = until_left_behind(&node, &links) => {}
+        }
+        if node.me.votes_under(&node.config())
+            && let Err(error) = fetch_new(&node, &links, &chain).await
+        {
+            tracing::error!(%error, "what became final without this peer cannot be executed");
+            return;
+        }
+    }
+}
+
+/// Waits until this peer has known no leader for [`LEADERLESS`]. It may have missed a change of the voters.
+async fn until_leaderless(raft: &RaftNode) {
+    let (leadership, mut heard) = (raft.leadership(), Instant::now());
+    while heard.elapsed() < LEADERLESS {
+        tokio::time::sleep(TICK).await;
+        if leadership.borrow().leader.is_some() {
             heard = Instant::now();
         }
-        if heard.elapsed() < LEADERLESS {
-            continue;
-        }
-        heard = Instant::now();
-        if let Err(error) = fetch_new(&node, &links, &chain).await {
-            tracing::error!(%error, "what became final without this peer cannot be executed");
+    }
+}
+
+/// Waits until another peer has had the next block for so long that Raft should have brought it.
+async fn until_left_behind(node: &Node, links: &Links) {
+    loop {
+        let height = node.newest().header.height;
+        let is_ahead =
+            |link: &Arc<Link>| node.with_finality(|finality| finality.claimed(&link.actor)) > height;
+        let is_behind = links.all().iter().any(is_ahead);
+        links.pause_before_another_copy().await;
+        if is_behind && node.newest().header.height == height && !links.is_fetching() {
             return;
         }
     }

@@ -15,14 +15,11 @@ mod stopping;
 use crate::alarms::Alarms;
 use crate::change_proofs::ChangeProofs;
 use crate::clocks::Clocks;
-use crate::cross_check::{Intentions, Relay};
 use crate::decision_pace::DecisionPace;
-use crate::dispute_book::DisputeBook;
 use crate::engine::Engine;
 use crate::evidence_book::EvidenceBook;
 use crate::finality::{Era, Finality};
 use crate::header_tree::HeaderTree;
-use crate::heard_votes::HeardVotes;
 use crate::log_roots::LogRoots;
 use crate::long_proofs::LongProofs;
 use crate::missed_proofs::MissedProofs;
@@ -43,8 +40,7 @@ use e2l_execution::SignatureCache;
 use e2l_identity::{Identity, Trust};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{
-    Canonical, Certificate, DecodeError, Digest, InForce, Member, QuotaUse, SenderHead, SignedVote, Signer,
-    StateKey, Vote,
+    Canonical, Certificate, DecodeError, Digest, InForce, Member, QuotaUse, SenderHead, Signer, StateKey,
 };
 use e2l_store::{LedgerStore, StoreError};
 use endorsers::Endorsers;
@@ -79,18 +75,12 @@ pub struct Node {
     pub pool: Pool,
     /// Proposals on their way to execution.
     pub proposals: ProposalCache,
-    /// Proposals that this peer is about to execute.
-    pub intentions: Intentions,
-    /// Cross-checks for peers that cannot be called.
-    pub relay: Relay,
     /// Recent decisions of admins whose quota is used up.
     pub decision_pace: DecisionPace,
     /// Callers that wait.
     pub waiters: Waiters,
     /// This peer's own votes, for the others.
     pub votes: VoteLog,
-    /// The others' newest votes.
-    pub heard_votes: HeardVotes,
     /// When the others were last heard.
     pub heard_peers: HeardPeers,
     /// What the others' clocks show.
@@ -107,8 +97,7 @@ pub struct Node {
     pub change_proofs: ChangeProofs,
     /// See [`Node::leave_out`].
     pub left_out: std::sync::OnceLock<std::collections::BTreeSet<String>>,
-    /// Held while a vote is compared with what is kept of its signer, and until it is kept itself. Hold it only for a moment: a peer whose
-    /// threads wait for it answers cross-checks late, and a leader can then fork the ledger.
+    /// Held while a vote is compared with what is kept of its signer, and until it is kept itself.
     pub keeping_votes: Mutex<()>,
     /// What convicts others.
     pub evidence: EvidenceBook,
@@ -125,8 +114,6 @@ pub struct Node {
     /// What was executed here, and what of it is final.
     pub heights: Heights,
     finality: Mutex<Finality>,
-    /// What has stopped finality.
-    disputes: DisputeBook,
     /// Whether the ledger moves, who is away, and who leads.
     pub situation: Mutex<Situation>,
     /// Collectors that do not keep their promise of heartbeats.
@@ -200,10 +187,6 @@ impl Node {
             }
             Err(error) => return Err(error.to_string()),
         }
-        // The other peers were silent only because they refused the old certificate.
-        if is_refused {
-            self.intentions.forget_answers();
-        }
         self.me.identity.publish(successor);
         self.votes.sign_with(self.me.signer());
         Ok(true)
@@ -226,22 +209,10 @@ impl Node {
         }
     }
 
-    /// Signs a vote and offers it to the other peers. The caller has made the sign-once record durable.
-    pub fn cast(&self, vote: Vote) -> SignedVote {
-        let vote = SignedVote::sign(vote, &*self.me.signer());
-        self.offer([&vote]);
-        vote
-    }
-
     /// What this peer tells the others of how far it is in ordering: a signed [`RaftStanding`](e2l_ledger::RaftStanding).
     pub fn raft_standing(&self) -> Bytes {
         let raft_id = self.me.raft_id().unwrap_or_default();
         self.standing.own(self.network, raft_id, &*self.me.signer())
-    }
-
-    /// Offers signed votes to the other peers.
-    pub fn offer<'a>(&self, votes: impl IntoIterator<Item = &'a SignedVote>) {
-        self.votes.push(votes);
     }
 
     /// The newest height executed here.

@@ -1,7 +1,6 @@
 //! Keeps costly checks of another peer's answer off the async workers.
 //!
-//! An answer of 64 MiB can take seconds to check. If it occupied the workers meanwhile, this peer would take honest peers for silent, and
-//! execute blocks without their cross-check.
+//! An answer of 64 MiB can take seconds to check. If it occupied the workers meanwhile, this peer would miss heartbeats.
 
 use std::future::poll_fn;
 use std::pin::pin;

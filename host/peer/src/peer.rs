@@ -6,16 +6,12 @@ use crate::chain::Chain;
 use crate::chain_query::QueryThreads;
 use crate::chain_thread::ChainThread;
 use crate::components::ComponentDirectory;
-use crate::divergence::report_divergence;
-use crate::evidence::mark_spent;
 use crate::forwarder::forward;
 use crate::join::join;
 use crate::links::Links;
-use crate::lone_dispute::end_lone_disputes;
 use crate::lookout::look_out;
 use crate::lost_data::{Marks, confirm_ledger};
 use crate::membership::{follow_voters, keep_company, keep_up, leave_when_removed, serve_in_role};
-use crate::mend_log::mend_log;
 use crate::metrics::Watched;
 use crate::missed_proofs::prove_missed;
 use crate::moved_peers::catch_up_with_moved;
@@ -35,7 +31,6 @@ use crate::silence::watch_silence;
 use crate::stale::drop_expired;
 use crate::unfinal_changes::finalize_changes;
 use crate::votes_in::now_nano;
-use crate::withheld::fetch_withheld;
 use anyhow::{Context, Result, bail};
 use e2l_client::{TlsIncoming, ledger_server, peering_server, serve, serve_metrics};
 use e2l_consensus::{Participation, RaftNode, RaftOptions};
@@ -53,7 +48,7 @@ use tonic::service::Routes;
 
 /// How long calls under way may take when the peer stops.
 const GRACE: Duration = Duration::from_secs(2);
-/// How often a peer looks whether a silent one holds finality up.
+/// How often a peer saves its sealed height, and looks for the proof of a change.
 const FINALITY_TICK: Duration = Duration::from_millis(100);
 
 /// What an operator has decided, and no peer decides by itself.
@@ -61,8 +56,6 @@ const FINALITY_TICK: Duration = Duration::from_millis(100);
 pub struct Decisions {
     /// Give up the Raft log, and vote when this peer has caught up with the others.
     pub rejoin: bool,
-    /// Go on on this peer's own chain, whatever the others said about this height.
-    pub accept_dispute: Option<u64>,
     /// Actors whose peers are treated as if they were down, and are not waited for.
     pub without: std::collections::BTreeSet<String>,
     /// Accept blocks that are dated up to this time, whatever the clocks show. Nanoseconds since the Unix epoch.
@@ -115,13 +108,6 @@ impl Peer {
         let mut ledger = opening.open()?;
         check_pins(&ledger.node)?;
         let mut log = ledger.compare_log(options, decisions.rejoin)?;
-        if let Some(height) = decisions.accept_dispute {
-            ledger.node.accept_dispute(height)?;
-            tracing::warn!(
-                height,
-                "the operator has decided that this peer goes on on its own chain"
-            );
-        }
         // Another release may take over here. It must still find the operator's files.
         ledger.node.engine.check(&ledger.node.config())?;
         if accepts_loss {
@@ -227,13 +213,6 @@ impl Peer {
         }
         node.run(scrub(node.clone(), chain.clone(), options.scrub.clone()));
         node.run(keep_up(node.clone(), raft.clone(), links.clone(), chain.clone()));
-        node.run(fetch_withheld(
-            node.clone(),
-            raft.clone(),
-            links.clone(),
-            chain.clone(),
-        ));
-        node.run(mend_log(node.clone(), raft.clone(), links.clone(), chain.clone()));
         node.run(tell_engines(node.clone(), options.releases.clone()));
         let role = serve_in_role(node.clone(), raft.clone(), links, chain, options.data_dir.clone());
         Ok(Self {
@@ -332,9 +311,6 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(keep_company(node.clone(), links.clone(), raft.leadership()));
     node.run(follow_voters(node.clone(), raft.clone()));
     node.run(leave_when_removed(node.clone(), links.clone()));
-    node.run(report_divergence(node.clone(), links.clone()));
-    node.run(end_lone_disputes(node.clone(), links.clone()));
-    node.run(mark_spent(node.clone()));
     node.run(look_out(node.clone(), raft.clone(), links.clone()));
     node.run(drop_expired(node.clone(), raft.leadership()));
     node.run(tell_expiry(node.clone()));

@@ -38,10 +38,6 @@ struct Arguments {
     /// voting peer has answered and all that was committed is here again. The old log is kept aside.
     #[arg(long)]
     rejoin: bool,
-    /// Finality has stopped because another actor's peer is on another chain since this height or below, and the actors
-    /// have decided that this peer's chain goes on. Recorded as an incident.
-    #[arg(long, value_name = "HEIGHT")]
-    accept_dispute: Option<u64>,
     /// Refuse this actor's peer and administrators, and do not wait for its peer when rejoining. For the time in which the other actors
     /// remove one that attacks them: see docs/how-to/recovery.md.
     #[arg(long, value_name = "ACTOR")]
@@ -53,7 +49,7 @@ struct Arguments {
 }
 
 impl Arguments {
-    /// The options that also hold for a release that takes over. `--rejoin` and `--accept-dispute` have been carried out by then.
+    /// The options that also hold for a release that takes over. `--rejoin` has been carried out by then.
     fn lasting(&self) -> Vec<OsString> {
         let mut options = vec!["--config".into(), self.config.clone().into_os_string()];
         options.extend(
@@ -140,7 +136,7 @@ pub fn program(engine: Engine) -> Result<()> {
     let log = start_log(&options.log)?;
     let decisions = Decisions {
         rejoin: arguments.rejoin,
-        accept_dispute: arguments.accept_dispute,
+
         without: arguments.without.iter().cloned().collect(),
         accept_time_nano: arguments.accept_time,
     };

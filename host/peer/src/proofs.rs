@@ -189,8 +189,7 @@ impl StoredChain for Stored<'_> {
 
     fn endorsers(&self, height: u64) -> Result<BTreeSet<String>, StoreError> {
         let votes = self.0.votes(height)?.into_iter();
-        let endorsements = votes.filter(|(_, vote)| matches!(vote.vote, Vote::Endorsement(_)));
-        Ok(endorsements.map(|(actor, _)| actor).collect())
+        Ok(votes.map(|(actor, _)| actor).collect())
     }
 }
 
@@ -222,7 +221,7 @@ pub(crate) fn endorsements(node: &Node, height: u64, header: &Digest) -> Result<
     let mut found = BTreeMap::new();
     let counts = counts_at(&node.anchor, &node.newest().view, height)?;
     for (actor, vote) in node.store.votes(height)? {
-        if !matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == *header) {
+        if vote.vote.header() != *header {
             continue;
         }
         let Some(certificate) = node.endorsers.get(&vote.signature.certificate)? else {

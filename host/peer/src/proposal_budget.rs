@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 /// A leader's budget for proposals of its own term, in bytes.
 const FIRST_HAND: usize = 64 << 20;
-/// A leader's budget for proposals of earlier terms, in bytes. If an honest leader has inherited more, it rewinds its log.
+/// A leader's budget for proposals of earlier terms, in bytes.
 const SECOND_HAND: usize = 2 * FIRST_HAND;
 /// How long void entries go on counting once a budget is used up.
 const FULL_FOR: Duration = Duration::from_secs(20);

@@ -2,9 +2,7 @@
 //! once, and not on the thread that executes.
 
 use bytes::Bytes;
-use e2l_ledger::{
-    Canonical, Envelope, EnvelopeSource, InspectedProposal, Limits, PackedProposal, SignedProposal,
-};
+use e2l_ledger::{Envelope, InspectedProposal, Limits, SignedProposal};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 
@@ -17,14 +15,6 @@ pub struct Kept {
     pub inspected: InspectedProposal,
     /// Under which limits.
     pub limits: Limits,
-}
-
-/// What is known of a proposal without unpacking it.
-pub struct Outline {
-    /// The proposal without its envelopes.
-    pub statement: SignedProposal,
-    /// Whether one of its envelopes is a request, which may change the configuration.
-    pub has_request: bool,
 }
 
 /// Whether one of a proposal's envelopes is a request.
@@ -59,33 +49,6 @@ impl ProposalCache {
         {
             held -= size(&oldest);
         }
-    }
-
-    /// The outline of the proposal with these bytes. `None` if they are not a proposal.
-    pub fn outline(&self, bytes: &Bytes) -> Option<Outline> {
-        let kept = self.kept.lock();
-        // Raft hands on the very buffer, so its address finds it without a comparison of megabytes.
-        let Some((_, found)) = kept.iter().find(|(known, _)| std::ptr::eq(&**known, &**bytes)) else {
-            drop(kept);
-            let packed = PackedProposal::decode(bytes).ok()?;
-            return Some(Outline {
-                has_request: packed
-                    .envelopes
-                    .iter()
-                    .any(|envelope| matches!(envelope.source(), EnvelopeSource::Request(_))),
-                statement: packed.into_statement(),
-            });
-        };
-        let proposal = &found.inspected.proposal;
-        Some(Outline {
-            has_request: has_request(proposal),
-            statement: SignedProposal {
-                header: proposal.header.clone(),
-                certificates: proposal.certificates.clone(),
-                envelopes: Vec::new(),
-                signature: proposal.signature.clone(),
-            },
-        })
     }
 
     /// The proposal with exactly these bytes, which is forgotten.

@@ -58,17 +58,6 @@ pub fn does_not_call(node: &Node, actor: &str) -> bool {
     node.callers.silent_for(actor, PATIENCE) && node.heard_peers.is_linked(actor)
 }
 
-/// Whether no other peer has called this one for a while, for example because it is moving.
-pub fn nobody_calls(node: &Node) -> bool {
-    let config = node.config();
-    let actors = config.voters().map(|(actor, _)| &actor.name);
-    let others = Vec::from_iter(actors.filter(|actor| **actor != node.me.member().actor));
-    others
-        .iter()
-        .all(|actor| node.callers.silent_for(actor, PATIENCE))
-        && others.iter().any(|actor| does_not_call(node, actor))
-}
-
 fn unreached(node: &Node, by: &[&str]) -> String {
     let config = node.config();
     let address = config

@@ -69,7 +69,7 @@ pub async fn restore(
     let saved = chain.run(move |chain| chain.save_marker(marker)).await;
     saved.map_err(|_| anyhow!("the execution thread has stopped"))??;
     // Otherwise this peer would wait for the voters of the genesis.
-    node.count_stored_votes();
+    node.count_stored_endorsements();
     links.follow_configuration();
     let incident = Incident {
         repaired_from: actor,

@@ -32,11 +32,6 @@ pub fn is_retired(node: &Node, certificate: &Certificate) -> bool {
     )
 }
 
-/// Whether a key is [retired](is_retired) by a decision of the actors, and not just by its expiry.
-pub fn is_retired_by_decision(node: &Node, certificate: &Certificate) -> bool {
-    is_unusable_after(node, certificate, settled_height(node), i64::MIN)
-}
-
 /// Height of the newest block that is sealed or pinned.
 pub fn settled_height(node: &Node) -> u64 {
     let pinned = pinned_height(node).min(node.newest().header.height);

@@ -46,8 +46,8 @@ fn is_revoked(node: &Node) -> bool {
             .any(|epoch| epoch.from <= height && trusts(&epoch.config))
 }
 
-/// Waits while this peer [needs a new key](needs_new_key). Call it before executing a block without a proof. No honest peer
-/// answers the cross-checks of such a key, and a block that it has endorsed would look forged at the next start.
+/// Waits while this peer [needs a new key](needs_new_key). Call it before executing a block without a proof. A block
+/// that such a key has endorsed would look forged at the next start.
 pub async fn wait_for_new_key(node: &Node, block_time_nano: i64) {
     if !needs_new_key(node, block_time_nano) {
         return;

@@ -30,8 +30,7 @@ pub fn forget_retired_votes(
 /// # Errors
 /// The store cannot be read.
 pub fn report_signed_ahead(node: &Node, height: u64, config: &InForce) -> Result<(), StoreError> {
-    let signed = node.store.signed();
-    let last = signed.ack.max(signed.endorsement).map_or(0, |(last, _)| last);
+    let last = node.store.signed().map_or(0, |(last, _)| last);
     if last <= height || !node.me.votes_under(config) {
         node.alarms.end(SIGNED_AHEAD);
         return Ok(());

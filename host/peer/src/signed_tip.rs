@@ -2,12 +2,12 @@
 
 use crate::node::Node;
 use crate::proofs::{self, NoProof};
-use e2l_ledger::{Digest, Domain, Header, Signature, Signer, Vote};
+use e2l_ledger::{Digest, Domain, Header, Signature, Signer};
 use e2l_store::StoreError;
 
 /// Notes that this peer has checked the block that it writes next.
 ///
-/// A peer endorses nothing while it restores its ledger, has no vote, or is outvoted. The block may have no proof yet.
+/// A peer endorses nothing while it restores its ledger, has no vote, or has halted. The block may have no proof yet.
 /// So it signs an import receipt for itself. Unlike a transaction's receipt, it is never sent to anybody.
 ///
 /// # Errors
@@ -45,7 +45,7 @@ pub fn unendorsed(node: &Node) -> Result<Option<String>, StoreError> {
 
 fn has_endorsed(node: &Node, header: &Header) -> Result<bool, StoreError> {
     for (_, vote) in unless_damaged(node.store.votes(header.height))? {
-        if matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == header.digest())
+        if vote.vote.header() == header.digest()
             && is_own(node, header, &vote.vote.digest(), &vote.signature)?
         {
             return Ok(true);

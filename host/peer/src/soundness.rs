@@ -161,8 +161,7 @@ fn has_sound_votes(node: &Node, height: u64) -> Result<bool, StoreError> {
         if !vote_holds(node, height, &actor, &vote)? {
             return Ok(false);
         }
-        is_endorsed |= actor == node.me.member().actor
-            && matches!(&vote.vote, Vote::Endorsement(vote) if Some(vote.header) == header);
+        is_endorsed |= actor == node.me.member().actor && Some(vote.vote.header()) == header;
     }
     Ok(is_endorsed)
 }

@@ -23,19 +23,7 @@ const TICK: Duration = Duration::from_secs(1);
 /// Execution allows twice the quota. With only that limit, one collector could lock out its actor's other collectors for a day.
 const OVERDRAFT_DIVISOR: u64 = 96;
 
-/// Frees what replaced and removed peers have sent. An actor can replace its peer eight times a day.
-fn forget_former_peers(node: &Node) {
-    let deciding = node.deciding();
-    let is_former = |raft_id| {
-        deciding
-            .iter()
-            .all(|config| raft_id < config.next_raft_id && config.actor_of_raft_id(raft_id).is_none())
-    };
-    node.standing.forget_elections(is_former);
-    node.intentions.forget_old_questions(is_former, Instant::now());
-}
-
-/// Runs until the process ends. Every peer forgets callers and peers that have gone. Followers also drop envelopes whose certificate has ended,
+/// Runs until the process ends. Every peer forgets callers that have gone. Followers also drop envelopes whose certificate has ended,
 /// because no block tells them what the leader has dropped.
 ///
 /// A leader checks envelopes when it cuts them. It must not drop what it has proposed: the sender could then bring other batches
@@ -44,7 +32,7 @@ pub async fn drop_expired(node: Arc<Node>, leadership: watch::Receiver<Leadershi
     loop {
         tokio::time::sleep(TICK).await;
         node.waiters.forget_gone();
-        forget_former_peers(&node);
+
         if leadership.borrow().is_leader() {
             continue;
         }

@@ -22,8 +22,8 @@ use std::time::{Duration, Instant};
 const PAUSE: Duration = Duration::from_millis(100);
 /// Rounds after which the log says that this peer waits.
 const ROUNDS_BETWEEN_NOTES: u64 = 100;
-/// Most of this peer's own votes in an answer that are looked at: there is one newest of each kind.
-const MAX_VOTES: usize = 8;
+/// Most of this peer's own votes in an answer that are looked at: only the newest is kept.
+const MAX_VOTES: usize = 1;
 
 /// What another peer answered, checked as far as it can be.
 #[derive(Debug)]

@@ -1,6 +1,6 @@
 //! When a peer that was started may take part in ordering. Its Raft log and vote are promises to the others: if it
 //! may have lost any of them, it follows without voting until it holds again all that was committed with its help
-//! (docs/decisions/0020-fork-disputes-and-recovery.md).
+//! (docs/decisions/0020-safety-by-counting.md).
 
 use crate::incident::Incident;
 use crate::links::Links;
@@ -10,7 +10,6 @@ use crate::retired_keys::drop_retired;
 use crate::standing::{Standing, are_all_heard, ask_all, ask_until, majority_of_others};
 use crate::votes_in::now_nano;
 use e2l_consensus::{ConsensusError, Participation, RaftNode};
-use e2l_ledger::Vote;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -149,11 +148,7 @@ fn what_is_lost(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Option<St
             if !node.me.votes_under(&node.anchor.config_at(vote.height())) {
                 continue;
             }
-            let known = match vote {
-                Vote::Acknowledgement(_) => signed.ack,
-                Vote::Endorsement(_) => signed.endorsement,
-            };
-            if known.is_none_or(|(height, _)| height < vote.height()) {
+            if signed.is_none_or(|(height, _)| height < vote.height()) {
                 return Some(format!(
                     "the peer of {} has this peer's signature for height {}, which is unknown here",
                     answer.actor,
@@ -262,11 +257,7 @@ fn needs_every_vote(node: &Node, answers: &[Standing]) -> bool {
     // Two voters always need both votes. But a ledger that lags may not know the present voters, so the other one must confirm its height.
     let height = node.newest().header.height;
     // An only voter has nobody to ask. Its ledger must reach as far as it has signed.
-    let has_all_signed = node
-        .store
-        .signed()
-        .endorsement
-        .is_some_and(|(signed, _)| signed <= height);
+    let has_all_signed = node.store.signed().is_some_and(|(signed, _)| signed <= height);
     let is_current = (!answers.is_empty() || has_all_signed) && height > 0 && has_their_blocks(node, answers);
     (left_out > 0 || is_current) && node.config().voters().count() - left_out == majority_of_others(node) + 1
 }

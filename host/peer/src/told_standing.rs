@@ -2,18 +2,10 @@
 
 use bytes::Bytes;
 use e2l_consensus::{Place, Reached};
-use e2l_ledger::proof::Signed;
 use e2l_ledger::{Canonical, Digest, RaftStanding, SignedStanding, Signer};
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
-
-/// Most bytes of one vote. Its voter can pad the certificate in it to 8 KiB.
-const MAX_VOTE_BYTES: usize = 9 << 10;
-/// An election has room for this many more voters than this peer knows, because it may have missed changes.
-const UNKNOWN_VOTERS: usize = 7;
-/// Most votes that a leader may show.
-const MAX_VOTES: usize = 256;
 
 /// This peer's own standing, and the farthest that each other peer has told since this one was started.
 #[derive(Default)]
@@ -23,17 +15,6 @@ pub struct ToldStanding {
     own: Mutex<Option<(Place, Digest, Bytes)>>,
     /// Each with its encoding, by Raft id.
     heard: Mutex<BTreeMap<u64, (SignedStanding, Bytes)>>,
-    election: Mutex<Election>,
-    /// What each other peer has shown last of who has voted for it.
-    shown: Mutex<BTreeMap<u64, Vec<Bytes>>>,
-}
-
-/// Who has voted for this peer.
-#[derive(Default)]
-struct Election {
-    term: u64,
-    /// Signed, with their certificates, by Raft id.
-    supporters: BTreeMap<u64, Bytes>,
 }
 
 impl ToldStanding {
@@ -84,60 +65,6 @@ impl ToldStanding {
         if known.is_none_or(|(known, _)| place_of(known) < place_of(&told)) {
             heard.insert(raft_id, (told, Bytes::copy_from_slice(bytes)));
         }
-    }
-
-    /// A peer has voted for this one, in this term; the signature was checked.
-    pub fn support(&self, vote: &Signed<RaftStanding>) {
-        let (term, voter) = (vote.statement.term, vote.statement.raft_id);
-        let mut election = self.election.lock();
-        if election.term < term {
-            *election = Election {
-                term,
-                supporters: BTreeMap::new(),
-            };
-        }
-        if election.term == term {
-            election
-                .supporters
-                .entry(voter)
-                .or_insert_with(|| vote.encode().into());
-        }
-    }
-
-    /// Drops the votes of this term that are not valid any more, and returns the Raft ids of the remaining voters.
-    pub fn retain_support(&self, term: u64, is_valid: impl Fn(&Bytes) -> bool) -> BTreeSet<u64> {
-        let mut election = self.election.lock();
-        if election.term != term {
-            return BTreeSet::new();
-        }
-        election.supporters.retain(|_, vote| is_valid(vote));
-        election.supporters.keys().copied().collect()
-    }
-
-    /// Who has voted for this peer in the last term in which anybody has: what it shows when it leads.
-    pub fn election(&self) -> Vec<Bytes> {
-        self.election.lock().supporters.values().cloned().collect()
-    }
-
-    /// Keeps the votes that the peer of a Raft id shows for its election, unless they are too large for a network with this many `actors`.
-    /// The votes are not checked here.
-    pub fn show(&self, raft_id: u64, election: Vec<Bytes>, actors: usize) {
-        let size: usize = election.iter().map(Bytes::len).sum();
-        if (1..=MAX_VOTES).contains(&election.len()) && size <= (actors + UNKNOWN_VOTERS) * MAX_VOTE_BYTES {
-            // A slice would keep its whole message in memory.
-            let copies = election.into_iter().map(|vote| Bytes::copy_from_slice(&vote));
-            self.shown.lock().insert(raft_id, copies.collect());
-        }
-    }
-
-    /// Forgets the votes that former peers have shown. `is_former` takes a Raft id.
-    pub fn forget_elections(&self, is_former: impl Fn(u64) -> bool) {
-        self.shown.lock().retain(|raft_id, _| !is_former(*raft_id));
-    }
-
-    /// What the peer of a Raft id has shown last.
-    pub fn shown(&self, raft_id: u64) -> Vec<Bytes> {
-        self.shown.lock().get(&raft_id).cloned().unwrap_or_default()
     }
 
     /// The farthest that the peer of a Raft id has told, and its encoding.
@@ -194,32 +121,5 @@ mod tests {
             told.hear(1, &signed.encode(), Some(caller));
         }
         assert_eq!(told.heard_of(1).unwrap().0.standing.generation, 7);
-    }
-
-    #[test]
-    fn only_the_elections_of_former_peers_are_forgotten() {
-        let standing = ToldStanding::default();
-        (1..=2).for_each(|peer| standing.show(peer, vec![Bytes::from_static(b"vote")], 3));
-        standing.forget_elections(|peer| peer == 1);
-        assert_eq!([1, 2].map(|peer| standing.shown(peer).len()), [0, 1]);
-    }
-
-    #[test]
-    fn an_election_is_kept_although_every_voter_pads_its_vote() {
-        let standing = ToldStanding::default();
-        standing.show(1, vec![Bytes::from(vec![7; 8400]); 18], 19);
-        assert_eq!(standing.shown(1).len(), 18);
-    }
-
-    #[test]
-    fn shown_votes_keep_little_memory() {
-        let standing = ToldStanding::default();
-        standing.show(1, vec![Bytes::new(); 100_000], 3);
-        standing.show(1, vec![Bytes::from(vec![7; 1 << 20])], 3);
-        assert!(standing.shown(1).is_empty());
-        let message = Bytes::from(vec![7; 1 << 20]);
-        standing.show(1, vec![message.slice(..100)], 3);
-        assert_eq!(standing.shown(1).len(), 1);
-        assert!(message.is_unique());
     }
 }

@@ -101,7 +101,7 @@ pub async fn learn_finality(node: Arc<Node>, link: Arc<Link>) {
         let newest = node.newest().header.height;
         if node.with_finality(Finality::final_height) > known
             || newest.saturating_sub(known) < node.config().limits.max_unfinal_blocks
-            || node.is_disputed()
+            || node.is_halted()
         {
             continue;
         }

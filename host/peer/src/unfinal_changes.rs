@@ -43,11 +43,6 @@ pub fn first_unprovable(node: &Node, final_height: u64) -> Option<u64> {
     needing_proof(node, final_height).find(|height| !has_proof(node, *height))
 }
 
-/// Like [`first_unprovable`], but it uses only the proofs that were found before. So it is cheap.
-pub fn first_unproven(node: &Node, final_height: u64) -> Option<u64> {
-    needing_proof(node, final_height).find(|height| node.change_proofs.end_of(*height).is_none())
-}
-
 /// The executed changes above the final height, up to the last change of a voter's authorities.
 fn needing_proof(node: &Node, final_height: u64) -> impl Iterator<Item = u64> + use<> {
     let executed =
@@ -94,9 +89,7 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
         tokio::time::sleep(PAUSE).await;
         let change = unfinal_changes(&node, known).next();
         let change = change.filter(|height| *height <= node.newest().header.height);
-        if node.with_finality(Finality::is_held_back) {
-            prove_during_dispute(&node, &links, known).await;
-        } else if change.is_some() && final_height() == known {
+        if change.is_some() && final_height() == known && !node.is_halted() {
             count_known_proofs(&node);
             seek_proof(&node, &links).await;
             learn_from_all(&node, &links, known).await;
@@ -107,18 +100,6 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
             // Endorsements with certificates of a new authority were ignored, and count now.
             node.count_stored_endorsements();
         }
-    }
-}
-
-/// Finds the proofs of new authorities. Their endorsements cannot help to end a dispute before that.
-async fn prove_during_dispute(node: &Arc<Node>, links: &Links, final_height: u64) {
-    let Some(height) = off_workers(async { first_unprovable(node, final_height) }).await else {
-        return;
-    };
-    count_known_proofs(node);
-    learn_from_all(node, links, height - 1).await;
-    if let Err(error) = collect_endorsements(node, links, height).await {
-        tracing::error!(%error, "endorsements cannot be kept");
     }
 }
 
@@ -175,9 +156,7 @@ async fn learn_from(node: &Node, link: &Link, above: u64) {
 fn count(node: &Node, change: &ConfigChange) -> Result<(), StoreError> {
     let proof = &change.finality;
     let unfinal = node.with_finality(Finality::final_height).saturating_add(1)..=node.newest().header.height;
-    // In a dispute, the other peer's proofs are about its own chain.
-    let is_foreign = node.is_disputed() && !proof.endorsements.iter().all(|vote| node.fits_chain(&vote.vote));
-    if !unfinal.contains(&proof.header.height) || is_foreign || proof.verify(&node.anchor).is_err() {
+    if !unfinal.contains(&proof.header.height) || proof.verify(&node.anchor).is_err() {
         return Ok(());
     }
     keep_endorsements(node, proof)?;

@@ -10,8 +10,6 @@ use tokio::sync::watch;
 
 /// Votes kept: a peer that missed more hears the newest, which cover all below.
 pub const KEPT: usize = 512;
-/// Votes that are repeated: the newest acknowledgement and the newest endorsement.
-pub const REPEATED: usize = 2;
 
 struct Told {
     number: u64,
@@ -77,31 +75,28 @@ impl VoteLog {
         }
     }
 
-    /// Adds votes; they are told together.
-    pub fn push<'a>(&self, added: impl IntoIterator<Item = &'a SignedVote>) {
+    /// Adds a vote.
+    pub fn push(&self, vote: &SignedVote) {
         let mut log = self.log.lock();
-        for vote in added {
-            log.push(vote.clone());
-        }
+        log.push(vote.clone());
         let last = log.last();
         drop(log);
         self.newest.send_replace(last);
     }
 
-    /// This peer signs with another key from now on. Its newest votes are told again, signed with that: what the old one
-    /// has signed may be refused from now on, and the newest cover all below.
+    /// This peer signs with another key from now on. Its newest vote is told again, signed with that: what the old one
+    /// has signed may be refused from now on, and the newest covers all below.
     pub fn sign_with(&self, signer: Arc<Identity>) {
         let mut log = self.log.lock();
         log.signer = signer;
-        let votes: Vec<Told> = log.votes.drain(..).collect();
-        let repeated = votes.len().saturating_sub(REPEATED);
-        let newest = votes.last().map_or(0, |told| told.number);
-        for (number, told) in (newest + 1..).zip(votes.into_iter().skip(repeated)) {
-            let vote = SignedVote::sign(told.vote, &*log.signer);
+        if let Some(newest) = std::mem::take(&mut log.votes).pop_back() {
+            let signed = SignedVote::sign(newest.vote.clone(), &*log.signer)
+                .encode()
+                .into();
             log.votes.push_back(Told {
-                number,
-                signed: vote.encode().into(),
-                vote: vote.vote,
+                number: newest.number + 1,
+                signed,
+                ..newest
             });
         }
         let last = log.last();
@@ -120,15 +115,10 @@ impl VoteLog {
         }
     }
 
-    /// The newest few votes, the newest first.
+    /// The newest vote, if there is one.
     pub fn newest(&self) -> SignedVotes {
-        let log = self.log.lock();
-        let newest = log.votes.iter().rev().take(REPEATED);
-        SignedVotes {
-            votes: newest.map(|told| told.signed.clone()).collect(),
-            certificate: log.signer.certificate().der().to_vec().into(),
-            last: log.last(),
-        }
+        let last = self.log.lock().last();
+        self.since(last.saturating_sub(1), 1)
     }
 
     /// Follows the number of the newest vote.

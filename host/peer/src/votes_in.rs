@@ -14,8 +14,8 @@ pub const MAX_VOTES: usize = 1024;
 /// Most votes that are stored under one hold of [`Node::keeping_votes`].
 const AT_ONCE: usize = 32;
 
-/// How far above the newest executed height votes are counted. A peer that is further behind hears the newest votes again
-/// when it has come closer: as long as it does not know another's chain to be its own it asks for them.
+/// How far above the newest executed height votes are counted. A peer that is further behind hears the newest vote again,
+/// because answers to its announcements repeat it.
 pub const AHEAD: u64 = 1024;
 
 /// Why votes are not acceptable. None of the message's further votes is counted.
@@ -90,11 +90,7 @@ pub fn take_votes(node: &Node, actor: &str, certificate: &Bytes, votes: &[Bytes]
     if votes.len() > MAX_VOTES {
         return Err(VotesError::TooMany(votes.len()));
     }
-    let news: Vec<&Bytes> = votes
-        .iter()
-        .filter(|vote| !node.heard_votes.contains(actor, vote))
-        .collect();
-    if news.is_empty() {
+    if votes.is_empty() {
         return Ok(());
     }
     let certificate = match node.endorsers.in_memory(&Domain::Certificate.hash(certificate)) {
@@ -104,14 +100,14 @@ pub fn take_votes(node: &Node, actor: &str, certificate: &Bytes, votes: &[Bytes]
     // It is computed after the first vote was verified. A made-up certificate would be compared with every configuration.
     let horizon = LazyCell::new(|| horizon(node, &certificate));
     let mut highest = None;
-    for some in news.chunks(AT_ONCE) {
+    for some in votes.chunks(AT_ONCE) {
         let mut verified = Vec::with_capacity(some.len());
         for bytes in some {
             let vote = verify(node, actor, &certificate, bytes)?;
             if vote.vote.height() <= *horizon {
                 want_proof_if_needed(node, &certificate, vote.vote.height());
                 highest = highest.max(Some(vote.vote.height()));
-                verified.push((*bytes, vote));
+                verified.push(vote);
             }
         }
         count(node, actor, &certificate, verified)?;
@@ -172,7 +168,7 @@ fn count(
     node: &Node,
     actor: &str,
     certificate: &Certificate,
-    votes: Vec<(&Bytes, SignedVote)>,
+    votes: Vec<SignedVote>,
 ) -> Result<(), VotesError> {
     if votes.is_empty() {
         return Ok(());
@@ -182,20 +178,16 @@ fn count(
     }
     let mut kept: Vec<(String, SignedVote)> = Vec::with_capacity(votes.len());
     let _keeping = node.keeping_votes.lock();
-    let executed = node.newest().header.height;
-    for (_, vote) in &votes {
+
+    for vote in &votes {
         if evidence::check_vote(node, (actor, vote), certificate, &kept)? {
             kept.push((actor.to_owned(), vote.clone()));
         }
     }
     // Kept before they count: whoever asks for what they make final must find them.
     node.store.save_votes(&kept)?;
-    for (bytes, vote) in votes {
+    for vote in votes {
         node.on_vote(actor, &vote);
-        // An early vote that found no room may fit the chain when it is repeated.
-        if vote.vote.height() <= executed || kept.iter().any(|(_, kept)| *kept == vote) {
-            node.heard_votes.remember(actor, bytes);
-        }
     }
     Ok(())
 }

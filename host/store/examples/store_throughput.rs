@@ -63,7 +63,6 @@ fn main() {
                 logs: prepared.logs,
                 packed: Vec::new(),
                 raft_applied: b"",
-                acknowledges: false,
                 endorsement: None,
             })
             .unwrap();

@@ -7,7 +7,7 @@ use crate::kept::{EVIDENCE, INCIDENT};
 use crate::ledger_store::LedgerStore;
 use crate::reason::Reason;
 use crate::seal::unseal;
-use crate::sign_once::{Signed, Statement};
+use crate::sign_once::{RECORD, Signed};
 use rocksdb::{DB, DBRecoveryMode, Options, WriteBatch};
 use std::path::Path;
 
@@ -24,11 +24,9 @@ impl LedgerStore {
             return Ok(0);
         };
         let mut carried = 0;
-        for statement in [Statement::Acknowledgement, Statement::Endorsement] {
-            for (_, content) in old.records(statement.record())? {
-                if let Ok(signed) = borsh::from_slice::<Signed>(&content) {
-                    carried += usize::from(self.remember(statement, signed)?);
-                }
+        for (_, content) in old.records(RECORD)? {
+            if let Ok(signed) = borsh::from_slice::<Signed>(&content) {
+                carried += usize::from(self.remember(signed)?);
             }
         }
         let database = self.database();

@@ -8,7 +8,7 @@ use crate::memory::StoreMemory;
 use crate::options::StoreOptions;
 use crate::records::Skeleton;
 use crate::seal::seal;
-use crate::sign_once::{SignOnce, SignRecord, Signed, Statement};
+use crate::sign_once::{SignOnce, Signed};
 use crate::skeleton_cache::SkeletonCache;
 use crate::view::View;
 use crate::votes::{ActorVote, NewestVotes, votes_at};
@@ -64,7 +64,7 @@ struct Inner {
     view: RwLock<View>,
     tip: RwLock<Option<Arc<Tip>>>,
     skeletons: Arc<SkeletonCache>,
-    acknowledged: SignOnce,
+
     endorsed: SignOnce,
     newest_votes: NewestVotes,
     final_height: RwLock<u64>,
@@ -93,8 +93,8 @@ impl LedgerStore {
             genesis: RwLock::new(genesis),
             view: RwLock::new(view),
             tip: RwLock::new(tip),
-            acknowledged: SignOnce::load(&database, Statement::Acknowledgement)?,
-            endorsed: SignOnce::load(&database, Statement::Endorsement)?,
+
+            endorsed: SignOnce::load(&database)?,
             newest_votes: NewestVotes::load(&database)?,
             final_height: RwLock::new(load_height(&database, FINAL)?),
             sealed_height: RwLock::new(load_height(&database, SEALED)?),
@@ -209,19 +209,13 @@ impl LedgerStore {
         write.put(database, &mut batch, &skeleton)?;
         database.put_named(&mut batch, META, TIP, &tip_record(height, &digest))?;
         database.put_named(&mut batch, META, RAFT_APPLIED, write.raft_applied)?;
-        let acknowledged = if write.acknowledges {
-            let signed = (height, write.block.header.proposal);
-            inner.acknowledged.reserve(database, &mut batch, signed)?
-        } else {
-            None
-        };
         let endorsed = match write.signed_header(digest).map_err(bad_block)? {
             Some(signed) => inner.endorsed.reserve(database, &mut batch, (height, signed))?,
             None => None,
         };
         let votes = write.endorsement.map(std::slice::from_ref).unwrap_or_default();
         inner.newest_votes.write(database, batch, votes, true)?;
-        for reservation in [acknowledged, endorsed].into_iter().flatten() {
+        if let Some(reservation) = endorsed {
             reservation.written();
         }
         let applied = Some(write.raft_applied.to_vec());
@@ -280,8 +274,7 @@ impl LedgerStore {
             .write(&inner.database, WriteBatch::default(), votes, false)
     }
 
-    /// The votes about a height, sorted by kind (acknowledgements first) and length and bytes of the actor's
-    /// name.
+    /// The votes about a height, sorted by length and bytes of the actor's name.
     ///
     /// # Errors
     /// A vote is corrupt or cannot be read.
@@ -308,32 +301,21 @@ impl LedgerStore {
         self.0.database.get_named(META, &certificate_name(digest))
     }
 
-    /// The newest vote of every actor and kind.
+    /// The newest vote of every actor.
     pub fn newest_votes(&self) -> Vec<ActorVote> {
         self.0.newest_votes.all()
     }
 
-    /// Height of the newest vote that is kept of an actor, of the kind of `vote`; votes are kept in any order.
-    pub fn newest_vote_height(&self, actor: &str, vote: &Vote) -> Option<u64> {
-        self.0.newest_votes.height(actor, vote)
-    }
-
-    /// Takes the right to acknowledge a proposal; durable on return. The same one again is granted.
-    ///
-    /// # Errors
-    /// [`StoreError::SignOnce`] below the height signed last, or for another proposal at it; a write that
-    /// failed, now or before.
-    pub fn reserve_acknowledgement(&self, height: u64, proposal: &Digest) -> Result<(), StoreError> {
-        self.0
-            .acknowledged
-            .reserve_now(&self.0.database, (height, *proposal))
+    /// Height of the newest vote that is kept of an actor; votes are kept in any order.
+    pub fn newest_vote_height(&self, actor: &str) -> Option<u64> {
+        self.0.newest_votes.height(actor)
     }
 
     /// Takes the right to endorse a header that is written already; durable on return. The same one again
     /// is granted.
     ///
     /// # Errors
-    /// As for [`reserve_acknowledgement`](Self::reserve_acknowledgement).
+    /// [`StoreError::SignOnce`] below the height signed last, or for another header at it; a write that failed, now or before.
     pub fn reserve_endorsement(&self, height: u64, header: &Digest) -> Result<(), StoreError> {
         self.0.endorsed.reserve_now(&self.0.database, (height, *header))
     }
@@ -344,11 +326,10 @@ impl LedgerStore {
     /// # Errors
     /// A corrupt record; a write that failed, now or before.
     pub fn remember_signed(&self, vote: &Vote, certificate: &[u8]) -> Result<(), StoreError> {
-        let (record, signed) = match vote {
-            Vote::Acknowledgement(vote) => (&self.0.acknowledged, (vote.height, vote.proposal)),
-            Vote::Endorsement(vote) => (&self.0.endorsed, (vote.height, vote.header)),
-        };
-        record.revise(&self.0.database, |basis| basis.add(signed, certificate))
+        let signed = (vote.height(), vote.header());
+        self.0
+            .endorsed
+            .revise(&self.0.database, |basis| basis.add(signed, certificate))
     }
 
     /// Forgets the [shown](Self::remember_signed) votes above `height` whose certificates (DER) are void. Durable on return.
@@ -356,14 +337,11 @@ impl LedgerStore {
     /// # Errors
     /// A corrupt record; a write that failed, now or before.
     pub fn forget_shown(&self, height: u64, is_void: impl Fn(&[u8]) -> bool) -> Result<(), StoreError> {
-        for record in [&self.0.acknowledged, &self.0.endorsed] {
-            record.revise(&self.0.database, |basis| {
-                basis
-                    .shown
-                    .retain(|((at, _), der)| *at <= height || !is_void(der));
-            })?;
-        }
-        Ok(())
+        self.0.endorsed.revise(&self.0.database, |basis| {
+            basis
+                .shown
+                .retain(|((at, _), der)| *at <= height || !is_void(der));
+        })
     }
 
     /// The certificates (DER) of the [shown](Self::remember_signed) votes above `height`.
@@ -371,8 +349,8 @@ impl LedgerStore {
     /// # Errors
     /// A record is corrupt or cannot be read.
     pub fn shown_certificates(&self, height: u64) -> Result<Vec<Vec<u8>>, StoreError> {
-        let mut shown = self.0.endorsed.basis(&self.0.database)?.shown;
-        shown.extend(self.0.acknowledged.basis(&self.0.database)?.shown);
+        let shown = self.0.endorsed.basis(&self.0.database)?.shown;
+
         Ok(shown
             .into_iter()
             .filter_map(|((at, _), der)| (at > height).then_some(der))
@@ -383,20 +361,13 @@ impl LedgerStore {
     ///
     /// # Errors
     /// A record is corrupt or cannot be read.
-    pub fn signed_itself(&self) -> Result<SignRecord, StoreError> {
-        Ok(SignRecord {
-            ack: self.0.acknowledged.basis(&self.0.database)?.own,
-            endorsement: self.0.endorsed.basis(&self.0.database)?.own,
-        })
+    pub fn signed_itself(&self) -> Result<Option<Signed>, StoreError> {
+        Ok(self.0.endorsed.basis(&self.0.database)?.own)
     }
 
     /// Takes over a statement from an earlier ledger of this peer. Returns whether it is the highest now.
-    pub(crate) fn remember(&self, statement: Statement, signed: Signed) -> Result<bool, StoreError> {
-        let record = match statement {
-            Statement::Acknowledgement => &self.0.acknowledged,
-            Statement::Endorsement => &self.0.endorsed,
-        };
-        match record.reserve_now(&self.0.database, signed) {
+    pub(crate) fn remember(&self, signed: Signed) -> Result<bool, StoreError> {
+        match self.0.endorsed.reserve_now(&self.0.database, signed) {
             Err(StoreError::SignOnce(_)) => Ok(false),
             other => other.map(|()| true),
         }
@@ -434,11 +405,8 @@ impl LedgerStore {
     }
 
     /// What was signed last.
-    pub fn signed(&self) -> SignRecord {
-        SignRecord {
-            ack: self.0.acknowledged.last(),
-            endorsement: self.0.endorsed.last(),
-        }
+    pub fn signed(&self) -> Option<Signed> {
+        self.0.endorsed.last()
     }
 
     /// The final height as last saved; a crash may lose the newest ones. 0 at first.

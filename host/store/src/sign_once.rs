@@ -1,4 +1,4 @@
-//! What this peer has signed: at most one proposal and one header per height, always upwards. The record is
+//! What this peer has signed: at most one header per height, always upwards. The record is
 //! durable before a signature leaves, so that a crash cannot make an honest peer contradict itself.
 
 mod shown;
@@ -9,57 +9,21 @@ use crate::error::StoreError;
 use e2l_ledger::Digest;
 use parking_lot::{Mutex, MutexGuard};
 use rocksdb::WriteBatch;
-use std::fmt;
 
-/// Kind of statement.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Statement {
-    /// "Raft told me that this proposal is committed."
-    Acknowledgement,
-    /// "I executed it and got this header."
-    Endorsement,
-}
+/// Name of the record.
+pub(crate) const RECORD: &str = "signed/endorsement";
 
-impl Statement {
-    pub(crate) fn record(self) -> &'static str {
-        match self {
-            Self::Acknowledgement => "signed/acknowledgement",
-            Self::Endorsement => "signed/endorsement",
-        }
-    }
-}
-
-impl fmt::Display for Statement {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Acknowledgement => "acknowledgement",
-            Self::Endorsement => "endorsement",
-        })
-    }
-}
-
-/// The last thing signed of a kind: height, and digest of the proposal or header.
+/// Height and digest of an endorsed header.
 pub type Signed = (u64, Digest);
-
-/// What was signed last.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct SignRecord {
-    /// Newest acknowledgement.
-    pub ack: Option<Signed>,
-    /// Newest endorsement.
-    pub endorsement: Option<Signed>,
-}
 
 /// Signing would contradict, or go back behind, what was signed before.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "this peer will not sign an {statement} of {digest} at height {height}: it has signed {signed_digest} at \
+    "this peer will not endorse {digest} at height {height}: it has signed {signed_digest} at \
      height {signed_height}, and signs once per height and only upwards; compare this peer's ledger with the \
      others' (`e2l audit`)"
 )]
 pub struct SignOnceError {
-    /// Kind of statement.
-    pub statement: Statement,
     /// Height asked for.
     pub height: u64,
     /// Digest asked for.
@@ -70,9 +34,8 @@ pub struct SignOnceError {
     pub signed_digest: Digest,
 }
 
-/// Keeps the record of one kind.
+/// Keeps the record.
 pub(crate) struct SignOnce {
-    statement: Statement,
     last: Mutex<Option<Signed>>,
 }
 
@@ -90,14 +53,13 @@ impl Reservation<'_> {
 }
 
 impl SignOnce {
-    pub(crate) fn load(database: &Database, statement: Statement) -> Result<Self, StoreError> {
-        let last = database.get_named(META, statement.record())?;
+    pub(crate) fn load(database: &Database) -> Result<Self, StoreError> {
+        let last = database.get_named(META, RECORD)?;
         let last = last
             .map(|content| borsh::from_slice::<Signed>(&content))
             .transpose();
         Ok(Self {
-            statement,
-            last: Mutex::new(last.map_err(|error| database.corrupt(META, statement.record(), error))?),
+            last: Mutex::new(last.map_err(|error| database.corrupt(META, RECORD, error))?),
         })
     }
 
@@ -117,7 +79,6 @@ impl SignOnce {
             Some(signed) if signed == new => return Ok(None),
             Some((signed_height, signed_digest)) if new.0 <= signed_height => {
                 return Err(StoreError::SignOnce(SignOnceError {
-                    statement: self.statement,
                     height: new.0,
                     digest: new.1,
                     signed_height,
@@ -137,7 +98,7 @@ impl SignOnce {
         (height, digest): Signed,
     ) -> Result<(), StoreError> {
         let content = [&height.to_le_bytes()[..], digest.as_bytes()].concat();
-        database.put_named(batch, META, self.statement.record(), &content)
+        database.put_named(batch, META, RECORD, &content)
     }
 
     /// Durable on return.

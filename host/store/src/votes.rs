@@ -14,25 +14,18 @@ pub type ActorVote = (String, SignedVote);
 
 const NEWEST: &str = "newest/";
 
-/// The newest vote of every kind and actor.
+/// The newest vote of every actor.
 pub(crate) struct NewestVotes {
-    newest: RwLock<BTreeMap<(u8, String), SignedVote>>,
+    newest: RwLock<BTreeMap<String, SignedVote>>,
     /// Held while votes are written, so that disk and memory agree on which is newest.
     writing: Mutex<()>,
-}
-
-fn kind(vote: &Vote) -> u8 {
-    match vote {
-        Vote::Acknowledgement(_) => b'a',
-        Vote::Endorsement(_) => b'e',
-    }
 }
 
 /// Two different statements of one actor about one height are evidence: neither may replace the other.
 fn key(actor: &str, vote: &Vote) -> Vec<u8> {
     let mut key = Vec::with_capacity(48);
     key.extend_from_slice(&vote.height().to_be_bytes());
-    key.push(kind(vote));
+
     key.extend_from_slice(&(actor.len() as u32).to_be_bytes());
     key.extend_from_slice(actor.as_bytes());
     key.extend_from_slice(&vote.digest().0[..16]);
@@ -40,7 +33,7 @@ fn key(actor: &str, vote: &Vote) -> Vec<u8> {
 }
 
 fn actor_of(key: &[u8]) -> Option<String> {
-    let (length, rest) = key.get(9..)?.split_first_chunk::<4>()?;
+    let (length, rest) = key.get(8..)?.split_first_chunk::<4>()?;
     let actor = rest.get(..usize::try_from(u32::from_be_bytes(*length)).ok()?)?;
     String::from_utf8(actor.to_vec()).ok()
 }
@@ -55,8 +48,8 @@ impl NewestVotes {
         while let Some((key, record)) = iterator.item() {
             let name = String::from_utf8_lossy(key).into_owned();
             let vote = decode(database, META, &name, key, record)?;
-            let actor = name.get(NEWEST.len() + 2..).unwrap_or_default().to_owned();
-            newest.insert((kind(&vote.vote), actor), vote);
+            let actor = name.get(NEWEST.len()..).unwrap_or_default().to_owned();
+            newest.insert(actor, vote);
             iterator.next();
         }
         finish(database, META, &iterator)?;
@@ -70,13 +63,13 @@ impl NewestVotes {
         let newest = self.newest.read();
         newest
             .iter()
-            .map(|((_, actor), vote)| (actor.clone(), vote.clone()))
+            .map(|(actor, vote)| (actor.clone(), vote.clone()))
             .collect()
     }
 
-    pub(crate) fn height(&self, actor: &str, vote: &Vote) -> Option<u64> {
+    pub(crate) fn height(&self, actor: &str) -> Option<u64> {
         let newest = self.newest.read();
-        let known = newest.get(&(kind(vote), actor.to_owned()));
+        let known = newest.get(actor);
         known.map(|known| known.vote.height())
     }
 
@@ -95,13 +88,13 @@ impl NewestVotes {
             let key = key(actor, &vote.vote);
             let content = vote.encode();
             batch.put_cf(column, &key, seal(VOTES, &key, &content));
-            let place = (kind(&vote.vote), actor.clone());
-            let known = newer.get(&place).map(|known: &SignedVote| known.vote.height());
-            let known = known.or_else(|| self.newest.read().get(&place).map(|known| known.vote.height()));
+
+            let known = newer.get(actor).map(|known: &SignedVote| known.vote.height());
+            let known = known.or_else(|| self.newest.read().get(actor).map(|known| known.vote.height()));
             if known.is_none_or(|height| height < vote.vote.height()) {
-                let name = format!("{NEWEST}{}/{actor}", char::from(place.0));
+                let name = format!("{NEWEST}{actor}");
                 database.put_named(&mut batch, META, &name, &content)?;
-                newer.insert(place, vote.clone());
+                newer.insert(actor.clone(), vote.clone());
             }
         }
         database.write(batch, sync)?;

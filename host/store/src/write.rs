@@ -34,8 +34,7 @@ pub struct BlockWrite<'a> {
     pub raft_applied: &'a [u8],
     /// How the calls of each envelope are packed; those of an envelope that is not there are packed here.
     pub packed: Vec<Arc<Vec<PackedCalls>>>,
-    /// Whether this peer acknowledges the block's proposal only now: the sign-once record is written with it.
-    pub acknowledges: bool,
+
     /// This peer's endorsement of the block's header with its actor's name; the sign-once record is written
     /// with it.
     pub endorsement: Option<&'a ActorVote>,

@@ -96,18 +96,18 @@ fn ledger_writer() {
     let store = LedgerStore::open(&dir, &StoreOptions::default()).unwrap();
     store.initialize(&genesis("test")).unwrap();
     let mut chain = Chain::resume(&store);
-    let promised_before = store.signed().ack;
+    let promised_before = store.signed();
     loop {
         let tip = store.tip().unwrap();
         let prepared = chain.events(&tip, 20, 600);
-        let proposal = prepared.block.header.proposal;
-        let reserved = store.reserve_acknowledgement(tip.height + 1, &proposal);
+        let header = prepared.block.header.digest();
+        let reserved = store.reserve_endorsement(tip.height + 1, &header);
         if promised_before.is_some_and(|(height, _)| height > tip.height) {
-            // Killed between a promise and its block: the promise stands against this other proposal.
+            // Killed between a promise and its block: the promise stands against this other header.
             assert!(matches!(reserved, Err(StoreError::SignOnce(_))), "{reserved:?}");
         } else {
             reserved.unwrap();
-            say(&format!("> acknowledged {} {proposal} .", tip.height + 1));
+            say(&format!("> signed {} {header} .", tip.height + 1));
         }
         let block = prepared.write(&store);
         say(&format!(
@@ -132,8 +132,8 @@ fn a_killed_ledger_has_every_acknowledged_block_and_signature() {
                 assert_eq!(view.block(height).unwrap().unwrap().header.digest(), digest);
                 continue;
             }
-            let (signed, proposal) = store.signed().ack.unwrap();
-            assert!(signed > height || (signed, proposal) == (height, digest));
+            let (signed, header) = store.signed().unwrap();
+            assert!(signed > height || (signed, header) == (height, digest));
         }
         let head = view.log_head(&all_log()).unwrap();
         assert_eq!(head.length, view.height() * 20, "state and blocks are one write");

@@ -1,10 +1,8 @@
 //! Votes and the sign-once record.
 
 use crate::common::{Chain, TestSigner, genesis};
-use e2l_ledger::{Acknowledgement, Digest, Domain, Endorsement, Role, SignedVote, Vote};
-use e2l_store::{
-    ActorVote, BlockWrite, LedgerStore, SignRecord, Statement, StoreError, StoreOptions, condemned,
-};
+use e2l_ledger::{Digest, Domain, Endorsement, Role, SignedVote, Vote};
+use e2l_store::{ActorVote, BlockWrite, LedgerStore, StoreError, StoreOptions, condemned};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -14,18 +12,6 @@ fn open(dir: &Path) -> LedgerStore {
 
 fn digest(text: &str) -> Digest {
     Domain::Value.hash(text.as_bytes())
-}
-
-fn acknowledge(signer: &TestSigner, actor: &str, height: u64, proposal: &str) -> ActorVote {
-    let vote = Acknowledgement {
-        network: Digest::ZERO,
-        height,
-        proposal: digest(proposal),
-    };
-    (
-        actor.into(),
-        SignedVote::sign(Vote::Acknowledgement(vote), signer),
-    )
 }
 
 fn endorse(signer: &TestSigner, actor: &str, network: Digest, height: u64, header: Digest) -> ActorVote {
@@ -41,35 +27,25 @@ fn endorse(signer: &TestSigner, actor: &str, network: Digest, height: u64, heade
 fn nothing_is_signed_twice_or_downwards_even_after_a_restart() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    store.reserve_acknowledgement(5, &digest("a")).unwrap();
-    store.reserve_endorsement(3, &digest("h")).unwrap();
+    store.reserve_endorsement(5, &digest("a")).unwrap();
+
     for _ in 0..2 {
         let (_copy, store) = open_again(&store, dir.path());
-        store.reserve_acknowledgement(5, &digest("a")).unwrap();
+        store.reserve_endorsement(5, &digest("a")).unwrap();
         for (height, proposal) in [(5, "b"), (4, "a"), (4, "b"), (0, "a")] {
-            let error = store
-                .reserve_acknowledgement(height, &digest(proposal))
-                .unwrap_err();
+            let error = store.reserve_endorsement(height, &digest(proposal)).unwrap_err();
             let StoreError::SignOnce(refused) = &error else {
                 panic!("{error}")
             };
-            assert_eq!(
-                (refused.statement, refused.signed_height),
-                (Statement::Acknowledgement, 5)
-            );
+            assert_eq!(refused.signed_height, 5);
             let text = error.to_string();
             assert!(text.contains(&digest(proposal).to_string()) && text.contains(&digest("a").to_string()));
         }
-        assert!(store.reserve_endorsement(3, &digest("other")).is_err());
-        let expected = SignRecord {
-            ack: Some((5, digest("a"))),
-            endorsement: Some((3, digest("h"))),
-        };
-        assert_eq!(store.signed(), expected);
+        assert_eq!(store.signed(), Some((5, digest("a"))));
     }
-    store.reserve_acknowledgement(7, &digest("b")).unwrap();
+    store.reserve_endorsement(7, &digest("b")).unwrap();
     assert!(
-        store.reserve_acknowledgement(6, &digest("c")).is_err(),
+        store.reserve_endorsement(6, &digest("c")).is_err(),
         "a height that was left out stays out"
     );
 }
@@ -116,7 +92,6 @@ fn an_endorsement_is_recorded_with_its_block_or_not_at_all() {
             logs: vec![],
             packed: Vec::new(),
             raft_applied: b"",
-            acknowledges: false,
             endorsement: Some(vote),
         })
     };
@@ -126,21 +101,17 @@ fn an_endorsement_is_recorded_with_its_block_or_not_at_all() {
         endorse(peer, "provider", network, 2, header),
         endorse(peer, "provider", network, 1, digest("other")),
         endorse(peer, "provider", Digest::ZERO, 1, header),
-        acknowledge(peer, "provider", 1, "x"),
     ] {
         assert!(matches!(write(&wrong), Err(StoreError::BadBlock { .. })));
     }
-    assert_eq!(
-        (store.tip().unwrap().height, store.signed()),
-        (0, SignRecord::default())
-    );
+    assert_eq!((store.tip().unwrap().height, store.signed()), (0, None));
     let own = endorse(peer, "provider", network, 1, header);
     write(&own).unwrap();
-    assert_eq!(store.signed().endorsement, Some((1, header)));
+    assert_eq!(store.signed(), Some((1, header)));
     assert_eq!(store.votes(1).unwrap(), std::slice::from_ref(&own));
     drop(store);
     let store = open(dir.path());
-    assert_eq!(store.signed().endorsement, Some((1, header)));
+    assert_eq!(store.signed(), Some((1, header)));
     assert_eq!(store.newest_votes(), [own]);
     store.reserve_endorsement(1, &header).unwrap();
     // Another header at a height that was signed: the block is not written either.
@@ -153,7 +124,6 @@ fn an_endorsement_is_recorded_with_its_block_or_not_at_all() {
         logs: vec![],
         packed: Vec::new(),
         raft_applied: b"",
-        acknowledges: false,
         endorsement: Some(&vote),
     };
     assert!(matches!(store.write_block(&write), Err(StoreError::SignOnce(_))));
@@ -161,67 +131,31 @@ fn an_endorsement_is_recorded_with_its_block_or_not_at_all() {
 }
 
 #[test]
-fn an_acknowledgement_is_recorded_with_its_block_or_not_at_all() {
-    let dir = tempfile::tempdir().unwrap();
-    let genesis = genesis("test");
-    let store = open(dir.path());
-    store.initialize(&genesis).unwrap();
-    let mut chain = Chain::new(&genesis);
-    let write = |block: &e2l_ledger::Block| {
-        store.write_block(&BlockWrite {
-            block,
-            state: vec![],
-            logs: vec![],
-            packed: Vec::new(),
-            raft_applied: b"",
-            acknowledges: true,
-            endorsement: None,
-        })
-    };
-    let block = chain.events(&store.tip().unwrap(), 2, 100).block;
-    write(&block).unwrap();
-    assert_eq!(store.signed().ack, Some((1, block.header.proposal)));
-    // Another proposal at a height that was acknowledged: the block is not written either.
-    store.reserve_acknowledgement(2, &digest("other")).unwrap();
-    let block = chain.events(&store.tip().unwrap(), 2, 100).block;
-    assert!(matches!(write(&block), Err(StoreError::SignOnce(_))));
-    assert_eq!(store.tip().unwrap().height, 1);
-    drop(store);
-    assert_eq!(open(dir.path()).signed().ack, Some((2, digest("other"))));
-}
-
-#[test]
 fn votes_are_kept_by_height_and_contradictions_beside_each_other() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let signer = TestSigner::new("user", Role::Peer, "peer");
-    let first = acknowledge(&signer, "user", 4, "a");
-    let contradiction = acknowledge(&signer, "user", 4, "b");
-    let header = endorse(&signer, "user", Digest::ZERO, 4, digest("h"));
-    let other = acknowledge(&signer, "a", 4, "a");
-    let older = acknowledge(&signer, "user", 3, "z");
-    let all = [
-        first.clone(),
-        contradiction.clone(),
-        header.clone(),
-        other.clone(),
-        older.clone(),
-    ];
+    let first = endorse(&signer, "user", Digest::ZERO, 4, digest("a"));
+    let contradiction = endorse(&signer, "user", Digest::ZERO, 4, digest("b"));
+
+    let other = endorse(&signer, "a", Digest::ZERO, 4, digest("a"));
+    let older = endorse(&signer, "user", Digest::ZERO, 3, digest("z"));
+    let all = [first.clone(), contradiction.clone(), other.clone(), older.clone()];
     store.save_votes(&all).unwrap();
     store.save_votes(&all[..1]).unwrap();
     store.save_final_height(4).unwrap();
     drop(store);
     let store = open(dir.path());
     let votes = store.votes(4).unwrap();
-    assert_eq!(votes.len(), 4);
-    for vote in &all[..4] {
+    assert_eq!(votes.len(), 3);
+    for vote in &all[..3] {
         assert!(votes.contains(vote));
     }
     assert_eq!(store.votes(3).unwrap(), [older]);
     assert_eq!(store.votes(5).unwrap(), []);
     assert_eq!(
         store.newest_votes(),
-        [other, first, header],
+        [other, first],
         "the first of a height counts"
     );
     assert_eq!(store.final_height(), 4);
@@ -231,30 +165,25 @@ fn votes_are_kept_by_height_and_contradictions_beside_each_other() {
 fn a_new_ledger_takes_over_what_was_signed_and_found_before() {
     let (dir, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let old = open(dir.path());
-    old.reserve_acknowledgement(5, &digest("a")).unwrap();
-    old.reserve_endorsement(4, &digest("h")).unwrap();
+    old.reserve_endorsement(5, &digest("a")).unwrap();
+
     old.save_evidence("liar", b"two statements").unwrap();
     old.save_incident("damage", b"what happened").unwrap();
-    old.save_dispute("gone with its chain", b"a dispute").unwrap();
+
     drop(old);
 
     let new = open(other.path());
-    new.reserve_endorsement(9, &digest("later")).unwrap();
+    new.reserve_endorsement(4, &digest("earlier")).unwrap();
     new.save_incident("another", b"since").unwrap();
     for carried in [3, 1] {
         assert_eq!(new.carry_over(dir.path()).unwrap(), carried);
-        let expected = SignRecord {
-            ack: Some((5, digest("a"))),
-            endorsement: Some((9, digest("later"))),
-        };
-        assert_eq!(new.signed(), expected, "the highest counts");
-        assert!(new.reserve_acknowledgement(5, &digest("b")).is_err());
+        assert_eq!(new.signed(), Some((5, digest("a"))), "the highest counts");
+        assert!(new.reserve_endorsement(5, &digest("b")).is_err());
         assert_eq!(
             new.evidence().unwrap(),
             [("liar".to_owned(), b"two statements".to_vec())]
         );
         assert_eq!(new.incidents().unwrap().len(), 2);
-        assert_eq!(new.disputes().unwrap(), []);
     }
 }
 
@@ -312,9 +241,7 @@ fn grown(dir: &Path) {
     while first_log.exists() || files(dir, "log").len() < 3 {
         chain.events(&store.tip().unwrap(), 500, 300).write(&store);
     }
-    store
-        .reserve_acknowledgement(1_000_000, &digest("newest"))
-        .unwrap();
+    store.reserve_endorsement(1_000_000, &digest("newest")).unwrap();
 }
 
 #[test]
@@ -353,7 +280,7 @@ fn a_grown_ledger_is_read_after_any_damage() {
         new.carry_over(old.path()).unwrap();
         assert_eq!(new.evidence().unwrap().len(), 1, "{what}");
         if has_logs {
-            assert_eq!(new.signed().ack, Some((1_000_000, digest("newest"))), "{what}");
+            assert_eq!(new.signed(), Some((1_000_000, digest("newest"))), "{what}");
         }
     }
 }
@@ -376,7 +303,7 @@ fn only_shown_votes_of_a_void_certificate_are_forgotten() {
     for (above, void, left) in [(900, "stolen", 900), (4, "stolen", 7), (0, "lost", 3)] {
         let store = open(dir.path());
         store.forget_shown(above, |der| der == void.as_bytes()).unwrap();
-        assert_eq!(store.signed().endorsement, Some((left, header)));
-        assert_eq!(store.signed_itself().unwrap().endorsement, Some((3, header)));
+        assert_eq!(store.signed(), Some((left, header)));
+        assert_eq!(store.signed_itself().unwrap(), Some((3, header)));
     }
 }

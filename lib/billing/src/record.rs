@@ -3,7 +3,7 @@
 use crate::statement::Statement;
 use crate::terms::Terms;
 use billing_terms::{Deed, Exchange, Exclusion, Issued, Message, Place, StatementState};
-use e2l_ledger::{Digest, LogEntry, Member, Role};
+use e2l_ledger::{Digest, Domain, LogEntry, Member, Role};
 use e2l_reader::{DAY, actor_of};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -95,6 +95,7 @@ impl Record {
             return;
         };
         let block = Place {
+            digest: Domain::Value.hash(&entry.value).0,
             height: place.height,
             time_nano: place.block_time_nano,
         };
@@ -177,7 +178,7 @@ impl Record {
         for said in self.said_before(number) {
             match &said.deed {
                 Deed::Propose(tariff) => proposed.push(tariff),
-                Deed::Agree { version } => {
+                Deed::Agree { version, .. } => {
                     let tariff = proposed.iter().find(|tariff| tariff.version == *version);
                     agreed.extend(tariff.map(|tariff| Terms::of(tariff.as_ref().clone())));
                 }
@@ -282,6 +283,7 @@ mod tests {
                 time_nano: 0,
             });
             record.exchange.statements.push(StatementState {
+                digest: String::new(),
                 height: 0,
                 until_nano: 0,
                 is_accepted: number == 3,

@@ -35,10 +35,12 @@ fn agreed() -> (Exchange, Place) {
     };
     let exchange = Exchange {
         customer: "user".to_owned(),
+        currency: "EUR".to_owned(),
         versions: vec![agreed],
         ..Exchange::default()
     };
     let place = Place {
+        digest: [0xab; 32],
         height: 100,
         time_nano: 1000,
     };
@@ -66,7 +68,7 @@ fn a_customers_objections_leave_room_for_the_issuers_statements() {
         }
     }
     let bytes = serde_json::to_vec(&exchange).unwrap().len();
-    assert!(bytes < 32 << 10, "the shared value has {bytes} bytes");
+    assert!(bytes < 48 << 10, "the shared value has {bytes} bytes");
 
     let cancel = message(Deed::Cancel { statement: 200 });
     exchange.apply("provider", &cancel, place).unwrap();
@@ -80,6 +82,34 @@ fn an_issuer_cannot_go_back_to_a_height_before_what_it_has_billed() {
     let why = exchange.apply("provider", &issue(2, 49), place).unwrap_err();
     assert!(why.contains("height"), "{why}");
     exchange.apply("provider", &issue(2, 50), place).unwrap();
+}
+
+/// After the actors have given up blocks, the issuer could give the same number to another offer, and replay the customer's answer.
+#[test]
+fn an_answer_counts_only_for_the_offer_whose_digest_it_names() {
+    let (mut exchange, place) = agreed();
+    exchange.apply("provider", &issue(1, 50), place).unwrap();
+    let tariff = serde_json::json!({
+        "name": "shop", "version": 2, "customer": "user", "currency": "EUR", "from": "2030-01-01",
+        "containers": ["project=shop"], "recorded_by": "provider", "lines": [{"name": "starts", "per": "start", "price": "1"}],
+    });
+    let proposal = message(Deed::Propose(serde_json::from_value(tariff).unwrap()));
+    exchange.apply("provider", &proposal, place).unwrap();
+    let answers: [fn(String) -> Deed; 2] = [
+        |digest| Deed::Accept { statement: 1, digest },
+        |digest| Deed::Agree { version: 2, digest },
+    ];
+    for answer in answers {
+        for other in [String::new(), "cd".repeat(32)] {
+            let why = exchange
+                .apply("user", &message(answer(other)), place)
+                .unwrap_err();
+            assert!(why.contains("another one than you have named"), "{why}");
+        }
+        exchange
+            .apply("user", &message(answer("ab".repeat(32))), place)
+            .unwrap();
+    }
 }
 
 fn exclusion(recorded_by: &str, first: u64, last: u64) -> Exclusion {

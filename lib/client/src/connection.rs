@@ -4,8 +4,6 @@ use crate::admission::Admitted;
 use crate::caller::Caller;
 use crate::hearing::{Hearing, Taking};
 use crate::http2::FrameRules;
-use crate::share::Share;
-use e2l_identity::URGENT_ALPN;
 use futures::future::BoxFuture;
 use std::io;
 use std::os::fd::AsFd;
@@ -57,16 +55,6 @@ impl TlsConnection {
     /// Who is at the other end.
     pub fn caller(&self) -> &Caller {
         &self.caller
-    }
-
-    /// Whether a peer has opened it [for urgent calls](crate::Target::for_urgent_calls).
-    pub(crate) fn is_urgent(&self) -> bool {
-        self.caller.is_peer() && self.inner.get_ref().1.alpn_protocol() == Some(URGENT_ALPN)
-    }
-
-    /// Makes its calls count against this share, in place of the caller's own.
-    pub(crate) fn set_share(&mut self, share: Share) {
-        self.caller.share = share;
     }
 
     /// Returns a future that completes when the caller is no longer trusted. The server must then close this connection.

@@ -4,7 +4,6 @@ use crate::bounded::serve_call;
 use crate::connection::TlsConnection;
 use crate::http2::{LARGE_WINDOW, MAX_KEPT_STREAMS, MAX_STREAMS, keep_alive};
 use crate::incoming::TlsIncoming;
-use crate::share::{Quota, Share};
 use crate::threads::Threads;
 use crate::wire::ledger_server::{Ledger, LedgerServer};
 use crate::wire::peering_server::{Peering, PeeringServer};
@@ -50,9 +49,7 @@ pub fn peering_server<S: Peering>(service: S) -> PeeringServer<S> {
 /// to end; streams without an end, such as followed events, are cut off.
 ///
 /// Each actor's connections are served by threads of their own. However many an actor opens, and whatever it sends, the others' calls
-/// do not wait in a queue with them. A peer that answered late would be taken for absent. The
-/// [urgent calls](crate::Target::for_urgent_calls) of an actor's peer have another thread and another quota: its ordinary calls may
-/// wait for a lock that a third actor's calls hold.
+/// do not wait in a queue with them. A peer that answered late would be taken for absent.
 ///
 /// # Errors
 /// The system gives no threads; accepting itself does not fail.
@@ -63,13 +60,12 @@ pub async fn serve(
     grace: Duration,
 ) -> io::Result<()> {
     let routes = routes.prepare();
-    let mut actors: HashMap<(String, bool), ActorServer> = HashMap::new();
+    let mut actors: HashMap<String, ActorServer> = HashMap::new();
     let sorting = async {
         while let Some(Ok(connection)) = incoming.next().await {
-            let is_urgent = connection.is_urgent();
-            let server = match actors.entry((connection.caller().actor().to_owned(), is_urgent)) {
+            let server = match actors.entry(connection.caller().actor().to_owned()) {
                 Entry::Occupied(known) => known.into_mut(),
-                Entry::Vacant(new) => new.insert(ActorServer::start(&routes, is_urgent)?),
+                Entry::Vacant(new) => new.insert(ActorServer::start(&routes)?),
             };
             server.take(connection);
         }
@@ -85,34 +81,24 @@ pub async fn serve(
     Ok(())
 }
 
-/// Serves one actor's ordinary connections, or its urgent ones, on threads of their own. Dropping it closes them.
+/// Serves one actor's connections on threads of their own. Dropping it closes them.
 struct ActorServer {
     threads: Threads,
     routes: Routes,
-    /// What all its connections share if they are urgent.
-    urgent_share: Option<Share>,
     /// Each open connection has a receiver.
     stopping: watch::Sender<bool>,
 }
 
 impl ActorServer {
-    fn start(routes: &Routes, is_urgent: bool) -> io::Result<Self> {
-        let threads = match is_urgent {
-            true => Threads::one("serve-urgent")?,
-            false => Threads::per_core("serve-actor")?,
-        };
+    fn start(routes: &Routes) -> io::Result<Self> {
         Ok(Self {
-            threads,
+            threads: Threads::per_core("serve-actor")?,
             routes: routes.clone(),
-            urgent_share: is_urgent.then(|| Share::new(Quota::of_urgent(), Quota::of_urgent())),
             stopping: watch::Sender::new(false),
         })
     }
 
     fn take(&self, mut connection: TlsConnection) {
-        if let Some(share) = &self.urgent_share {
-            connection.set_share(share.clone());
-        }
         connection.linger_when(self.stopping.subscribe());
         let distrusted = connection.take_distrust();
         let served = serve_connection(self.routes.clone(), connection, self.stopping.subscribe());

@@ -86,11 +86,6 @@ impl Quota {
         Self::new(16, 64, 2, 80)
     }
 
-    /// Of an actor's urgent connections. They carry only short calls with one answer. A full cross-check counts as about 60 KiB.
-    pub(crate) fn of_urgent() -> Arc<Self> {
-        Self::new(16, 0, 2, 4)
-    }
-
     pub(crate) fn of_group(kind: Kind) -> Arc<Self> {
         // Each collector holds a stream open, and an actor may have thousands.
         let streams = match kind {

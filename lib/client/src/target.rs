@@ -7,7 +7,7 @@ use crate::remedy::tcp_reason;
 use crate::threads::Threads;
 use crate::tls_reason::{certificate_refusal, tls_kind, tls_reason};
 use crate::transport::{Trouble, WatchedStream};
-use e2l_identity::{Trust, URGENT_ALPN};
+use e2l_identity::Trust;
 use e2l_ledger::{Certificate, Member};
 use futures::FutureExt;
 use http::Uri;
@@ -105,13 +105,6 @@ impl Target {
         self
     }
 
-    /// For a peer's calls that no other call may delay. The other side serves them on a thread of their own.
-    pub fn for_urgent_calls(mut self) -> Self {
-        let protocols = &mut Arc::make_mut(&mut self.tls).alpn_protocols;
-        protocols.insert(0, URGENT_ALPN.to_vec());
-        self
-    }
-
     /// Runs the connections on `threads`, so that a flood from the peer occupies no other thread. Calls fail once `threads` is dropped.
     pub fn running_on(mut self, threads: &Threads) -> Self {
         self.runtime = Some(threads.handle().clone());
@@ -148,12 +141,6 @@ impl Target {
     /// Whether the peer's certificate was refused when it was last connected to.
     pub fn is_untrusted(&self) -> bool {
         self.trouble.is_untrusted()
-    }
-
-    /// Whether the last attempt to connect has shown that no peer runs at the address. A timeout or a failed handshake does not
-    /// show that, because a flood of the peer's port can cause them.
-    pub fn is_down(&self) -> bool {
-        self.trouble.is_down()
     }
 
     /// Whether the last attempt to connect has failed, for whatever reason. A peer that refuses this side's certificate counts as
@@ -199,7 +186,7 @@ impl Target {
             .await
             .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
             .and_then(|tcp| tcp.set_nodelay(true).map(|()| tcp));
-        self.trouble.set_down(tcp.as_ref().is_err_and(shows_absence));
+
         let tcp = tcp.map_err(|error| tcp_reason(&error))?;
         let connector = TlsConnector::from(Arc::clone(&self.tls));
         let tls = timeout(CONNECT_TIMEOUT, connector.connect(self.server_name.clone(), tcp))
@@ -268,16 +255,5 @@ impl Target {
         let peer = actor.and_then(|actor| actor.peer.as_ref());
         let is_of_actor = (&member.actor, member.role) == (&expected.actor, expected.role);
         is_of_actor && peer.is_some_and(|peer| peer.name == member.name)
-    }
-}
-
-/// Whether an error of connecting means that nothing listens at the address, or that its host is not there.
-fn shows_absence(error: &io::Error) -> bool {
-    use io::ErrorKind::{ConnectionRefused, HostUnreachable, NetworkUnreachable, TimedOut};
-    match error.kind() {
-        ConnectionRefused | HostUnreachable | NetworkUnreachable => true,
-        TimedOut => false,
-        // An unknown name has no error number.
-        _ => error.raw_os_error().is_none(),
     }
 }

@@ -23,7 +23,6 @@ pub(crate) struct Trouble(Arc<Mutex<Noted>>);
 struct Noted {
     why: Option<String>,
     untrusted: bool,
-    is_down: bool,
     is_unreachable: bool,
     refusal: Option<&'static str>,
 }
@@ -45,15 +44,6 @@ impl Trouble {
     /// Whether the peer's certificate was refused when it was last connected to.
     pub(crate) fn is_untrusted(&self) -> bool {
         self.noted().untrusted
-    }
-
-    /// Notes whether the last attempt to connect has shown that no peer runs at the address.
-    pub(crate) fn set_down(&self, is_down: bool) {
-        self.noted().is_down = is_down;
-    }
-
-    pub(crate) fn is_down(&self) -> bool {
-        self.noted().is_down
     }
 
     /// Notes why an attempt to connect has failed.

@@ -362,28 +362,3 @@ async fn an_actor_that_occupies_its_threads_delays_no_other_actor() {
     peer.behaviour.is_stuck.store(false, Ordering::SeqCst);
     answer.unwrap();
 }
-
-#[tokio::test]
-async fn an_urgent_call_waits_neither_for_the_threads_nor_for_the_quota_of_its_caller() {
-    let network = Network::new(&["provider", "developer"]);
-    let peer = TestPeer::start(&network, "provider");
-    let tls = network.client("developer", "peer", "peer");
-    occupy_threads(&peer, &tls, 32).await;
-
-    let threads = Threads::one("urgent").unwrap();
-    let target = Target::new(&peer.socket.to_string(), tls).unwrap();
-    let channel = connect_lazy(&target.for_urgent_calls().running_on(&threads));
-    let (answered, answer) = std::sync::mpsc::channel();
-    std::thread::spawn(move || {
-        let mut stub = wire::ledger_client::LedgerClient::new(channel);
-        let query = wire::QueryRequest {
-            function: "echo".to_owned(),
-            ..Default::default()
-        };
-        drop(answered.send(futures::executor::block_on(stub.query(query))));
-    });
-    // This blocks the caller's only worker as well.
-    let answer = answer.recv_timeout(Duration::from_secs(30));
-    peer.behaviour.is_stuck.store(false, Ordering::SeqCst);
-    answer.expect("an answer in time").unwrap();
-}

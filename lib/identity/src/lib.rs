@@ -37,6 +37,6 @@ pub use pin_file::{pin_file, read_pins, write_pins};
 pub use presented::Presented;
 pub use refusal::CertificateRefused;
 pub use source::{IdentityOrigin, IdentitySource};
-pub use tls::{IntroductionConfig, URGENT_ALPN, client_config, introduction_config, server_config};
+pub use tls::{IntroductionConfig, client_config, introduction_config, server_config};
 pub use trust::{ExpectedPeer, StaticTrust, Trust};
 pub use workload::{Wanted, WorkloadApi, WorkloadOptions};

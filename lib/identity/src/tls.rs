@@ -23,8 +23,6 @@ use std::sync::Arc;
 
 /// HTTP/2, the only protocol spoken.
 const ALPN: &[u8] = b"h2";
-/// HTTP/2 on a connection whose calls must not wait for the caller's other calls. A server that does not know it chooses plain HTTP/2.
-pub const URGENT_ALPN: &[u8] = b"e2l-urgent";
 
 /// The accepting side: demands a certificate of a member of the configuration in force. Shows the identity in use at each
 /// handshake.
@@ -45,7 +43,7 @@ pub fn server_config(
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
     config.max_early_data_size = 0;
-    config.alpn_protocols = vec![URGENT_ALPN.to_vec(), ALPN.to_vec()];
+    config.alpn_protocols = vec![ALPN.to_vec()];
     Ok(Arc::new(config))
 }
 

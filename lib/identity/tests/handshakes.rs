@@ -2,7 +2,7 @@
 
 use crate::support::link::{Shaken, careless, careless_server, shake};
 use crate::support::{Forger, NETWORK, Two, expired, identity, member, not_yet_valid, valid};
-use e2l_identity::{ExpectedPeer, Identity, URGENT_ALPN, client_config, server_config};
+use e2l_identity::{ExpectedPeer, Identity, client_config, server_config};
 use e2l_ledger::{Certificate, Role, Signer};
 use rustls::HandshakeKind;
 
@@ -73,14 +73,6 @@ async fn no_session_is_ever_resumed() {
         }
     }
     assert_eq!(server.send_tls13_tickets, 0);
-}
-
-/// A server chooses the first of its own protocols that the caller offers, and a caller with urgent calls offers both.
-#[test]
-fn a_server_prefers_the_protocol_for_urgent_calls() {
-    let two = Two::new();
-    let server = server_config(&two.of_provider(Role::Peer, "peer"), two.trust()).unwrap();
-    assert_eq!(server.alpn_protocols, [URGENT_ALPN, b"h2"]);
 }
 
 #[tokio::test]

@@ -108,8 +108,6 @@ domains! {
     Transaction => "transaction",
     /// Header of a block.
     Header => "header",
-    /// A peer's acknowledgement of a proposal.
-    Acknowledgement => "acknowledgement",
     /// A peer's endorsement of a header.
     Endorsement => "endorsement",
     /// How far a peer is in ordering.

@@ -76,4 +76,4 @@ pub use signature::{Algorithm, Signature, SignatureError, Signer};
 pub use standing::{RaftStanding, SignedStanding};
 pub use statement::StatementHeader;
 pub use suffrage::Suffrage;
-pub use vote::{Acknowledgement, Endorsement, SignedVote, Vote};
+pub use vote::{Endorsement, SignedVote, Vote};

@@ -1,21 +1,9 @@
-//! What a peer says about a height, signed: first which proposal it was told is committed, then which header
-//! it got by executing it. It says each at most once per height.
+//! A peer's signed statement about the header that it got by executing a height.
 
 use crate::canonical::Canonical;
 use crate::hash::{Digest, Domain};
 use crate::signature::{Signature, Signer};
 use borsh::{BorshDeserialize, BorshSerialize};
-
-/// "Raft told me that this proposal is committed at this height."
-#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Acknowledgement {
-    /// Hash of the genesis.
-    pub network: Digest,
-    /// Height.
-    pub height: u64,
-    /// Digest of the proposal; through its chain, of all below.
-    pub proposal: Digest,
-}
 
 /// "I executed the ledger up to this height and got this header."
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -28,17 +16,13 @@ pub struct Endorsement {
     pub header: Digest,
 }
 
-/// Either statement.
+/// What a peer signs.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+#[borsh(use_discriminant = true)]
+#[repr(u8)]
 pub enum Vote {
-    /// Before execution.
-    Acknowledgement(Acknowledgement),
-    /// After execution.
-    Endorsement(Endorsement),
-}
-
-impl Canonical for Acknowledgement {
-    const WHAT: &'static str = "acknowledgement";
+    /// An endorsement.
+    Endorsement(Endorsement) = 1,
 }
 
 impl Canonical for Endorsement {
@@ -46,28 +30,29 @@ impl Canonical for Endorsement {
 }
 
 impl Vote {
+    fn endorsement(&self) -> &Endorsement {
+        let Self::Endorsement(endorsement) = self;
+        endorsement
+    }
+
     /// The network it is for.
     pub fn network(&self) -> &Digest {
-        match self {
-            Self::Acknowledgement(vote) => &vote.network,
-            Self::Endorsement(vote) => &vote.network,
-        }
+        &self.endorsement().network
     }
 
     /// The height it is about.
     pub fn height(&self) -> u64 {
-        match self {
-            Self::Acknowledgement(vote) => vote.height,
-            Self::Endorsement(vote) => vote.height,
-        }
+        self.endorsement().height
+    }
+
+    /// Digest of the endorsed header.
+    pub fn header(&self) -> Digest {
+        self.endorsement().header
     }
 
     /// What is signed.
     pub fn digest(&self) -> Digest {
-        match self {
-            Self::Acknowledgement(vote) => vote.digest_as(Domain::Acknowledgement),
-            Self::Endorsement(vote) => vote.digest_as(Domain::Endorsement),
-        }
+        self.endorsement().digest_as(Domain::Endorsement)
     }
 }
 

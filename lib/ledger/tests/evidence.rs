@@ -68,21 +68,10 @@ fn nobody_else_is_convicted() {
     let other = ledger.members.peer("developer");
     let impostor = ledger.members.impostor("user", Role::Peer, "peer");
     let e = |height, header, by: &Identity| endorsement(&ledger, height, header, by);
-    let acknowledgement = Vote::Acknowledgement(Acknowledgement {
-        network: ledger.members.network(),
-        height: 5,
-        proposal: Digest([2; 32]),
-    });
-    let digest = acknowledgement.digest();
     let innocent = [
         ("the same twice", e(5, 1, &peer), e(5, 1, &peer)),
         ("two heights", e(5, 1, &peer), e(6, 2, &peer)),
         ("two peers", e(5, 1, &peer), e(5, 2, &other)),
-        (
-            "two kinds",
-            e(5, 1, &peer),
-            signed(acknowledgement, digest, &peer),
-        ),
     ];
     for (what, one, two) in innocent {
         let error = Evidence::Votes(one, two).verify(&anchor).unwrap_err();

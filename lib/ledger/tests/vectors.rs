@@ -523,21 +523,12 @@ fn compute(known: &Value) -> Value {
     };
     assert!(block.is_consistent());
 
-    let acknowledgement = Acknowledgement {
-        network,
-        height: 1,
-        proposal: proposal.header.digest(),
-    };
     let endorsement = Endorsement {
         network,
         height: 1,
         header: header.digest(),
     };
-    let votes = [
-        Vote::Acknowledgement(acknowledgement.clone()),
-        Vote::Endorsement(endorsement.clone()),
-    ]
-    .map(|vote| SignedVote::sign(vote, &world.peer));
+    let vote = SignedVote::sign(Vote::Endorsement(endorsement.clone()), &world.peer);
 
     let provenance = Provenance {
         transaction: ids[0],
@@ -567,9 +558,8 @@ fn compute(known: &Value) -> Value {
         "transactions": transactions(&block),
         "header": object(&header, header.digest()),
         "block": { "encoding": hex::encode(block.encode()) },
-        "acknowledgement": object(&acknowledgement, votes[0].vote.digest()),
-        "endorsement": object(&endorsement, votes[1].vote.digest()),
-        "signed_votes": votes.iter().map(|v| json!({ "encoding": hex::encode(v.encode()), "signature": signature(&v.signature) })).collect::<Vec<_>>(),
+        "endorsement": object(&endorsement, vote.vote.digest()),
+        "signed_vote": { "encoding": hex::encode(vote.encode()), "signature": signature(&vote.signature) },
         "sender_head": { "encoding": hex::encode(SenderHead::after(&batch.header).encode()) },
         "log_entry": { "provenance": hex::encode(borsh::to_vec(&provenance).unwrap()), "value_digest": value, "digest": LogEntry::digest(&provenance, &value) },
         "lists": lists(),

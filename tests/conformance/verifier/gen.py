@@ -302,11 +302,9 @@ def a_final(r, w, header, many=True):
     final = w.final(header, who, above)
     if who and r.random() < .08:
         e = r.choice(final["endorsements"])
-        fault = r.choice(["vote", "kind", "signature", "digest", "algorithm", "high s", "certificate", "number"])
+        fault = r.choice(["vote", "signature", "digest", "algorithm", "high s", "certificate", "number"])
         if fault == "vote":
             e["vote"] = 1, {**e["vote"][1], r.choice(["network", "digest"]): r.randbytes(32)}
-        elif fault == "kind":
-            e["vote"] = 0, e["vote"][1]
         elif fault == "signature":
             e["signature"] = r.choice(who).sign(r.randbytes(32))
         elif fault == "digest":
@@ -895,7 +893,7 @@ def case_evidence(r):
     tag = r.randrange(3)
     role = "collector" if tag == 2 else "peer"
     one = two = w.members[a, role]
-    fault = r.choice([None] * 6 + ["role", "same", "place", "other member", "renewed", "expired", "network", "signature", "names", "kind",
+    fault = r.choice([None] * 6 + ["role", "same", "place", "other member", "renewed", "expired", "network", "signature", "names",
                                    "stranger", "not issued", "certificate", "resigned"])
     t = w.created // 10 ** 9
     if fault == "role":
@@ -917,9 +915,8 @@ def case_evidence(r):
         place = 7 + (fault == "place" and n)
         x = bytes([0 if fault in ("same", "resigned") else n]) * 32
         if tag == 0:
-            kind = vote if fault != "kind" else n
-            s = kind, {"network": net, "height": place, "digest": x}
-            d = v.object_digest(("acknowledgement", "endorsement")[kind], v.ABOUT, s[1])
+            s = 1, {"network": net, "height": place, "digest": x}
+            d = v.object_digest("endorsement", v.ABOUT, s[1])
         elif tag == 1:
             s = {"network": net, "leader": names, "term": 3, "raft_index": 9, "height": place, "previous": x, "time_nano": 1,
                  "certificates_root": Z, "envelopes_root": Z, "envelopes": 1}
@@ -933,7 +930,6 @@ def case_evidence(r):
         return {"statement": s, "signature": who.sign(d), "certificate": who.der if fault != "certificate" or not n else r.choice(
             [b"", w.members[a, "admin"].der])}
 
-    vote = r.randrange(2)
     p = tag, {"first": statement(one, 0), "second": statement(two, 1)}
     return Case(f"evidence/{('vote', 'proposal', 'batch')[tag]}/{fault}", proof_file("evidence", [p], w.text), w.text,
                 lie=fault in ("same", "resigned", "place", "other member", "signature", "network"))

@@ -117,8 +117,6 @@ def two_readings():
             e["signature"] = {**e["signature"], "bytes": bytes(64)}
         elif how == "height":
             e["vote"] = 1, {**e["vote"][1], "height": 3}
-        elif how == "acknowledgement":
-            e["vote"] = 0, e["vote"][1]
         elif how == "certificate":
             f["certificates"][0] = b"x"
         elif how == "number":
@@ -127,7 +125,7 @@ def two_readings():
             f["endorsements"], f["certificates"] = [], []
         return c
 
-    for how in ("nothing", "signature", "height", "acknowledgement", "certificate", "number", "nobody"):
+    for how in ("nothing", "signature", "height", "certificate", "number", "nobody"):
         show(f"a skip, wrong is {how}", checkpoint(10, b, [damaged(how)]), genesis)
     f = checkpoint(10, b, [damaged("nobody")])
     show("undecided change, two proofs", changed(f, proofs=f["proofs"] * 2), genesis)

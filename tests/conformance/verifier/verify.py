@@ -168,14 +168,14 @@ class Struct:
 
 
 class Enum:
-    """A value is (tag, contents); contents of a variant without fields are {}."""
+    """A value is (tag, contents); contents of a variant without fields are {}. A tag whose variant is None is unknown."""
 
     def __init__(self, *variants):
         self.variants = variants
 
     def read(self, r):
         tag = r.int(1)
-        need(tag < len(self.variants), "Encoding", "an unknown tag")
+        need(tag < len(self.variants) and self.variants[tag], "Encoding", "an unknown tag")
         return tag, self.variants[tag].read(r)
 
     def write(self, v):
@@ -231,7 +231,7 @@ HEADER = Struct(("network", DIGEST), ("height", U64), ("previous", DIGEST), ("pr
                 ("next_config_root", DIGEST), ("time_nano", I64), ("raft_index", U64))
 RESULT = Struct(("id", DIGEST), ("code", Code(1)), ("fuel", U64), ("output", BYTES))
 ABOUT = Struct(("network", DIGEST), ("height", U64), ("digest", DIGEST))
-VOTE = Enum(ABOUT, ABOUT)
+VOTE = Enum(None, ABOUT)
 SIGNED_VOTE = Struct(("vote", VOTE), ("signature", SIGNATURE))
 INCLUSION = Struct(("index", U32), ("count", U32), ("path", List(DIGEST)))
 LOG_HEAD = Struct(("length", U64), ("peaks", List(DIGEST)))
@@ -954,7 +954,7 @@ class Anchor:
         first, second = both["first"], both["second"]
         a, b = first["statement"], second["statement"]
         if tag == 0:
-            same = a[0] == b[0] and a[1]["height"] == b[1]["height"]
+            same = a[1]["height"] == b[1]["height"]
         else:
             same = all(a[f] == b[f] for f in (("term", "height"), ("incarnation", "sequence"))[tag - 1])
         need(same, "NoContradiction", "not about one place")
@@ -962,7 +962,7 @@ class Anchor:
         for one in (first, second):
             s, der = one["statement"], one["certificate"]
             if tag == 0:
-                d = object_digest(("acknowledgement", "endorsement")[s[0]], ABOUT, s[1])
+                d = object_digest("endorsement", ABOUT, s[1])
                 s = s[1]
             else:
                 d = object_digest(*(("proposal", PROPOSAL), ("batch", BATCH))[tag - 1], s)
@@ -980,7 +980,7 @@ class Anchor:
                 m = s["leader" if tag == 1 else "sender"]
                 need((m["actor"], ROLES[m["role"][0]], m["name"]) == members[0], "NoContradiction", "names another")
         if tag == 0:
-            what = ("acknowledged two proposals", "endorsed two headers")[a[0]] + f" at height {a[1]['height']}"
+            what = f"endorsed two headers at height {a[1]['height']}"
         elif tag == 1:
             what = f"proposed two blocks at height {a['height']} in term {a['term']}"
         else:

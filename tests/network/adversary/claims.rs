@@ -43,7 +43,7 @@ async fn a_peer_that_accepts_a_loss_follows_no_leader_until_it_has_heard_all_vot
     let mut stage = Stage::set("majority").await;
     let mut story = stage.liar.beginning.clone();
     stage.order(&mut story, 1).await;
-    super::stuck::both_reach(&stage, 1).await;
+    stage.both_finalize(1).await;
     HONEST.iter().for_each(|actor| stage.network.stop_peer(actor));
     let mark = format!("actors/{}/peer/data/accept-loss", HONEST[0]);
     std::fs::write(stage.network.root().join(mark), "").unwrap();

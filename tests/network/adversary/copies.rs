@@ -41,38 +41,6 @@ fn forgery_before_batch(stage: &mut Stage) -> SignedProposal {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_proposal_with_two_signatures_makes_one_state() {
-    let mut stage = Stage::set("majority").await;
-    stage.liar.sign_no_votes();
-    let twin = stage.peer_identity(ACTOR, valid());
-    let mut story = stage.liar.beginning.clone();
-    let (first, second) = (stage.batch(0), stage.batch(0));
-    let first = stage.liar.continue_story(&mut story, first);
-    let second = stage.liar.sign(&story, story.time_nano, second);
-    let brought = vec![twin.certificate().der().to_vec()];
-    let signers: [&dyn Signer; 2] = [&twin, &*stage.liar.identity];
-    let [one, other] = signers.map(|signer| {
-        SignedProposal::sign(
-            second.header.clone(),
-            brought.clone(),
-            second.envelopes.clone(),
-            signer,
-        )
-    });
-    assert_eq!(one.header, other.header);
-    stage.liar.raft.propose(first).await.unwrap();
-    stage
-        .liar
-        .propose(packed(&one), Some((HONEST[1], packed(&other))));
-    stage
-        .until("one peer has the second block", PATIENCE, |all| {
-            all[0].applied_height == 2
-        })
-        .await;
-    stage.the_honest_order_a_request().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_batch_behind_its_forgery_is_final_when_it_is_sent_again() {
     let mut stage = Stage::set("majority").await;
     let collector = stage.collectors[0].clone();
@@ -143,65 +111,4 @@ async fn a_refused_batch_is_answered_whichever_key_has_signed_it() {
     let answer = tokio::time::timeout(PATIENCE, callers[1].recv()).await;
     let answer = answer.expect("the second caller is answered").unwrap();
     assert!(matches!(answer, Some((1, Outcome::Refusal(_)))), "{answer:?}");
-}
-
-/// Copies `reply`, and signs the liar's endorsement in it again with `key`.
-fn endorsed_by(key: &Identity, liar: &Identity, reply: &GetBlockReply) -> GetBlockReply {
-    let mut proof = FinalHeaderProof::decode(&reply.finality).unwrap();
-    let is_liars = |der: &Vec<u8>| der == liar.certificate().der();
-    let place = proof.certificates.iter().position(is_liars).unwrap();
-    proof.endorsements[place] = SignedVote::sign(proof.endorsements[place].vote.clone(), key);
-    proof.certificates[place] = key.certificate().der().to_vec();
-    GetBlockReply {
-        finality: proof.encode().into(),
-        ..reply.clone()
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_stored_endorsement_is_not_replaced_by_a_copy_that_proves_no_more() {
-    let mut stage = Stage::set("majority").await;
-    let (mut story, batch) = (stage.liar.beginning.clone(), stage.batch(0));
-    let proposal = stage.liar.continue_story(&mut story, batch);
-    stage.liar.append(HONEST[0], vec![Some(proposal)], true).await;
-    stage
-        .until_one(0, "it is final", |status| status.final_height == 1)
-        .await;
-    let whole = stage.liar.fetch_block(HONEST[0], 1).await;
-    stage.network.stop_peer(HONEST[0]);
-    stage.liar.sign_no_votes();
-
-    // No proof covers the leader's signature. The second peer stores the endorsements, and then refuses the block.
-    let mut block = Block::decode(&whole.block).unwrap();
-    let keys = [(); 3].map(|()| stage.peer_identity(ACTOR, valid()));
-    block.proposal.signature = keys[0].sign(&Digest::ZERO);
-    let spoiled = GetBlockReply {
-        block: block.encode().into(),
-        ..whole.clone()
-    };
-    let me = stage.liar.raft_id;
-    let pointer = forge::pointer((stage.liar.term(), me), (1, block.header.digest().0)).unwrap();
-    for (key, reply) in keys.iter().zip([&spoiled, &spoiled, &whole]) {
-        stage
-            .liar
-            .show_blocks(vec![endorsed_by(key, &stage.liar.identity, reply)]);
-        let answer = stage
-            .liar
-            .send(HONEST[1], me, MessageKind::Snapshot, pointer.clone());
-        assert_eq!(answer.await.is_ok(), *reply == whole);
-    }
-
-    let request = FetchProposalRequest {
-        height: 1,
-        votes: Vec::new(),
-    };
-    let heard = stage.liar.stub(HONEST[1]).fetch_proposal(request).await.unwrap();
-    let votes = heard
-        .get_ref()
-        .votes
-        .iter()
-        .map(|vote| Signed::<Vote>::decode(vote).unwrap());
-    let signers: Vec<Vec<u8>> = votes.map(|vote| vote.certificate).collect();
-    let is_stored = keys.map(|key| signers.iter().any(|der| der == key.certificate().der()));
-    assert_eq!(is_stored, [true, false, false]);
 }

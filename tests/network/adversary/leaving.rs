@@ -3,7 +3,6 @@
 use super::malicious_peer::{ACTOR, Story};
 use super::stage::{HONEST, Stage};
 use super::unprovable::{endorsement_of, tell};
-use e2l_client::wire::CrossCheckRequest;
 use e2l_identity::Identity;
 use e2l_ledger::governance::{
     Change, Decision, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function,
@@ -147,45 +146,10 @@ async fn the_loss_of_a_vote_is_not_final_by_an_endorsement_of_a_later_block() {
     let of_next = endorsement_of(&stage, HONEST[STAYING], change + 1);
     // The leaving peer has not endorsed that block, so no height has the endorsements of all three.
     tell(&stage, HONEST[STAYING], &stage.liar.identity, &of_next).await;
-    // Longer than a missing acknowledgement is waited for.
+    // Time to count it.
     tokio::time::sleep(std::time::Duration::from_secs(3)).await;
     assert_eq!(stage.status(STAYING).await.final_height, 0);
     tell(&stage, HONEST[STAYING], &stage.liar.identity, &of_change).await;
     let are_final = |status: &e2l_client::wire::StatusReply| status.final_height == change + 1;
     stage.until_one(STAYING, "both blocks are final", are_final).await;
-}
-
-/// Otherwise a leader could commit the replacement at one peer, and a rival at the replaced one.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_replaced_peer_is_still_told_which_block_has_replaced_it() {
-    let stage = Stage::set("majority").await;
-    let peer = PeerPlace {
-        name: "successor".to_owned(),
-        address: "127.0.0.1:1".to_owned(),
-    };
-    let actor = ACTOR.to_owned();
-    let height = decide(&stage, Change::ReplacePeer { actor, peer }, &[])
-        .await
-        .height;
-    stage
-        .until_one(STAYING, "it is final", |status| status.final_height == height)
-        .await;
-    assert!(has_change(&stage, STAYING));
-    let ask = async |height| {
-        let proposals = vec![vec![7; 32].into()];
-        stage
-            .liar
-            .stub(HONEST[STAYING])
-            .cross_check(CrossCheckRequest {
-                height,
-                proposals,
-                answer: None,
-            })
-            .await
-    };
-    assert!(ask(height).await.unwrap().into_inner().executed);
-    assert_eq!(
-        ask(height + 1).await.unwrap_err().code(),
-        tonic::Code::PermissionDenied
-    );
 }

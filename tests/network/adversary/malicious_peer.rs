@@ -10,18 +10,16 @@ use bytes::Bytes;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::wire::peering_server::Peering;
 use e2l_client::wire::{
-    AnnounceReply, AnnounceRequest, CrossCheckReply, CrossCheckRequest, FetchBlocksRequest, FetchLogReply,
-    FetchLogRequest, FetchProposalReply, FetchProposalRequest, ForwardReply, ForwardRequest,
-    ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal as WireRefusal, StandingReply,
-    StandingRequest,
+    AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, ForwardReply,
+    ForwardRequest, ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal as WireRefusal,
+    StandingReply, StandingRequest,
 };
 use e2l_client::{Channel, IncomingLimits, Target, TlsIncoming, connect_lazy, peering_server, serve};
 use e2l_consensus::{
-    Application, ApplicationError, Applied, Committed, Electorate, Incoming, MESSAGE_FORMAT, MessageKind,
-    OrderedAt, RaftNode, RaftOptions, Refusal, SnapshotPoint, Transport, TransportError, forge,
+    Application, ApplicationError, Committed, Incoming, MESSAGE_FORMAT, MessageKind, OrderedAt, RaftNode,
+    RaftOptions, Refusal, SnapshotPoint, Transport, TransportError, forge,
 };
 use e2l_identity::{ExpectedPeer, Identity, client_config, server_config};
-use e2l_ledger::proof::Signed;
 use e2l_ledger::{
     Block, Canonical, Digest, Envelope, GenesisFile, Limits, PackedEnvelope, PackedProposal, ProposalHeader,
     RaftStanding, Role, SignedProposal, SignedStanding, SignedVote, Signer, Vote,
@@ -90,25 +88,14 @@ struct Lies {
     mute: AtomicBool,
     /// Whether it lets those who ask for blocks wait without end.
     stalls: AtomicBool,
-    refuses_cross_checks: AtomicBool,
-    /// Whether it refuses announcements and questions about proposals, and how many such questions have come since.
-    away: Mutex<Option<usize>>,
     /// Blocks that it shows to whoever asks for any.
     blocks: Mutex<Vec<GetBlockReply>>,
     /// Proofs of changes, each with the actor that receives it. They are shown once, in this order.
     changes: Mutex<Vec<(String, Bytes)>>,
     /// The proof that answers every `SenderHead` request.
     head: Mutex<Option<Bytes>>,
-    /// Votes that it claims to have heard.
-    votes: Mutex<Option<Vec<Bytes>>>,
     /// What it says of its log instead of its usual claims, and how often it has.
     standing: Mutex<Option<(StandingReply, usize)>>,
-    /// What it answers to every cross-check.
-    rival: Mutex<CrossCheckReply>,
-    /// Whether it leaves cross-checks of proposals unanswered, and how many have come since.
-    unanswered: Mutex<Option<usize>>,
-    /// How many `AppendEntries` have come since the last one that showed an election.
-    without_election: Mutex<usize>,
 }
 
 impl Lies {
@@ -117,17 +104,14 @@ impl Lies {
         let mute = self.mute.load(Ordering::SeqCst);
         let heard = announced.votes.iter().filter(|_| !mute);
         let heard = heard.map(|vote| SignedVote::decode(vote).unwrap().vote);
-        // A peer takes two votes of an answer. The highest of each kind cover all below.
-        let (acknowledgements, endorsements): (Vec<Vote>, _) =
-            heard.partition(|vote| matches!(vote, Vote::Acknowledgement(_)));
-        let votes = [acknowledgements, endorsements]
-            .into_iter()
-            .filter_map(|votes| votes.into_iter().max_by_key(Vote::height))
+        // A peer takes one vote of an answer. The highest covers all below.
+        let votes = heard
+            .max_by_key(Vote::height)
             .map(|vote| SignedVote::sign(vote, signer).encode().into());
         let reply = AnnounceReply {
             applied_height: announced.applied_height,
             final_height: announced.final_height,
-            votes: votes.collect(),
+            votes: votes.into_iter().collect(),
             certificate: signer.certificate().der().to_vec().into(),
             ..AnnounceReply::default()
         };
@@ -181,7 +165,7 @@ impl MaliciousPeer {
         }
         let lines = Arc::new(Lines {
             raft_id,
-            election: Mutex::default(),
+
             channels,
             lies: lies.clone(),
         });
@@ -266,7 +250,7 @@ impl MaliciousPeer {
         for channel in self.lines.channels.values() {
             let follows = || async {
                 let mut stub = PeeringClient::new(channel.clone());
-                stub.cross_check(CrossCheckRequest::default()).await?;
+
                 let standing = stub.standing(StandingRequest {}).await?.into_inner();
                 anyhow::ensure!(standing.last >= self.beginning.entry, "{standing:?}");
                 Ok(())
@@ -361,20 +345,6 @@ impl MaliciousPeer {
         self.lies.stalls.store(true, Ordering::SeqCst);
     }
 
-    /// From now on the others take it to be away, and it counts their questions about proposals.
-    pub fn pretend_to_be_away(&self) {
-        *self.lies.away.lock().unwrap() = Some(0);
-    }
-
-    /// From now on every cross-check gets an error.
-    pub fn refuse_cross_checks(&self) {
-        self.lies.refuses_cross_checks.store(true, Ordering::SeqCst);
-    }
-
-    pub fn questions_while_away(&self) -> usize {
-        self.lies.away.lock().unwrap().unwrap()
-    }
-
     /// Shows these blocks to whoever asks for any.
     pub fn show_blocks(&self, blocks: Vec<GetBlockReply>) {
         *self.lies.blocks.lock().unwrap() = blocks;
@@ -392,11 +362,6 @@ impl MaliciousPeer {
 
     pub fn has_shown_changes(&self) -> bool {
         self.lies.changes.lock().unwrap().is_empty()
-    }
-
-    /// Answers every `FetchProposal` request with these votes.
-    pub fn show_votes(&self, votes: Vec<Bytes>) {
-        *self.lies.votes.lock().unwrap() = Some(votes);
     }
 
     /// Says from now on that it leads, and that its log ends at this entry.
@@ -424,38 +389,6 @@ impl MaliciousPeer {
             .unwrap()
             .as_ref()
             .map_or(0, |(_, told)| *told)
-    }
-
-    /// From now on it answers no cross-check of a proposal, and counts them.
-    pub fn hold_cross_checks(&self) {
-        *self.lies.unanswered.lock().unwrap() = Some(0);
-    }
-
-    /// Answers the cross-checks that it has held, and all later ones.
-    pub fn answer_cross_checks(&self) {
-        *self.lies.unanswered.lock().unwrap() = None;
-    }
-
-    pub fn cross_checks_held(&self) -> usize {
-        self.lies.unanswered.lock().unwrap().unwrap()
-    }
-
-    pub fn appends_without_election(&self) -> usize {
-        *self.lies.without_election.lock().unwrap()
-    }
-
-    /// Says in every cross-check that it has executed this proposal.
-    pub fn claim(&self, proposal: SignedProposal) {
-        let signed = Signed {
-            statement: proposal.header,
-            signature: proposal.signature,
-            certificate: self.identity.certificate().der().to_vec(),
-        };
-        *self.lies.rival.lock().unwrap() = CrossCheckReply {
-            rival: signed.encode().into(),
-            executed: true,
-            question: None,
-        };
     }
 
     /// Appends entries after the term's first at one actor's peer, behind the back of its own Raft. `None` is an empty entry.
@@ -499,7 +432,7 @@ impl MaliciousPeer {
         let target = Target::new(address, tls).unwrap();
         let request = AnnounceRequest {
             applied_height: 1,
-            acknowledged_height: 0,
+
             final_height: 0,
             votes: vec![vote.encode().into()],
             certificate: signer.certificate().der().to_vec().into(),

@@ -66,13 +66,6 @@ async fn forged_and_replayed_messages_change_nothing() {
             ),
             (me, Snapshot, pointer(4, [9; 32]), "no peer proves block 4"),
             (me, Snapshot, pointer(2, [9; 32]), "the pointer names"),
-            // A lead that nobody has voted for.
-            (
-                me,
-                AppendEntries,
-                forge::heartbeat(term + 1, me).unwrap(),
-                "does not show that a majority has voted for it",
-            ),
         ];
         for (sender, kind, body, says) in cases {
             let answer = stage.liar.send(actor, sender, kind, body);

@@ -7,7 +7,7 @@ use super::unprovable::{endorsement_of, tell};
 use e2l_client::wire::{ForwardRequest, StandingRequest, StatusReply};
 use e2l_identity::{Identity, Validity};
 use e2l_ledger::governance::Change;
-use e2l_ledger::{Acknowledgement, Canonical, Digest, PackedProposal, PeerPlace, Role, Signer, Vote};
+use e2l_ledger::{Canonical, Digest, Endorsement, PackedProposal, PeerPlace, Role, Signer, Vote};
 use e2l_tests::{PATIENCE, said, wait_until};
 use std::time::Duration;
 
@@ -107,7 +107,7 @@ async fn a_revoked_key_can_endorse_its_revocation_and_nothing_after_it() {
             &stage,
             honest,
             &liar.identity,
-            &acknowledgement(&stage, height + 1, byte),
+            &false_endorsement(&stage, height + 1, byte),
         )
         .await;
     }
@@ -117,22 +117,12 @@ async fn a_revoked_key_can_endorse_its_revocation_and_nothing_after_it() {
     stage.nobody_is_convicted();
 }
 
-fn acknowledgement(stage: &Stage, height: u64, byte: u8) -> Vote {
-    Vote::Acknowledgement(Acknowledgement {
+fn false_endorsement(stage: &Stage, height: u64, byte: u8) -> Vote {
+    Vote::Endorsement(Endorsement {
         network: stage.members.digest(),
         height,
-        proposal: Digest([byte; 32]),
+        header: Digest([byte; 32]),
     })
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_peer_that_has_lost_its_vote_executes_no_block_without_a_proof() {
-    let mut stage = Stage::set("all").await;
-    stage.liar.sign_no_votes();
-    let mut story = decide(&stage, loss_of_vote(), &HONEST).await;
-    let change = story.height;
-    stage.order(&mut story, 1).await;
-    stays_at(&stage, change).await;
 }
 
 /// Asserts that the leaving peer does not execute the block after a change, although the other peer has.
@@ -174,7 +164,7 @@ async fn revoked_and_alone() -> (Stage, Story) {
         .identity(HONEST[LEAVING], Role::Peer, "peer")
         .unwrap();
     let story = decide(&stage, revocation(&key), &HONEST).await;
-    super::stuck::both_reach(&stage, story.height).await;
+    stage.both_finalize(story.height).await;
     stage.liar.be_silent_to(HONEST[LEAVING]);
     (stage, story)
 }
@@ -203,35 +193,6 @@ async fn a_peer_whose_key_is_revoked_still_waits_after_it_has_fetched_a_block() 
     stays_at(&stage, fetched).await;
     let alarms = stage.status(LEAVING).await.alarms;
     assert!(alarms.concat().contains("e2l cert renew"), "{alarms:?}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_peer_with_a_new_key_waits_for_the_peers_that_refused_its_old_one() {
-    let (mut stage, story) = revoked_and_alone().await;
-    // The peer asks the other one in vain, and stops waiting for it.
-    tokio::time::sleep(Duration::from_secs(8)).await;
-    let [block, fork] =
-        [stage.batch(0), stage.batch(1)].map(|batch| stage.liar.continue_story(&mut story.clone(), batch));
-    stage
-        .liar
-        .append_after(story.entry, HONEST[LEAVING], vec![Some(fork)], true)
-        .await;
-    stage.liar.raft.propose(block).await.unwrap();
-    becomes_final(&stage, story.height + 1).await;
-    stage.liar.stop().await;
-    // The first answer is late, as on a slow line.
-    stage.network.freeze_peer(HONEST[STAYING], true);
-    stage.renew_peer(
-        HONEST[LEAVING],
-        Validity::days(time::OffsetDateTime::now_utc(), 1),
-    );
-    tokio::time::sleep(Duration::from_secs(4)).await;
-    stage.network.freeze_peer(HONEST[STAYING], false);
-    stage
-        .until("both have the same block", PATIENCE, |[one, other]| {
-            one.header == other.header
-        })
-        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -274,42 +235,6 @@ async fn e2l_gives_no_successor_an_address_that_the_old_peer_would_keep() {
     assert_eq!(stage.status(LEAVING).await.applied_height, 0);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_peer_that_loses_its_vote_while_it_waits_for_a_key_executes_no_block_without_a_proof() {
-    let (mut stage, mut story) = revoked_and_alone().await;
-    let (entry, revoked) = (story.entry, story.height);
-    let blocks = deciding_blocks(&stage, &mut story, ACTOR, vec![loss_of_vote()], &HONEST);
-    let (change, batch) = (story.height, stage.batch(0));
-    let fork = stage.liar.continue_story(&mut story, batch);
-    let entries = blocks.iter().cloned().chain([fork]).map(Some).collect();
-    stage
-        .liar
-        .append_after(entry, HONEST[LEAVING], entries, true)
-        .await;
-    for (height, block) in (revoked + 1..).zip(blocks) {
-        stage.liar.raft.propose(block).await.unwrap();
-        becomes_final(&stage, height).await;
-        stage
-            .liar
-            .show_blocks(vec![stage.liar.fetch_block(HONEST[STAYING], height).await]);
-        stage
-            .until_one(LEAVING, "it has fetched the block", |status| {
-                status.applied_height == height
-            })
-            .await;
-    }
-    stage.renew_peer(
-        HONEST[LEAVING],
-        Validity::days(time::OffsetDateTime::now_utc(), 1),
-    );
-    stage
-        .until_one(LEAVING, "it has the new key", |status| !waits_for_key(status))
-        .await;
-    // Time to execute what Raft has committed.
-    tokio::time::sleep(Duration::from_secs(4)).await;
-    assert_eq!(stage.status(LEAVING).await.applied_height, change);
-}
-
 fn waits_for_key(status: &e2l_client::wire::StatusReply) -> bool {
     status.alarms.concat().contains("blocks wait")
 }
@@ -342,29 +267,6 @@ async fn a_peer_executes_a_block_that_is_dated_after_its_certificate_when_it_has
     stage.network.stop_peer(actor);
     stage.network.start_peer(actor);
     assert!(!stage.network.peer_log(actor).contains("neither endorsed"));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_dispute_that_needs_the_successor_does_not_keep_it_out() {
-    let mut stage = Stage::set("majority").await;
-    stage.liar.sign_no_votes();
-    let (mut story, liar) = (stage.liar.beginning.clone(), stage.liar.identity.clone());
-    stage.order(&mut story, 1).await;
-    becomes_final(&stage, 1).await;
-    tell(&stage, HONEST[STAYING], &liar, &acknowledgement(&stage, 1, 7)).await;
-    let (entry, batch) = (story.entry, stage.batch(0));
-    let mut blocks = deciding_blocks(&stage, &mut story, HONEST[LEAVING], vec![replacement()], &[]);
-    blocks.push(stage.liar.continue_story(&mut story, batch));
-    for actor in HONEST {
-        let blocks = blocks.iter().cloned().map(Some).collect();
-        stage.liar.append_after(entry, actor, blocks, true).await;
-    }
-    stage
-        .until_one(STAYING, "both are executed", |status| status.applied_height == 3)
-        .await;
-    tell(&stage, HONEST[STAYING], &liar, &acknowledgement(&stage, 3, 7)).await;
-    stage.liar.stop().await;
-    becomes_final(&stage, 2).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -117,26 +117,14 @@ async fn an_outvoted_peer_names_the_first_transaction_and_endorses_nothing_more(
     let payload = stage.liar.continue_story(&mut story, batch);
     stage.liar.propose(payload, None);
     victim_executes(&stage, 2).await;
-    let heard = eventually("the victim acknowledges the next", PATIENCE, || async {
-        let heard = stage
-            .liar
-            .heard_from(victim)
-            .ok_or_else(|| anyhow::anyhow!("nothing"))?;
-        let votes: Vec<Vote> = heard
-            .votes
+    // Time to announce an endorsement.
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    let heard = stage.liar.heard_from(victim).unwrap().votes;
+    assert!(
+        heard
             .iter()
-            .map(|vote| SignedVote::decode(vote).unwrap().vote)
-            .collect();
-        let newest = votes
-            .iter()
-            .any(|vote| matches!(vote, Vote::Acknowledgement(_)) && vote.height() == 2);
-        anyhow::ensure!(newest, "{votes:?}");
-        Ok(votes)
-    })
-    .await
-    .unwrap();
-    let endorses = |vote: &Vote| matches!(vote, Vote::Endorsement(_)) && vote.height() > 1;
-    assert!(!heard.iter().any(endorses), "{heard:?}");
+            .all(|vote| SignedVote::decode(vote).unwrap().vote.height() == 1)
+    );
     assert_eq!(stage.status(1).await.final_height, 0);
 
     // After a fork, a liar can make both honest peers seem outvoted. They must keep their ledgers.

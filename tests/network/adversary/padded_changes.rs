@@ -1,15 +1,53 @@
 //! A liar pads the proofs of changes with later headers, and shows them to a peer that lags.
 
-use super::leaving::decide;
-use super::proven_change::{proof_of_change, unproven_block};
+use super::leaving::{STAYING, decide};
 use super::stage::{HONEST, Stage};
-use e2l_client::wire::GetBlockReply;
+use super::unprovable::endorsement_of;
+use e2l_client::wire::{FetchBlocksRequest, GetBlockReply};
 use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{ConfigChange, FinalHeaderProof};
-use e2l_ledger::{Canonical, Domain, Header, NetworkConfig, Role};
+use e2l_ledger::{Block, Canonical, Domain, Header, NetworkConfig, Role, SignedVote, Signer, StateKey};
 use e2l_tests::{PATIENCE, chain_from, padded_proof, wait_until};
 
 const VICTIM: &str = HONEST[1];
+
+/// A block that the staying peer has executed.
+async fn unproven_block(stage: &Stage, height: u64) -> Block {
+    let request = FetchBlocksRequest {
+        from_height: height,
+        limit: 1,
+        unproven: true,
+        proofs_only: false,
+    };
+    let fetched = stage.liar.stub(HONEST[STAYING]).fetch_blocks(request).await;
+    let reply = fetched.unwrap().into_inner().message().await.unwrap().unwrap();
+    Block::decode(&reply.block).unwrap()
+}
+
+/// The proof that the liar can make from the staying peer's endorsement and its own.
+async fn proof_of_change(stage: &Stage, height: u64) -> ConfigChange {
+    let endorsement = endorsement_of(stage, HONEST[STAYING], height);
+    let reader = &stage.readers[STAYING];
+    let (config, _) = reader.newest_state_value(&StateKey::config()).await.unwrap();
+    // Signatures are deterministic, so this key gives the vote that the liar has heard.
+    let honest = stage
+        .members
+        .identity(HONEST[STAYING], Role::Peer, "peer")
+        .unwrap();
+    let signers = [&*stage.liar.identity, &*honest];
+    ConfigChange {
+        config: NetworkConfig::decode(&config.unwrap()).unwrap(),
+        revoked: Vec::new(),
+        finality: FinalHeaderProof {
+            header: unproven_block(stage, height).await.header,
+            descendants: Vec::new(),
+            endorsements: signers
+                .map(|key| SignedVote::sign(endorsement.clone(), key))
+                .into(),
+            certificates: signers.map(|key| key.certificate().der().to_vec()).into(),
+        },
+    }
+}
 
 /// The configuration after each of so many moves of the liar's peer.
 fn moves(config: &NetworkConfig, count: usize) -> Vec<NetworkConfig> {

@@ -11,9 +11,7 @@ use e2l_client::wire::{AnnounceRequest, GetBlockReply, StandingReply};
 use e2l_identity::{Authority, Identity, Validity, write_pins};
 use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{Evidence, FinalHeaderProof, Pin, Signed};
-use e2l_ledger::{
-    Acknowledgement, Block, Canonical, Digest, Endorsement, Header, Member, SignedVote, Signer, Vote,
-};
+use e2l_ledger::{Block, Canonical, Digest, Endorsement, Header, Member, SignedVote, Signer, Vote};
 use e2l_tests::{PATIENCE, announce, event};
 use std::sync::Arc;
 use std::time::Duration;
@@ -191,36 +189,6 @@ async fn an_expired_key_does_not_convict_a_peer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_revoked_key_does_not_convict_a_peer() {
     is_not_convicted(revoked_key().await).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_conviction_by_a_thief_ends_with_the_revocation_of_its_key() {
-    let mut stage = Stage::set("majority").await;
-    let key = stage.peer_identity(VICTIM, one_day());
-    send_evidence(&stage, &[&key]).await;
-    let mut story = decide(&stage, revocation(&key), &HONEST).await;
-    until_sealed(&stage, story.height).await;
-
-    // This dispute ends only if both honest peers count.
-    let lie = Vote::Acknowledgement(Acknowledgement {
-        network: stage.members.digest(),
-        height: story.height + 1,
-        proposal: Digest([7; 32]),
-    });
-    for actor in HONEST {
-        tell(&stage, actor, &stage.liar.identity, &lie).await;
-    }
-    stage.order(&mut story, 2).await;
-    stage
-        .until("the dispute ends", PATIENCE, |all| {
-            all.iter().all(|one| one.final_height == story.height)
-        })
-        .await;
-
-    // Another key still convicts that peer, even at the same height.
-    send_evidence(&stage, &[&stage.peer_identity(VICTIM, one_day())]).await;
-    let alarms = stage.status(0).await.alarms.concat();
-    assert_eq!(alarms.matches(&format!("{VICTIM}/peer/")).count(), 2, "{alarms}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -355,9 +355,14 @@ impl Stage {
         self.both_have(self.status(1).await.applied_height).await;
     }
 
-    async fn both_have(&mut self, height: u64) {
+    /// Waits until this is the final height of both honest peers.
+    pub async fn both_finalize(&self, height: u64) {
         let heights = |all: &[wire::StatusReply; 2]| all.iter().all(|one| one.final_height == height);
         self.until("both have it", e2l_tests::PATIENCE, heights).await;
+    }
+
+    async fn both_have(&mut self, height: u64) {
+        self.both_finalize(height).await;
         let outcome = self.outcome().await;
         assert_eq!(outcome.conflicting_finals, NONE, "{outcome:?}");
         self.the_honest_live();

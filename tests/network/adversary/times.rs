@@ -36,7 +36,7 @@ async fn blocks_dated_before_their_parent_or_after_the_clock_do_not_come_to_be()
     let second = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == 2);
     stage.until("the second block", PATIENCE, second).await;
 
-    // Further ahead than the clocks may drift: it is not acknowledged, and its leader is heard no more.
+    // Further ahead than the clocks may drift: it is not appended, and its leader is heard no more.
     let drift_ms = i64::try_from(stage.members.config().limits.clock_drift_ms).unwrap();
     let batch = stage.batch(1);
     let ahead = now_nano() + drift_ms * 1_000_000 + 60 * SECOND;

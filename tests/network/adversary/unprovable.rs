@@ -167,7 +167,7 @@ async fn final_without_a_proof() -> Stage {
 async fn a_restore_does_not_wait_for_a_proof_that_needs_the_restoring_peer() {
     let mut stage = final_without_a_proof().await;
     stage.network.kill_peer(HONEST[0]);
-    // A start or a rewind notes the height of the newest block, also if that has no proof.
+    // A start notes the height of the newest block, also if that has no proof.
     let log = stage
         .network
         .root()
@@ -563,7 +563,7 @@ async fn a_peer_starts_after_a_restore_whose_proofs_do_not_prove_its_new_authori
     }
     stage.liar.raft.shutdown().await;
     stage.liar.sign_no_votes();
-    stage.liar.refuse_cross_checks();
+
     stage.liar.show_blocks(replies);
     stage.network.set_ledger_aside(victim);
     stage.network.start_peer(victim);

@@ -18,7 +18,7 @@ async fn what_a_leader_shows_to_one_follower_alone_reaches_the_other_without_it(
         let payload = stage.liar.continue_story(&mut story, batch);
         stage.liar.propose(payload, None);
     }
-    // The other one acknowledges nothing, and is left behind after a second.
+
     let alone = |all: &[StatusReply; 2]| all[0].final_height == 3 && all[1].applied_height == 0;
     stage.until("one has it", PATIENCE, alone).await;
     let outcome = stage.outcome().await;

@@ -1,6 +1,6 @@
 //! The last bill of a tariff whose collectors have all stopped.
 
-use super::unchecked::{issue_unchecked, say_unchecked};
+use super::unchecked::{accept_unchecked, issue_unchecked};
 use super::{DAY, Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 use e2l_reader::rfc3339;
@@ -66,12 +66,7 @@ fn a_day_after_its_end_a_statement_waits_for_no_collector() {
     office.record(Vec::new());
     office.0.now = now - 3 * DAY / 4;
     issue_unchecked(&office, 4, old_height);
-    say_unchecked(
-        &office,
-        "user",
-        1,
-        serde_json::json!({ "accept": { "statement": 4 } }),
-    );
+    accept_unchecked(&office, 4);
     office.is_refused(
         "user",
         &["statement", "show", "provider/shop/4"],
@@ -88,12 +83,7 @@ fn an_accepted_statement_is_not_refused_for_the_time_of_its_block() {
     issue_unchecked(&office, 1, office.height());
     let show = ["statement", "show", "provider/shop/1"];
     office.is_refused("user", &show, "was issued before");
-    say_unchecked(
-        &office,
-        "user",
-        1,
-        serde_json::json!({ "accept": { "statement": 1 } }),
-    );
+    accept_unchecked(&office, 1);
     // Only its made-up total is still wrong.
     office.is_refused("user", &show, "is NOT what the ledger gives");
 }

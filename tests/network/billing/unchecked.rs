@@ -21,6 +21,21 @@ fn issue_by_rules(office: &Office, number: u32, rules: u32, height: u64) {
     say_unchecked(office, "provider", number, deed);
 }
 
+/// The customer accepts a statement without checking it.
+pub fn accept_unchecked(office: &Office, number: u32) {
+    let standing = office
+        .0
+        .network
+        .json("user", &["query", "billing", "standing", "\"provider/shop\""]);
+    let digest = &standing["statements"][number as usize - 1]["digest"];
+    say_unchecked(
+        office,
+        "user",
+        number,
+        json!({"accept": {"statement": number, "digest": digest}}),
+    );
+}
+
 /// An actor's admin puts a deed on the ledger without the checks of `e2l`. Each of its deeds needs another `number`.
 pub fn say_unchecked(office: &Office, actor: &str, number: u32, deed: Value) {
     let members = Members::of(&office.0.network).unwrap();

@@ -102,12 +102,11 @@ fn an_endorsement_by_a_new_authority_does_not_make_the_change_final_that_brings_
     let (approving, change) = renew_before_change_is_final(&mut network, ODD);
     // It endorses the change with a certificate that only this very change makes trusted.
     network.start_peer(ODD);
-    // Its endorsement goes with its acknowledgement, or right after it.
-    wait_until("it has voted for the change", PATIENCE, || {
-        let status = network.json("provider", &["peer", "status"]);
-        let peers = status.get(0).unwrap_or(&status)["peers"].as_array()?;
-        let odd = peers.iter().find(|peer| peer["actor"] == ODD)?;
-        (odd["acknowledged_height"].as_u64()? >= change).then_some(())
+    wait_until("it has executed the change", PATIENCE, || {
+        network
+            .peer_log(ODD)
+            .contains(&format!("configuration changes from={}", change + 1))
+            .then_some(())
     });
     // That endorsement proves nothing, but it is no damage either.
     network.stop_peer(ODD);

@@ -268,11 +268,10 @@ async fn lists_of_empty_elements_fill_no_memory() {
             .await
             .is("a long filter", code, words);
     }
-    let raft = wire::RaftRequest {
-        election: vec![Bytes::new(); 2_000_000],
-        ..Default::default()
+    let forward = wire::ForwardRequest {
+        envelopes: vec![Default::default(); 2_000_000],
     };
-    ask(&caller, "Peering/Raft", &raft)
+    ask(&caller, "Peering/Forward", &forward)
         .await
         .is("a long list", Code::OutOfRange, "too many fields");
 }

@@ -3,7 +3,7 @@
 
 use crate::edits::{Edited, Kinds, edit};
 use crate::stage::{Stage, close};
-use e2l_ledger::{Canonical, Vote};
+use e2l_ledger::Canonical;
 use e2l_peer::inside::{OpenLedger, Unsound, sound_block};
 use e2l_store::RawRecord;
 use fastrand::Rng;
@@ -95,11 +95,8 @@ fn is_no_loss(stage: &Stage, open: &OpenLedger, edited: &Edited) {
     );
     let signed = open.node.store.signed();
     for vote in &stage.own_votes {
-        let (record, known) = match vote {
-            Vote::Acknowledgement(_) => ("signed/acknowledgement", signed.ack),
-            Vote::Endorsement(_) => ("signed/endorsement", signed.endorsement),
-        };
-        let is_behind = known.is_none_or(|(height, _)| height < vote.height());
+        let record = "signed/endorsement";
+        let is_behind = signed.is_none_or(|(height, _)| height < vote.height());
         assert_eq!(
             is_behind,
             names.iter().any(|name| name == record),

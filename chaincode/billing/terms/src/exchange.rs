@@ -40,6 +40,8 @@ pub enum Deed {
     Agree {
         /// The version.
         version: u32,
+        /// [Digest](Place::digest) of the message that proposed it.
+        digest: String,
     },
     /// The customer turns down the newest version, even a retracted one. That answers all versions so far, so the issuer may propose more.
     Decline {
@@ -66,6 +68,8 @@ pub enum Deed {
     Accept {
         /// Its number.
         statement: u32,
+        /// [Digest](Place::digest) of the message that issued it.
+        digest: String,
     },
     /// The customer objects to a line of a statement.
     Dispute {
@@ -149,6 +153,9 @@ pub struct StatementState {
     pub is_cancelled: bool,
     /// Lines that the customer objects to.
     pub disputed: BTreeSet<u32>,
+    /// [Digest](Place::digest) of the message that issued it; empty once it is accepted or cancelled.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub digest: String,
 }
 
 /// What has become of a tariff and its statements. Made by applying messages in the order of the ledger.
@@ -160,6 +167,8 @@ pub struct Exchange {
     pub currency: String,
     /// Versions 1, 2, 3 and so on.
     pub versions: Vec<VersionState>,
+    /// [Digest](Place::digest) of the message that proposed the newest version.
+    pub proposed: String,
     /// Statements 1, 2, 3 and so on.
     pub statements: Vec<StatementState>,
     /// The events that statements leave out.
@@ -167,13 +176,23 @@ pub struct Exchange {
     pub exclusions: Exclusions,
 }
 
-/// Where something is said: the block.
+/// What the ledger records with a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Place {
-    /// Its height.
+    /// Context `value` over the message's bytes. Messages name it in lower-case hexadecimal.
+    ///
+    /// A number alone could stand for another offer after the actors have given up blocks.
+    pub digest: [u8; 32],
+    /// Height of its block.
     pub height: u64,
-    /// Its time, nanoseconds since the Unix epoch.
+    /// Time of its block, nanoseconds since the Unix epoch.
     pub time_nano: i64,
+}
+
+impl Place {
+    fn hex_digest(&self) -> String {
+        self.digest.iter().map(|byte| format!("{byte:02x}")).collect()
+    }
 }
 
 /// Why a message is refused.
@@ -187,8 +206,8 @@ impl Exchange {
     pub fn apply(&mut self, actor: &str, message: &Message, place: Place) -> Result<(), Refused> {
         let side = self.side_of(actor, message)?;
         match &message.deed {
-            Deed::Propose(tariff) => self.propose(tariff, &message.tariff),
-            Deed::Agree { version } => self.agree(*version),
+            Deed::Propose(tariff) => self.propose(tariff, &message.tariff, place),
+            Deed::Agree { version, digest } => self.agree(*version, digest),
             Deed::Decline { version } => self
                 .unanswered_version(*version)
                 .map(|last| last.is_declined = true),
@@ -200,7 +219,7 @@ impl Exchange {
             Deed::Include(exclusion) => self.exclusions.include(side, exclusion),
             Deed::Issue(issued) => self.issue(issued, place),
             Deed::Cancel { statement } => self.cancel(*statement),
-            Deed::Accept { statement } => self.accept(*statement),
+            Deed::Accept { statement, digest } => self.accept(*statement, digest),
             Deed::Dispute {
                 statement,
                 line,
@@ -281,7 +300,7 @@ impl Exchange {
             .count()
     }
 
-    fn propose(&mut self, tariff: &Tariff, name: &str) -> Result<(), Refused> {
+    fn propose(&mut self, tariff: &Tariff, name: &str, place: Place) -> Result<(), Refused> {
         tariff.check()?;
         if tariff.name != name {
             return Err(format!("the tariff is called `{}`", tariff.name));
@@ -312,6 +331,7 @@ impl Exchange {
         self.is_unbilled(&tariff.from)?;
         self.customer.clone_from(&tariff.customer);
         self.currency.clone_from(&tariff.currency);
+        self.proposed = place.hex_digest();
         self.versions.push(VersionState {
             from: tariff.from.clone(),
             ..VersionState::default()
@@ -349,8 +369,13 @@ impl Exchange {
         }
     }
 
-    fn agree(&mut self, version: u32) -> Result<(), Refused> {
+    fn agree(&mut self, version: u32, digest: &str) -> Result<(), Refused> {
         let from = self.open_version(version)?.from.clone();
+        if digest != self.proposed {
+            return Err(format!(
+                "version {version} is another one than you have named: read it again"
+            ));
+        }
         self.is_unbilled(&from)?;
         self.open_version(version).map(|open| open.is_agreed = true)
     }
@@ -401,11 +426,12 @@ impl Exchange {
             is_accepted: false,
             is_cancelled: false,
             disputed: BTreeSet::new(),
+            digest: place.hex_digest(),
         });
         Ok(())
     }
 
-    /// Checks that there is room for an objection. Only the contract calls this: readers must also follow logs from before this limit.
+    /// Checks that there is room for an objection. Only the contract calls this.
     ///
     /// # Errors
     /// The tariff has too many open objections, and the statement has one already.
@@ -449,10 +475,11 @@ impl Exchange {
         }
         statement.is_cancelled = true;
         statement.disputed.clear();
+        statement.digest.clear();
         Ok(())
     }
 
-    fn accept(&mut self, number: u32) -> Result<(), Refused> {
+    fn accept(&mut self, number: u32, digest: &str) -> Result<(), Refused> {
         let statement = self.statement(number)?;
         if let Some(line) = statement.disputed.first() {
             return Err(format!("you object to line {line}: withdraw that first"));
@@ -460,7 +487,13 @@ impl Exchange {
         if statement.is_accepted {
             return Err(format!("statement {number} was accepted before"));
         }
+        if digest != statement.digest {
+            return Err(format!(
+                "statement {number} is another one than you have named: check it again"
+            ));
+        }
         statement.is_accepted = true;
+        statement.digest.clear();
         Ok(())
     }
 

@@ -154,7 +154,6 @@ impl TestLedger {
             logs: done.writes.logs,
             packed: done.packed,
             raft_applied: b"",
-            acknowledges: false,
             endorsement: None,
         })?;
         if let Some(next) = done.next_config {

@@ -170,13 +170,15 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
                 statement: statement.number,
             },
         ),
-        StatementCommand::Accept { statement, .. } => (
+        StatementCommand::Accept {
             statement,
-            Deed::Accept {
-                statement: statement.number,
-            },
-        ),
+            allow_unconfirmed,
+            allow_unexcluded,
+        } => {
+            return accept(session, statement, *allow_unconfirmed, *allow_unexcluded).await;
+        }
         StatementCommand::Dispute { line, reason } => {
+            check_line(session, &line.statement, line.line).await?;
             let deed = Deed::Dispute {
                 statement: line.statement.number,
                 line: line.line,
@@ -200,42 +202,50 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
             (&line.statement, deed)
         }
     };
-    let mut said = None;
-    match command {
-        // Nobody accepts a statement that the ledger does not give.
-        StatementCommand::Accept {
-            allow_unconfirmed,
-            allow_unexcluded,
-            ..
-        } => {
-            let computed = computed(session, name).await?;
-            is_as_issued(name, &computed)?;
-            biller(session)?
-                .of(&name.tariff)
-                .check_height(&computed.0, &computed.1)
-                .await?;
-            check_earlier(session, name, &computed.0).await?;
-            if !allow_unexcluded {
-                check_excluded(session, &computed.0, &computed.1)?;
-            }
-            if !allow_unconfirmed && warn_of_unconfirmed(session, &computed.0, &computed.1).await? {
-                return Err(not_accepted());
-            }
-            said = Some(amounts(&computed.1));
-            for line in answered_lines(&computed.0, name.number) {
-                let statement = name.number;
-                say(session, &name.tariff, Deed::Withdraw { statement, line }).await?;
-                session.note(&format!("the objection to line {line} is withdrawn"));
-            }
-        }
-        StatementCommand::Dispute { line, .. } => check_line(session, name, line.line).await?,
-        _ => {}
-    }
     say(session, &name.tariff, deed).await?;
+    note_state(session, name, "").await
+}
+
+/// Accepts a statement if the ledger gives it, and withdraws the objections that were answered.
+async fn accept(
+    session: &Session,
+    name: &StatementName,
+    allow_unconfirmed: bool,
+    allow_unexcluded: bool,
+) -> CliResult<()> {
+    let computed = computed(session, name).await?;
+    is_as_issued(name, &computed)?;
+    let (record, statement) = &computed;
+    biller(session)?
+        .of(&name.tariff)
+        .check_height(record, statement)
+        .await?;
+    check_earlier(session, name, record).await?;
+    if !allow_unexcluded {
+        check_excluded(session, record, statement)?;
+    }
+    if !allow_unconfirmed && warn_of_unconfirmed(session, record, statement).await? {
+        return Err(not_accepted());
+    }
+    for line in answered_lines(record, name.number) {
+        let statement = name.number;
+        say(session, &name.tariff, Deed::Withdraw { statement, line }).await?;
+        session.note(&format!("the objection to line {line} is withdrawn"));
+    }
+    let digest = record.state(name.number).map(|state| state.digest.clone());
+    let deed = Deed::Accept {
+        statement: name.number,
+        digest: digest.unwrap_or_default(),
+    };
+    say(session, &name.tariff, deed).await?;
+    note_state(session, name, &format!(": {}", amounts(statement))).await
+}
+
+/// Says what has become of a statement, followed by `details`.
+async fn note_state(session: &Session, name: &StatementName, details: &str) -> CliResult<()> {
     let record = biller(session)?.of(&name.tariff).record().await?;
     if let Some(state) = state_of(&record, name.number) {
-        let said = said.map_or_else(String::new, |said| format!(": {said}"));
-        session.note(&format!("{name} is {state}{said}"));
+        session.note(&format!("{name} is {state}{details}"));
     }
     Ok(())
 }

@@ -222,7 +222,8 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
     })?;
     live.of(&name).can_bill(&terms)?;
     warn_of_overlap(session, &name, &terms).await?;
-    say(session, &name, Deed::Agree { version }).await?;
+    let digest = record.exchange.proposed.clone();
+    say(session, &name, Deed::Agree { version, digest }).await?;
     session.note(&format!(
         "agreed to version {version} of {name}: {}",
         prices(&terms)
@@ -398,7 +399,7 @@ async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
                     text.lines().map(sanitise).collect::<Vec<_>>().join("\n")
                 )?;
             }
-            Deed::Agree { version } => {
+            Deed::Agree { version, .. } => {
                 writeln!(out, "# version {version}: {} agreed at {when} UTC\n", said.by)?;
             }
             Deed::Decline { version } => {

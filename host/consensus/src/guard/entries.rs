@@ -2,13 +2,15 @@
 
 use super::{Guard, HandleError, MAX_BODY};
 use crate::application::{Incoming, Refusal, Retry};
-use crate::rewind::MAX_ABOVE_BLOCK;
 use crate::types::{TypeConfig, proposal};
 use openraft::raft::AppendEntriesRequest;
 use openraft::{Entry, EntryPayload, LeaderId, LogId, Vote};
 
 /// Largest proposal, in bytes. It is below [`MAX_BODY`] so that a later leader can send it on in one message.
 const MAX_PROPOSAL: usize = MAX_BODY - (4 << 20);
+
+/// Most entries that a follower takes above the last one that it has applied.
+const MAX_UNAPPLIED: u64 = 1024;
 
 impl Guard {
     /// Checks all entries of a message. After [`HandleError::Proposal`], those below the refused one are acceptable.
@@ -46,15 +48,13 @@ impl Guard {
         if fresh.is_empty() {
             return Ok(());
         }
-        // The log must not grow far beyond its newest block. Another node would need long to fetch and apply all that.
-        let newest = self.application.newest_block().ordered.index;
-        let limit = newest.saturating_add(MAX_ABOVE_BLOCK);
+        let limit = self.applied().saturating_add(MAX_UNAPPLIED);
         let (near, too_far) = fresh.split_at(fresh.partition_point(|entry| entry.log_id.index <= limit));
         self.check_fresh(present, near)?;
         too_far.first().map_or(Ok(()), |entry| {
             Err(HandleError::Proposal(Refusal {
                 index: entry.log_id.index,
-                why: format!("it is more than {MAX_ABOVE_BLOCK} entries above that of the newest block"),
+                why: format!("it is more than {MAX_UNAPPLIED} entries above the last applied one"),
                 retry: Retry::WhenApplied,
             }))
         })
@@ -101,13 +101,13 @@ impl Guard {
         }
         if has_same_id {
             // An earlier leader has told two stories, and Raft cannot tell them apart.
-            return Err(self.diverged(index));
+            return Err(HandleError::Diverged(index));
         }
         self.check_replaceable(index, vote)?;
         Ok(true)
     }
 
-    /// Whether an entry is applied, and the newest block has come of it or of a later one. No rewind gives it up.
+    /// Whether an entry is applied, and the newest block has come of it or of a later one.
     fn is_below_blocks(&self, index: u64) -> bool {
         index <= self.applied() && index <= self.application.newest_block().ordered.index
     }
@@ -116,7 +116,7 @@ impl Guard {
     /// what it has sent in its own term: this node would lose entries that it has already confirmed.
     pub(super) fn check_replaceable(&self, index: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
         if index <= self.known_committed()? {
-            return Err(self.diverged(index));
+            return Err(HandleError::Diverged(index));
         }
         let last = self.log.last_index().map(|last| self.held(last)).transpose()?;
         if last

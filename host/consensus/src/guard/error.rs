@@ -75,14 +75,6 @@ pub enum HandleError {
         /// The leader's term.
         term: u64,
     },
-    /// Nobody has voted for the sender, as far as it shows.
-    #[error("node {leader} does not show that a majority has voted for it in term {term}")]
-    NotElected {
-        /// The sender.
-        leader: u64,
-        /// The term.
-        term: u64,
-    },
     /// Two contents for one place in the log.
     #[error("entry {index} of term {term} is held here with another content: its leader tells two stories")]
     TwoStories {
@@ -92,7 +84,9 @@ pub enum HandleError {
         term: u64,
     },
     /// An earlier leader has given this node and the sender different logs.
-    #[error("entry {0} of this node's log is not the leader's, and Raft cannot replace it")]
+    #[error(
+        "entry {0} of this node's log is not the leader's, and Raft cannot replace it: start this peer once with --rejoin"
+    )]
     Diverged(u64),
     /// Not a voter.
     #[error("node {0} does not vote under the configuration that this node has come to")]

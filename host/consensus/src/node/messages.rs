@@ -43,32 +43,16 @@ impl RaftNode {
         let answer = match kind {
             MessageKind::AppendEntries => {
                 let is_bare = body.len() <= JUDGED_AT_ONCE && is_bare_heartbeat(&body);
-                let answer = self.append(authenticated, body, is_bare).await;
-                self.count_message(!is_bare);
-                encode(&answer?)
+                encode(&self.append(authenticated, body, is_bare).await?)
             }
             MessageKind::Vote => encode(&self.vote(authenticated, &body).await?),
             MessageKind::Poll => {
                 let poll = self.guard.poll(authenticated, &body)?;
                 encode(&(!self.is_led() && poll.last >= self.raft().data_metrics().borrow().last_log))
             }
-            MessageKind::Snapshot => {
-                let answer = self.install(authenticated, &body).await;
-                self.count_message(true);
-                encode(&answer?)
-            }
+            MessageKind::Snapshot => encode(&self.install(authenticated, &body).await?),
         };
         answer.map(Bytes::from).map_err(stopped)
-    }
-
-    /// How many messages with entries or pointers this node has answered or refused. The number stands still while a long one is on its way.
-    pub fn log_messages(&self) -> u64 {
-        self.lasting.progress.messages.load(Ordering::Relaxed)
-    }
-
-    fn count_message(&self, is_about_log: bool) {
-        let messages = &self.lasting.progress.messages;
-        messages.fetch_add(u64::from(is_about_log), Ordering::Relaxed);
     }
 
     /// Judges a request for a vote, and gives it to Raft.
@@ -103,7 +87,7 @@ impl RaftNode {
         let is_small = body.len() <= JUDGED_AT_ONCE;
         let turn = match is_bare {
             true => self.queueing.take(sender).await,
-            false => self.appending.clone().lock_owned().await,
+            false => self.lasting.appending.clone().lock_owned().await,
         };
         // A message begins with its sender's vote.
         if !is_bare && let Ok((vote, _)) = postcard::take_from_bytes(&body) {
@@ -144,11 +128,11 @@ impl RaftNode {
         let message = self.guard.snapshot(sender, body)?;
         let last = self.guard.point(&message).await?;
         self.heard(&message.vote);
-        if last.index <= self.applied_index() {
+        if last.index <= self.lasting.applied.load(Ordering::Acquire) {
             // The leader has no newer pointer, and sends this one again at once.
             tokio::time::sleep(NOT_YET).await;
         }
-        let turn = self.appending.clone().lock_owned().await;
+        let turn = self.lasting.appending.clone().lock_owned().await;
         self.follow(sender, message.vote).await?;
         self.guard.check_snapshot(last, &message.vote)?;
         let instance = self.instance();

@@ -1,15 +1,14 @@
 use bytes::Bytes;
 use e2l_consensus::conformance::{Marker, decode};
 use e2l_consensus::{
-    Application, ApplicationError, Applied, Committed, Electorate, Incoming, OrderedAt, Refusal, Retry,
-    SnapshotPoint,
+    Application, ApplicationError, Committed, Incoming, OrderedAt, Refusal, Retry, SnapshotPoint,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 /// A ledger whose every height is final at once. It outlives its node, as a disk does.
 #[derive(Default)]
@@ -18,18 +17,14 @@ pub struct MemoryLedger {
     state: Mutex<State>,
     /// Where a peer that is far behind finds what it misses: every ledger of the group.
     archive: Mutex<Vec<Arc<MemoryLedger>>>,
-    /// How often Raft went on at a pointer, or was rewound.
+    /// How often Raft went on at a pointer.
     pub installed: AtomicUsize,
     /// Payloads that were given for one place.
     pub contradictions: Mutex<Vec<[Bytes; 2]>>,
-    /// The nodes that are reported to have voted for the leader. `None` means all nodes.
-    pub supporters: Mutex<Option<BTreeSet<u64>>>,
     /// Who votes later on, if others do.
-    pub later: Mutex<Option<Electorate>>,
+    pub later: Mutex<Option<BTreeSet<u64>>>,
     /// Largest term in which a proposal was judged.
     pub judged_term: AtomicU64,
-    /// While this is set, no block is final.
-    pub lacks_endorsements: AtomicBool,
     /// How many fetches of height [`ENDLESS`](Self::ENDLESS) have begun.
     pub endless_fetches: AtomicUsize,
 }
@@ -82,12 +77,8 @@ impl Application for MemoryLedger {
         Ok(self.state.lock().marker.clone())
     }
 
-    /// No block comes of a proposal that begins with `void`. Others were told something else than one that begins with `contested`.
-    fn apply(
-        &self,
-        entries: Vec<Committed>,
-        _upcoming: Vec<Committed>,
-    ) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
+    /// No block comes of a proposal that begins with `void`.
+    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>> {
         let mut state = self.state.lock();
         for Committed {
             ordered,
@@ -96,21 +87,15 @@ impl Application for MemoryLedger {
         } in entries
         {
             if let Some(proposal) = proposal.filter(|proposal| !proposal.starts_with(b"void")) {
-                if proposal.starts_with(b"contested") {
-                    return std::future::ready(Ok(Applied::Contested)).boxed();
-                }
                 state.proposals.push(proposal);
                 state.ordered.push(ordered);
             }
             state.marker = Some(marker);
         }
-        std::future::ready(Ok(Applied::All)).boxed()
+        std::future::ready(Ok(())).boxed()
     }
 
     fn snapshot_point(&self) -> Option<SnapshotPoint> {
-        if self.lacks_endorsements.load(Ordering::SeqCst) {
-            return None;
-        }
         let last = decode::<Marker>(&self.applied().unwrap()?)
             .unwrap()
             .last
@@ -134,10 +119,6 @@ impl Application for MemoryLedger {
             header: [7; 32],
             ordered: state.ordered.last().copied().unwrap_or_default(),
         }
-    }
-
-    fn is_proposal_of(&self, height: u64, payload: &[u8]) -> bool {
-        self.proposals()[usize::try_from(height).unwrap() - 1] == payload
     }
 
     fn go_on_at(&self, marker: Vec<u8>) -> BoxFuture<'_, Result<(), ApplicationError>> {
@@ -185,11 +166,6 @@ impl Application for MemoryLedger {
         futures::future::ready(Ok(longest.ordered[wanted - 1])).boxed()
     }
 
-    fn supporters(&self, _leader: u64, _term: u64) -> BTreeSet<u64> {
-        let known = self.supporters.lock().clone();
-        known.unwrap_or_else(|| self.voters.iter().copied().collect())
-    }
-
     fn executed_index(&self, node: u64) -> Option<u64> {
         let place = self.voters.iter().position(|voter| *voter == node)?;
         let other = self.archive.lock().get(place)?.clone();
@@ -197,12 +173,15 @@ impl Application for MemoryLedger {
     }
 
     fn voters(&self) -> BTreeSet<u64> {
-        self.electorates().last().unwrap().voters.clone()
+        let later = self.later.lock().clone();
+        later.unwrap_or_else(|| self.voters.iter().copied().collect())
     }
 
-    fn electorates(&self) -> Arc<[Electorate]> {
-        let voters = self.voters.iter().copied().collect();
-        let founders = Electorate { from: 0, voters };
-        [founders].into_iter().chain(self.later.lock().clone()).collect()
+    fn is_voter(&self, node: u64) -> bool {
+        self.voters().contains(&node)
+    }
+
+    fn founder(&self) -> Option<u64> {
+        self.voters.first().copied()
     }
 }

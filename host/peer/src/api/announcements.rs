@@ -4,7 +4,6 @@ use super::access::endorsing_peer;
 use crate::evidence::{MAX_PASSED_ON, receive};
 use crate::node::Node;
 use crate::outlook::outlook;
-use crate::standpoint::{compare_standpoint, standpoint};
 use crate::votes_in::{MAX_VOTES, now_nano, take_votes};
 use e2l_client::blocking;
 use e2l_client::wire::{AnnounceReply, AnnounceRequest};
@@ -20,7 +19,7 @@ use tonic::{Status, Streaming};
 
 /// Signatures in a message that are checked where others are served; more take a thread of their own.
 const FEW: usize = 16;
-/// How often the same votes are repeated to a peer that does not ask for them. With their certificate they take about 1 KB.
+/// How often the same vote is repeated. With its certificate it takes about 1 KB.
 const REPEAT: Duration = Duration::from_secs(3);
 
 /// One peer's announcements.
@@ -83,12 +82,8 @@ impl Announcements {
         })?;
         node.heard_peers.on_outlook(actor, announced.outlook);
         let unreadable = |error: StoreError| Status::unavailable(error.to_string());
-        if let Some(theirs) = &announced.standpoint {
-            compare_standpoint(node, actor, theirs).map_err(unreadable)?;
-        }
         receive(node, &announced.evidence).map_err(unreadable)?;
         let mut reply = AnnounceReply {
-            standpoint: standpoint(node, announced.compare_height).map_err(unreadable)?,
             applied_height: node.newest().header.height,
             final_height: node.with_finality(|finality| finality.final_height()),
             outlook: Some(outlook(node, &self.raft.leadership().borrow())),
@@ -99,16 +94,15 @@ impl Announcements {
         Ok(reply)
     }
 
-    /// This peer's own announcements tell its votes. An answer repeats the newest ones, in case the other peer lacks them.
+    /// This peer's own announcements tell its votes. An answer repeats the newest one, in case the other peer lacks it.
     fn repeat_votes(&mut self, announced: &AnnounceRequest, reply: &mut AnnounceReply) {
         let (node, actor) = (&self.node, &self.certificate.member().actor);
-        let asks = announced.compare_height > 0;
-        if !asks && !announced.votes.is_empty() && node.heard_peers.is_linked(actor) {
+        if self.repeated.is_some() && !announced.votes.is_empty() && node.heard_peers.is_linked(actor) {
             return;
         }
         let newest = node.votes.newest();
         let is_recent = |(last, at): (u64, Instant)| last == newest.last && at.elapsed() < REPEAT;
-        if asks || !self.repeated.is_some_and(is_recent) {
+        if !self.repeated.is_some_and(is_recent) {
             self.repeated = Some((newest.last, Instant::now()));
             (reply.votes, reply.certificate) = (newest.votes, newest.certificate);
         }

@@ -1,30 +1,26 @@
 //! The `Peering` service: what peers say to each other.
 
-use super::access::{current_peer, endorsing_peer, peer_in};
+use super::access::{current_peer, endorsing_peer};
 use super::announcements::Announcements;
 use super::ledger::{block_reply, unsound};
 use crate::admission::{self, Brought};
-use crate::cross_check;
-use crate::evidence::{check_ledger_batch, hear_all, told};
-use crate::finalizing_votes::finalizing_votes;
+use crate::evidence::check_ledger_batch;
 use crate::node::Node;
 use crate::pool::{MAX_FORWARDED, Pooled, Taken};
 use crate::proofs::NoProof;
 use crate::soundness::{Unsound, verified_proof};
 use crate::standing;
-use crate::standpoint::standpoint;
-use crate::vote_list::VoteList;
 use e2l_client::wire::peering_server::Peering;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::wire::{
-    AnnounceReply, AnnounceRequest, CrossCheckReply, CrossCheckRequest, FetchBlocksRequest, FetchLogReply,
-    FetchLogRequest, FetchProposalReply, FetchProposalRequest, ForwardReply, ForwardRequest,
-    ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal, StandingReply, StandingRequest,
+    AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, ForwardReply,
+    ForwardRequest, ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal, StandingReply,
+    StandingRequest,
 };
 use e2l_client::{blocking, caller, outside_call, refusal, refusal_status};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, RaftNode};
 use e2l_identity::LogLimit;
-use e2l_ledger::{Canonical, Certificate, Envelope, KeyPrefix, Role, SignedBatch, Signer, StateKey};
+use e2l_ledger::{Canonical, Certificate, Envelope, KeyPrefix, SignedBatch, StateKey};
 use e2l_store::StoreError;
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
@@ -53,21 +49,6 @@ impl PeeringApi {
             raft,
             log: Arc::default(),
         }
-    }
-
-    /// The Raft id of the peer that asks a cross-check about a height.
-    ///
-    /// A peer that gets no answer executes its block unchecked, so this refuses as little as possible. It answers a peer that was
-    /// replaced at that height or later, and one whose certificate has expired since the handshake.
-    fn cross_checker(&self, request: &Request<CrossCheckRequest>) -> Result<u64, Status> {
-        let certificate = caller(request)?;
-        endorsing_peer(&self.node, &certificate).or_else(|refused| {
-            if certificate.member().role != Role::Peer {
-                return Err(refused);
-            }
-            let config = self.node.anchor.config_at(request.get_ref().height);
-            peer_in(&self.node, &config, certificate.member())
-        })
     }
 }
 
@@ -178,7 +159,6 @@ impl Peering for PeeringApi {
             body,
             format,
             standing,
-            election,
         } = request.into_inner();
         if format != MESSAGE_FORMAT {
             let message = format!(
@@ -195,8 +175,6 @@ impl Peering for PeeringApi {
         }
         let kind = MessageKind::try_from(kind)
             .map_err(|error| Status::invalid_argument(format!("unknown Raft message: {error}")))?;
-        let actors = self.node.config().actors.len();
-        self.node.standing.show(authenticated, election, actors);
         // A pointer makes this peer fetch blocks from others. Their answers must not use up the leader's quota.
         let body = outside_call(self.raft.handle(authenticated, sender, kind, body))
             .await
@@ -212,16 +190,10 @@ impl Peering for PeeringApi {
         self.node
             .standing
             .hear(authenticated, &standing, Some(caller.digest()));
-        let mut reply = RaftReply {
+        Ok(Response::new(RaftReply {
             body,
             standing: self.node.raft_standing(),
-            ..RaftReply::default()
-        };
-        if kind == MessageKind::Vote {
-            let signer = self.node.me.signer();
-            reply.certificate = signer.certificate().der().to_vec().into();
-        }
-        Ok(Response::new(reply))
+        }))
     }
 
     async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardReply>, Status> {
@@ -328,56 +300,6 @@ impl Peering for PeeringApi {
         Ok(Response::new(
             reply.map_err(|error| Status::internal(error.to_string()))?,
         ))
-    }
-
-    async fn cross_check(
-        &self,
-        request: Request<CrossCheckRequest>,
-    ) -> Result<Response<CrossCheckReply>, Status> {
-        let raft_id = self.cross_checker(&request)?;
-        cross_check::answer(&self.node, raft_id, request.into_inner())
-            .await
-            .map(Response::new)
-    }
-
-    async fn fetch_proposal(
-        &self,
-        request: Request<FetchProposalRequest>,
-    ) -> Result<Response<FetchProposalReply>, Status> {
-        endorsing_peer(&self.node, &caller(&request)?)?;
-        let FetchProposalRequest { height, votes } = request.into_inner();
-        let list = VoteList::of(&self.node);
-        let passed_on = list
-            .decode(&votes)
-            .map_err(|error| Status::invalid_argument(error.to_string()))?;
-        if height > self.node.newest().header.height {
-            return Err(Status::unavailable(format!(
-                "this peer has not executed height {height} yet: ask again"
-            )));
-        }
-        let node = self.node.clone();
-        let found = blocking(move || {
-            // What this peer was told is shown as it was before: what the caller passes on, it has.
-            let found = (
-                told(&node, height)?,
-                standpoint(&node, height)?,
-                finalizing_votes(&node)?,
-            );
-            hear_all(&node, height, &passed_on)?;
-            Ok::<_, StoreError>(found)
-        });
-        let found = found.await.map_err(|error| Status::internal(error.to_string()))?;
-        let (told, standpoint, finalizing) = found.map_err(|error| Status::unavailable(error.to_string()))?;
-        let told = told.ok_or_else(|| {
-            Status::not_found(format!(
-                "this peer has no block of height {height} with a proposal"
-            ))
-        })?;
-        Ok(Response::new(FetchProposalReply {
-            proposal: told.proposal.encode().into(),
-            votes: list.encode(&[finalizing, told.votes].concat()),
-            standpoint,
-        }))
     }
 }
 

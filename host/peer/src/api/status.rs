@@ -22,12 +22,12 @@ pub fn status(node: &Node, raft: &RaftNode) -> StatusReply {
     let peers = config.voters().filter(|(actor, _)| actor.name != me.actor);
     let peers = peers.map(|(actor, peer)| {
         let heard = node.heard_peers.get(&actor.name);
-        let (acknowledged_height, endorsed_height) = node.with_finality(|f| f.reached(&actor.name));
+        let endorsed_height = node.with_finality(|f| f.reached(&actor.name));
         PeerStatus {
             actor: actor.name.clone(),
             address: peer.address.clone(),
             reachable: heard.is_some_and(|heard| heard.linked),
-            acknowledged_height,
+
             endorsed_height,
             last_heard_nano: heard.map_or(0, |heard| heard.at_nano),
         }

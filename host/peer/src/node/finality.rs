@@ -1,15 +1,12 @@
-//! How a peer comes to finality: by what it executes, what the others say, and what the operator decides.
+//! How a peer comes to finality: by what it executes, and what the others endorse.
 
 use super::{Executed, Node};
-use crate::dispute::{AcceptError, Dispute};
-use crate::finality::{Divergence, Finality, Own};
+use crate::finality::Finality;
 use crate::pool::{Pooled, heads_after};
 use crate::unfinal_changes::{first_unprovable, unfinal_changes};
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
-use e2l_ledger::{Block, Header, InForce, Quorum, SignedVote, Vote};
-use e2l_store::{StoreError, View};
-use std::collections::BTreeSet;
+use e2l_ledger::{Block, Digest, Header, InForce, Quorum, SignedVote, Vote};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -19,9 +16,14 @@ impl Node {
         read(&self.finality.lock())
     }
 
-    /// Whether nothing more becomes final until the actors have decided.
-    pub fn is_disputed(&self) -> bool {
-        self.with_finality(|finality| finality.disputes().next().is_some())
+    /// Endorses and finalizes nothing more until the process ends.
+    pub fn halt(&self) {
+        self.finality.lock().halt();
+    }
+
+    /// Whether [`halt`](Self::halt) was called.
+    pub fn is_halted(&self) -> bool {
+        self.with_finality(Finality::is_halted)
     }
 
     /// The configurations whose actors have still to vote: that of the next height to be final, and the newest if that is
@@ -71,7 +73,7 @@ impl Node {
         finality.retain_early(height, &header, |actor| {
             can_prove(self, actor, &block.header, final_height)
         });
-        finality.executed(height, block.header.proposal, header);
+        finality.executed(height, header);
         if endorsed {
             finality.endorsed(height);
         }
@@ -90,51 +92,43 @@ impl Node {
     pub fn on_vote(&self, actor: &str, vote: &SignedVote) {
         let height = vote.vote.height();
         let forgotten = self.with_finality(|finality| finality.has_forgotten(height));
-        let own = if forgotten { self.own_at(height) } else { None };
+        let own = if forgotten { self.header_at(height) } else { None };
         // Under the lock, a block is either known here or still to be announced by `on_executed`.
         let mut finality = self.finality.lock();
-        if let Vote::Endorsement(endorsement) = &vote.vote
-            && let Ok(Some(header)) = self.newest().view.header(height)
-            && header.digest() == endorsement.header
+        if let Ok(Some(header)) = self.newest().view.header(height)
+            && header.digest() == vote.vote.header()
             && !can_prove(self, actor, &header, finality.final_height())
         {
             return;
         }
-        finality.voted(actor, &vote.vote, own);
+        finality.voted(actor, height, vote.vote.header(), own);
     }
 
-    /// Another actor's peer has endorsed this header; its signature was checked.
-    pub fn on_standpoint(&self, actor: &str, header: &Header, own: &Own) {
-        let mut finality = self.finality.lock();
-        finality.stands_on(actor, header.height, header.proposal, own);
+    /// Another actor's peer has sent a final block whose parent is not this peer's block at `height`.
+    pub fn on_conflict(&self, actor: &str, height: u64) {
+        self.finality.lock().compare(actor, height, false);
     }
 
-    /// What this peer got at a height; `None` above its newest, or if it cannot be read now.
-    pub fn own_at(&self, height: u64) -> Option<Own> {
-        own_at(&self.newest().view, height).unwrap_or_else(|error| {
-            tracing::warn!(height, %error, "a vote cannot be compared with what is here");
-            None
-        })
+    /// The digest of this peer's header at a height; `None` above its newest, or if it cannot be read now.
+    pub fn header_at(&self, height: u64) -> Option<Digest> {
+        let header = self.newest().view.header(height);
+        let header = header.inspect_err(|error| tracing::warn!(height, %error, "a header cannot be read"));
+        Some(header.ok()??.digest())
     }
 
     /// Whether a vote names the block that this peer has executed at its height.
     pub fn fits_chain(&self, vote: &Vote) -> bool {
-        self.own_at(vote.height()).is_some_and(|own| match vote {
-            Vote::Acknowledgement(vote) => vote.proposal == own.proposal,
-            Vote::Endorsement(vote) => vote.header == own.header,
-        })
+        self.header_at(vote.height()) == Some(vote.header())
     }
 
     /// The link to another actor's peer came up or went down.
     pub fn on_link(&self, actor: &str, linked: bool) {
         self.heard_peers.on_link(actor, linked);
-        let mut finality = self.finality.lock();
-        finality.linked(actor, linked);
         if !linked {
+            let mut finality = self.finality.lock();
+            finality.claims(actor, 0);
             self.missed_proofs.lost(actor, finality.final_height());
         }
-        drop(finality);
-        self.advance();
     }
 
     /// Another actor's peer has answered that it has executed this height.
@@ -142,20 +136,11 @@ impl Node {
         self.finality.lock().claims(actor, height);
     }
 
-    /// Forgets lapsed acknowledgements, advances finality and saves the sealed height. Called on a timer.
+    /// Advances finality and saves the sealed height. Called on a timer.
     pub fn tick(&self) {
         // The search for a missing proof is too costly to repeat for each vote.
         if self.change_proofs.is_search_due(Instant::now()) {
             self.stop_below_unprovable(&mut self.finality.lock());
-        }
-        let actors = self.finality.lock().forget_abandoned(Instant::now());
-        for actor in actors {
-            tracing::info!(
-                peer = actor,
-                "its acknowledgements of future heights are forgotten: it is away, or has not come so far"
-            );
-            // If it comes back and repeats them, they count again.
-            self.heard_votes.forget(&actor);
         }
         self.advance();
         self.save_sealed_height();
@@ -173,55 +158,6 @@ impl Node {
                 format!("the sealed height cannot be written: {error}"),
             );
         }
-    }
-
-    /// The operator has decided, about the disputes of a height, that this peer goes on on its own chain. Recorded as an
-    /// incident.
-    ///
-    /// # Errors
-    /// There is none, or this peer alone is on its side.
-    pub fn accept_dispute(&self, height: u64) -> Result<(), AcceptError> {
-        // This drops saved disputes that are over.
-        self.advance();
-        let mut finality = self.finality.lock();
-        for actor in self.disputes.accept(self, height)? {
-            finality.accept(&actor, height);
-        }
-        drop(finality);
-        self.advance();
-        Ok(())
-    }
-
-    /// One actor stands alone with what it says about proposals: for so many heights that stops nothing more.
-    ///
-    /// # Errors
-    /// The store cannot be written.
-    pub fn go_on_without(&self, actor: &str, heights: u64) -> Result<(), StoreError> {
-        let heard_from = self.newest().header.height.saturating_add(heights);
-        let mut finality = self.finality.lock();
-        if self.disputes.go_on_without(self, actor, heard_from)? {
-            finality.accept(actor, heard_from);
-        }
-        drop(finality);
-        self.advance();
-        Ok(())
-    }
-
-    /// The disputes that [`go_on_without`](Self::go_on_without) has ended, until their actors are heard again.
-    pub fn ended_lone_disputes(&self) -> Vec<Divergence> {
-        self.disputes.ended_without_operator()
-    }
-
-    /// Lets a dispute that had ended stop finality again.
-    pub fn reopen_dispute(&self, divergence: Divergence) {
-        self.finality.lock().reopen(divergence);
-        self.advance();
-    }
-
-    /// Lets the era that ends at this height become final, although a dispute with this actor goes on. `None` withdraws that.
-    pub fn release(&self, actor: &str, era_end: Option<u64>) {
-        self.finality.lock().release(actor, era_end);
-        self.advance();
     }
 
     /// Makes final what can be made final now.
@@ -246,23 +182,13 @@ impl Node {
         finality.stop_below(unprovable.flatten());
     }
 
-    /// Returns the height that is final by the votes. Disputes are reported and saved first.
+    /// Returns the height that is final by the votes.
     fn advance_finality(&self) -> u64 {
         let mut finality = self.finality.lock();
         if finality.stopped_below().is_none() {
             self.stop_below_unprovable(&mut finality);
         }
-        let height = finality.advance(Instant::now());
-        let disputes: Vec<Divergence> = finality.disputes().cloned().collect();
-        // A dispute has an alarm that says more. What an actor's peer says of later heights follows from the first.
-        for divergence in finality.news().iter().filter(|found| !disputes.contains(found)) {
-            self.alarms
-                .tell_first(&Dispute::name(divergence), divergence.alarm());
-        }
-        let accepted: BTreeSet<String> = finality.accepted().map(str::to_owned).collect();
-        // Still under the lock: a dispute that ends meanwhile must not be written down again.
-        self.disputes.keep(self, disputes, &accepted);
-        height
+        finality.advance()
     }
 
     /// Answers everyone whose block is final.
@@ -271,15 +197,6 @@ impl Node {
         let endorsed_by = |height| self.with_finality(|f| (f.endorsed_by(height), f.voters(height)));
         self.waiters.finalized(height, endorsed_by);
     }
-}
-
-/// What this peer got at a height; `None` above its newest.
-pub(super) fn own_at(view: &View, height: u64) -> Result<Option<Own>, StoreError> {
-    let header = view.header(height)?;
-    Ok(header.map(|header| Own {
-        proposal: header.proposal,
-        header: header.digest(),
-    }))
 }
 
 /// Whether an actor's endorsement of this header can be part of a proof. It cannot if it was not stored, its certificate does not hold at the block's
@@ -300,9 +217,9 @@ fn can_prove(node: &Node, actor: &str, header: &Header, final_height: u64) -> bo
     {
         return false;
     }
-    let mut stored = votes.iter().filter(|(voter, vote)| {
-        voter == actor && matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == digest)
-    });
+    let mut stored = votes
+        .iter()
+        .filter(|(voter, vote)| voter == actor && vote.vote.header() == digest);
     stored.any(
         |(_, vote)| match node.endorsers.get(&vote.signature.certificate) {
             Ok(Some(certificate)) => {

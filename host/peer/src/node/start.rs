@@ -4,7 +4,6 @@ use super::callers::Callers;
 use super::configs::{Configs, know_configs};
 use super::damage_reports::DamageReports;
 use super::endorsers::Endorsers;
-use super::finality::own_at;
 use super::heard_peers::HeardPeers;
 use super::heights::{Executed, Heights};
 use super::me::Me;
@@ -13,14 +12,11 @@ use super::{Node, missing};
 use crate::alarms::Alarms;
 use crate::change_proofs::ChangeProofs;
 use crate::clocks::Clocks;
-use crate::cross_check::{Intentions, Relay};
 use crate::decision_pace::DecisionPace;
-use crate::dispute_book::DisputeBook;
 use crate::engine::Engine;
 use crate::evidence_book::EvidenceBook;
 use crate::finality::{Era, Finality};
 use crate::header_tree::HeaderTree;
-use crate::heard_votes::HeardVotes;
 use crate::log_roots::LogRoots;
 use crate::long_proofs::LongProofs;
 use crate::missed_proofs::MissedProofs;
@@ -30,11 +26,10 @@ use crate::scrubber::ScrubProgress;
 use crate::silence::SilentCollectors;
 use crate::told_standing::ToldStanding;
 use crate::vote_log::VoteLog;
-use crate::votes_in::now_nano;
 use crate::waiters::Waiters;
 use e2l_identity::CurrentIdentity;
 use e2l_ledger::proof::{Anchor, Pin};
-use e2l_ledger::{Acknowledgement, Endorsement, Genesis, Signer, Vote};
+use e2l_ledger::{Endorsement, Genesis, SignedVote, Signer, Vote};
 use e2l_store::{LedgerStore, StoreError};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -78,7 +73,6 @@ impl Node {
         if let Some(header) = newest.view.header(final_height)? {
             anchor.know_final(&header);
         }
-        let disputes = DisputeBook::load(&store, &mut finality, |height| own_at(&newest.view, height))?;
         let node = Self {
             network: genesis.digest(),
             evidence: EvidenceBook::load(&store, &anchor)?,
@@ -93,10 +87,8 @@ impl Node {
             pool,
             proposals: ProposalCache::default(),
             decision_pace: DecisionPace::default(),
-            intentions: Intentions::new(newest.header.height),
-            relay: Relay::new(now_nano().unsigned_abs()),
             waiters: Waiters::default(),
-            heard_votes: HeardVotes::default(),
+
             heard_peers: HeardPeers::default(),
             clocks: Clocks::new(Instant::now()),
             callers: Callers::default(),
@@ -112,7 +104,6 @@ impl Node {
             damage: DamageReports::default(),
             heights,
             finality: Mutex::new(finality),
-            disputes,
             situation: Mutex::default(),
             silent: SilentCollectors::default(),
             alarms: Alarms::default(),
@@ -123,36 +114,25 @@ impl Node {
         }
         let node = Arc::new(node);
         node.endorsers.remember(node.me.signer().certificate())?;
-        node.repeat_votes()?;
-        node.disputes.alarm(&node);
-        node.count_stored_votes();
+        node.repeat_vote()?;
+
+        node.count_stored_endorsements();
         Ok(node)
-    }
-
-    /// Counts everyone's newest votes in the store. They are from before the start, or came with fetched blocks.
-    pub fn count_stored_votes(&self) {
-        self.count_stored(|vote| !self.is_settled(vote));
-    }
-
-    /// Counts everyone's newest endorsements in the store. Acknowledgements that have lapsed stay so.
-    pub fn count_stored_endorsements(&self) {
-        self.count_stored(|vote| matches!(vote, Vote::Endorsement(_)));
     }
 
     /// Height and header digest of this peer's last endorsement, if its ledger has that block.
     pub fn last_endorsed_block(&self) -> Option<(u64, e2l_ledger::Digest)> {
-        let (height, header) = self.store.signed().endorsement?;
-        (self.own_at(height)?.header == header).then_some((height, header))
+        let (height, header) = self.store.signed()?;
+        (self.header_at(height)? == header).then_some((height, header))
     }
 
-    fn count_stored(&self, wanted: impl Fn(&Vote) -> bool) {
+    /// Counts everyone's newest endorsements in the store. They are from before the start, or came with fetched blocks.
+    pub fn count_stored_endorsements(&self) {
         if let Some((height, _)) = self.last_endorsed_block() {
             self.finality.lock().endorsed(height);
         }
         for (actor, vote) in self.store.newest_votes() {
-            if wanted(&vote.vote) {
-                self.on_vote(&actor, &vote);
-            }
+            self.on_vote(&actor, &vote);
         }
         self.advance();
         // Some endorsements count only when a change below them is final.
@@ -170,11 +150,11 @@ impl Node {
         let heights = (1..=self.newest().header.height).rev().take(SEARCHED);
         for height in heights.take_while(|height| *height > self.with_finality(Finality::final_height)) {
             // What cannot be read is damage, and is repaired elsewhere.
-            let (Some(own), Ok(votes)) = (self.own_at(height), self.store.votes(height)) else {
+            let (Some(own), Ok(votes)) = (self.header_at(height), self.store.votes(height)) else {
                 continue;
             };
             for (actor, vote) in votes {
-                if matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == own.header) {
+                if vote.vote.header() == own {
                     self.on_vote(&actor, &vote);
                 }
             }
@@ -182,38 +162,16 @@ impl Node {
         }
     }
 
-    /// Whether a stored vote acknowledges another proposal for a height that is final here. Its dispute is on record, or its signer had
-    /// abandoned it in time. It must not stop finality again at a start.
-    fn is_settled(&self, vote: &Vote) -> bool {
-        let Vote::Acknowledgement(vote) = vote else {
-            return false;
-        };
-        vote.height <= self.with_finality(Finality::final_height)
-            && self
-                .own_at(vote.height)
-                .is_some_and(|own| own.proposal != vote.proposal)
-    }
-
     /// Says again what was signed last, so that the others hear it after a restart.
     /// A vote that only others have shown must match the ledger. Otherwise a new key could sign what a thief has made up.
-    fn repeat_votes(&self) -> Result<(), StoreError> {
-        let (last, itself) = (self.store.signed(), self.store.signed_itself()?);
-        let ack = last
-            .ack
-            .filter(|(at, digest)| self.own_at(*at).is_some_and(|own| own.proposal == *digest));
-        if let Some((height, proposal)) = ack.or(itself.ack) {
-            self.cast(Vote::Acknowledgement(Acknowledgement {
-                network: self.network,
-                height,
-                proposal,
-            }));
-        }
-        if let Some((height, header)) = self.last_endorsed_block().or(itself.endorsement) {
-            self.cast(Vote::Endorsement(Endorsement {
+    fn repeat_vote(&self) -> Result<(), StoreError> {
+        if let Some((height, header)) = self.last_endorsed_block().or(self.store.signed_itself()?) {
+            let vote = Vote::Endorsement(Endorsement {
                 network: self.network,
                 height,
                 header,
-            }));
+            });
+            self.votes.push(&SignedVote::sign(vote, &*self.me.signer()));
         }
         Ok(())
     }
@@ -223,7 +181,7 @@ impl Node {
 fn recall(finality: &mut Finality, newest: &Executed) -> Result<(), StoreError> {
     for height in finality.final_height()..=newest.header.height {
         let header = newest.view.header(height)?.ok_or_else(|| missing(height))?;
-        finality.executed(height, header.proposal, header.digest());
+        finality.executed(height, header.digest());
     }
     Ok(())
 }

@@ -212,9 +212,7 @@ impl Reader {
         let mut found = Endorsements::new();
         let counts = counts_at(&self.anchor, view, height)?;
         for (actor, vote) in self.store.votes(height)? {
-            let names_it =
-                matches!(&vote.vote, Vote::Endorsement(endorsement) if endorsement.header == *header);
-            if !names_it {
+            if vote.vote.header() != *header {
                 continue;
             }
             let der = self.store.certificate(&vote.signature.certificate)?;

@@ -2,13 +2,16 @@
 //!
 //! They raise the sign-once record like any other vote. A second record names their certificates, so that a revocation can undo that.
 
-use super::{SignOnce, Signed};
+use super::{RECORD, SignOnce, Signed};
 use crate::columns::META;
 use crate::database::Database;
 use crate::error::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Canonical;
 use rocksdb::WriteBatch;
+
+/// Name of the record of the [`Basis`].
+const BASIS: &str = "shown/endorsement";
 
 /// What the sign-once record rests on.
 #[derive(BorshSerialize, BorshDeserialize)]
@@ -41,19 +44,14 @@ impl Basis {
 }
 
 impl SignOnce {
-    fn basis_record(&self) -> String {
-        format!("shown/{}", self.statement)
-    }
-
     /// The stored basis is outdated once this peer has signed above it.
     fn read_basis(&self, database: &Database, last: Option<Signed>) -> Result<Basis, StoreError> {
-        let name = self.basis_record();
         let stored = database
-            .get_named(META, &name)?
+            .get_named(META, BASIS)?
             .map(|bytes| Basis::decode(&bytes));
         let stored = stored
             .transpose()
-            .map_err(|error| database.corrupt(META, &name, error))?;
+            .map_err(|error| database.corrupt(META, BASIS, error))?;
         let current = stored.filter(|basis| basis.highest() == last);
         Ok(current.unwrap_or(Basis {
             own: last,
@@ -82,10 +80,10 @@ impl SignOnce {
             return Ok(());
         }
         let mut batch = WriteBatch::default();
-        database.put_named(&mut batch, META, &self.basis_record(), &basis.encode())?;
+        database.put_named(&mut batch, META, BASIS, &basis.encode())?;
         match basis.highest() {
             Some(highest) => self.put(database, &mut batch, highest)?,
-            None => batch.delete_cf(database.column(META)?, self.statement.record()),
+            None => batch.delete_cf(database.column(META)?, RECORD),
         }
         database.write(batch, true)?;
         *last = basis.highest();

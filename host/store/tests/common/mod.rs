@@ -306,7 +306,6 @@ impl Prepared {
                 logs: self.logs,
                 packed: Vec::new(),
                 raft_applied: b"applied",
-                acknowledges: false,
                 endorsement: None,
             })
             .unwrap();

@@ -94,7 +94,7 @@ impl Network {
             .with_client_cert_verifier(verifier)
             .with_single_cert(chain, key)
             .unwrap();
-        config.alpn_protocols = vec![e2l_identity::URGENT_ALPN.to_vec()];
+        config.alpn_protocols = vec![b"h2".to_vec()];
         Arc::new(config)
     }
 }

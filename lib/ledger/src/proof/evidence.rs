@@ -60,7 +60,7 @@ impl Signed<BatchHeader> {
 /// Two statements of one signer about one place that cannot both be honest.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Evidence {
-    /// A peer acknowledged two proposals, or endorsed two headers, at one height.
+    /// A peer endorsed two headers at one height.
     Votes(Signed<Vote>, Signed<Vote>),
     /// A leader signed two proposals for one term and height.
     Proposals(Signed<ProposalHeader>, Signed<ProposalHeader>),
@@ -175,11 +175,6 @@ fn issued_from(certificate: &Certificate, anchor: &Anchor) -> Option<u64> {
 
 fn check_votes(anchor: &Anchor, first: &Signed<Vote>, second: &Signed<Vote>) -> Result<Guilt, ProofError> {
     let (a, b) = (&first.statement, &second.statement);
-    let what = match (a, b) {
-        (Vote::Acknowledgement(_), Vote::Acknowledgement(_)) => "acknowledged two proposals",
-        (Vote::Endorsement(_), Vote::Endorsement(_)) => "endorsed two headers",
-        _ => return Err(innocent("one is an acknowledgement, one an endorsement")),
-    };
     if a.height() != b.height() {
         return Err(innocent(format!(
             "they are about heights {} and {}",
@@ -194,7 +189,7 @@ fn check_votes(anchor: &Anchor, first: &Signed<Vote>, second: &Signed<Vote>) -> 
     ];
     Ok(Guilt {
         member: signer(anchor, Role::Peer, statements)?,
-        what: format!("{what} at height {}", a.height()),
+        what: format!("endorsed two headers at height {}", a.height()),
         statements: digests,
     })
 }

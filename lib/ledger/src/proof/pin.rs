@@ -1,4 +1,4 @@
-//! Tells the chain that goes on from one that the actors have abandoned (docs/decisions/0020-fork-disputes-and-recovery.md).
+//! Tells the chain that goes on from one that the actors have abandoned (docs/decisions/0020-safety-by-counting.md).
 
 use super::ProofError;
 use crate::block::Header;

@@ -5,8 +5,6 @@ use super::*;
 /// Connections to the others.
 pub struct Lines {
     pub raft_id: u64,
-    /// Who has voted for it, as it shows the others.
-    pub election: Mutex<BTreeMap<u64, Bytes>>,
     pub channels: BTreeMap<u64, Channel>,
     pub(super) lies: Arc<Lies>,
 }
@@ -25,21 +23,11 @@ impl Lines {
             kind: kind.into(),
             body,
             format: MESSAGE_FORMAT,
-            election: self.election.lock().unwrap().values().cloned().collect(),
+
             ..RaftRequest::default()
         };
         let mut stub = PeeringClient::new(self.channels[&target].clone());
-        let reply = stub.raft(request).await?.into_inner();
-        if kind == MessageKind::Vote {
-            let vote = SignedStanding::decode(&reply.standing).unwrap();
-            let vote = Signed {
-                statement: vote.standing,
-                signature: vote.signature,
-                certificate: reply.certificate.to_vec(),
-            };
-            self.election.lock().unwrap().insert(target, vote.encode().into());
-        }
-        Ok(reply)
+        Ok(stub.raft(request).await?.into_inner())
     }
 
     /// What this follower is told instead.

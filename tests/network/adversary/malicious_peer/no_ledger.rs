@@ -13,13 +13,9 @@ impl Application for NoLedger {
         Ok(self.marker.lock().unwrap().clone())
     }
 
-    fn apply(
-        &self,
-        entries: Vec<Committed>,
-        _upcoming: Vec<Committed>,
-    ) -> BoxFuture<'_, Result<Applied, ApplicationError>> {
+    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>> {
         *self.marker.lock().unwrap() = entries.last().map(|last| last.marker.clone());
-        futures::future::ready(Ok(Applied::All)).boxed()
+        futures::future::ready(Ok(())).boxed()
     }
 
     fn snapshot_point(&self) -> Option<SnapshotPoint> {
@@ -32,10 +28,6 @@ impl Application for NoLedger {
             header: [0; 32],
             ordered: OrderedAt::default(),
         }
-    }
-
-    fn is_proposal_of(&self, _height: u64, _payload: &[u8]) -> bool {
-        false
     }
 
     fn go_on_at(&self, _marker: Vec<u8>) -> BoxFuture<'_, Result<(), ApplicationError>> {
@@ -52,16 +44,15 @@ impl Application for NoLedger {
         futures::future::ready(Err("it follows nobody".to_owned())).boxed()
     }
 
-    fn supporters(&self, _leader: u64, _term: u64) -> BTreeSet<u64> {
-        self.voters()
-    }
-
     fn voters(&self) -> BTreeSet<u64> {
         self.voters.clone()
     }
 
-    fn electorates(&self) -> Arc<[Electorate]> {
-        let voters = self.voters.clone();
-        Arc::new([Electorate { from: 0, voters }])
+    fn is_voter(&self, node: u64) -> bool {
+        self.voters.contains(&node)
+    }
+
+    fn founder(&self) -> Option<u64> {
+        self.voters.first().copied()
     }
 }

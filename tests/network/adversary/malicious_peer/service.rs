@@ -17,14 +17,6 @@ impl Peering for Service {
     async fn raft(&self, request: Request<RaftRequest>) -> Result<Response<RaftReply>, Status> {
         let request = request.into_inner();
         let kind = MessageKind::try_from(request.kind).unwrap();
-        if kind == MessageKind::AppendEntries {
-            let mut count = self.lies.without_election.lock().unwrap();
-            *count = if request.election.is_empty() {
-                *count + 1
-            } else {
-                0
-            };
-        }
         let answer = self
             .raft
             .handle(request.sender, request.sender, kind, request.body);
@@ -49,12 +41,9 @@ impl Peering for Service {
     ) -> Result<Response<Self::AnnounceStream>, Status> {
         let actor = e2l_client::caller(&request)?.member().actor.clone();
         let (identity, lies) = (self.identity.clone(), self.lies.clone());
-        let answers = request.into_inner().map(move |announced| {
-            if lies.away.lock().unwrap().is_some() {
-                return Err(Status::unavailable("it is away"));
-            }
-            Ok(lies.answer(&actor, announced?, &identity))
-        });
+        let answers = request
+            .into_inner()
+            .map(move |announced| Ok(lies.answer(&actor, announced?, &identity)));
         Ok(Response::new(answers.boxed()))
     }
 
@@ -99,40 +88,6 @@ impl Peering for Service {
             raft_standing: SignedStanding::sign(claim, &*self.identity).encode().into(),
             raft_certificate: self.identity.certificate().der().to_vec().into(),
             ..StandingReply::default()
-        }))
-    }
-
-    async fn cross_check(
-        &self,
-        request: Request<CrossCheckRequest>,
-    ) -> Result<Response<CrossCheckReply>, Status> {
-        if self.lies.refuses_cross_checks.load(Ordering::SeqCst) {
-            return Err(Status::unavailable("it is away"));
-        }
-        if !request.get_ref().proposals.is_empty() {
-            if let Some(count) = &mut *self.lies.unanswered.lock().unwrap() {
-                *count += 1;
-            }
-            while self.lies.unanswered.lock().unwrap().is_some() {
-                tokio::time::sleep(Duration::from_millis(20)).await;
-            }
-        }
-        Ok(Response::new(self.lies.rival.lock().unwrap().clone()))
-    }
-
-    async fn fetch_proposal(
-        &self,
-        _request: Request<FetchProposalRequest>,
-    ) -> Result<Response<FetchProposalReply>, Status> {
-        if let Some(questions) = &mut *self.lies.away.lock().unwrap() {
-            *questions += 1;
-            return Err(Status::unavailable("it is away"));
-        }
-        let votes = self.lies.votes.lock().unwrap().clone();
-        let votes = votes.ok_or_else(|| Status::not_found("it does not say"))?;
-        Ok(Response::new(FetchProposalReply {
-            votes,
-            ..FetchProposalReply::default()
         }))
     }
 }

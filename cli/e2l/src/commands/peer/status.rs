@@ -139,7 +139,6 @@ fn others(view: &StatusView, now_nano: i64) -> Table {
         Column::new("OTHER PEER"),
         Column::new("ADDRESS"),
         Column::new("REACHABLE"),
-        Column::new("ACKNOWLEDGED").right(),
         Column::new("ENDORSED").right(),
         Column::new("LAST HEARD").right(),
     ]);
@@ -153,7 +152,6 @@ fn others(view: &StatusView, now_nano: i64) -> Table {
             (&other.actor).into(),
             (&other.address).into(),
             Cell::new(word, style),
-            other.acknowledged_height.to_string().into(),
             other.endorsed_height.to_string().into(),
             ago(other.last_heard_nano, now_nano).into(),
         ]);

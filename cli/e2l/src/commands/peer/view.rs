@@ -46,7 +46,6 @@ pub(super) struct OtherView {
     pub(super) actor: String,
     pub(super) address: String,
     pub(super) reachable: bool,
-    pub(super) acknowledged_height: u64,
     pub(super) endorsed_height: u64,
     pub(super) last_heard_nano: i64,
 }
@@ -58,7 +57,6 @@ impl StatusView {
             actor: other.actor,
             address: other.address,
             reachable: other.reachable,
-            acknowledged_height: other.acknowledged_height,
             endorsed_height: other.endorsed_height,
             last_heard_nano: other.last_heard_nano,
         });

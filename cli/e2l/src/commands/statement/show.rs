@@ -27,7 +27,7 @@ pub fn statement_of(deed: &Deed) -> Option<u32> {
         | Deed::Exclude(_)
         | Deed::Include(_) => None,
         Deed::Issue(issued) => Some(issued.number),
-        Deed::Accept { statement }
+        Deed::Accept { statement, .. }
         | Deed::Cancel { statement }
         | Deed::Dispute { statement, .. }
         | Deed::Answer { statement, .. }

@@ -1,15 +1,14 @@
-//! A leader has left a node with a log that the next leader's contradicts. The node rewinds it, and goes on.
+//! Snapshots, fetched blocks, and logs that contradict the leader's.
 
 use super::{Follower, append, entry, log_id, proposal};
 use crate::support::{MemoryLedger, eventually};
 use e2l_consensus::conformance::{Marker, Pointer, SnapshotMessage, TypeConfig, encode};
 use e2l_consensus::{Application, HandleError, MessageKind, OrderedAt};
-use futures::FutureExt;
 use openraft::raft::AppendEntriesResponse;
 use openraft::{Entry, EntryPayload, LogId, Vote};
 
-/// A rewind ends the term, so node 3 is elected again in this one.
-const AFTER_REWIND: u64 = 9;
+/// A term in which node 3 is elected again.
+const LATER_TERM: u64 = 9;
 
 impl Follower {
     /// Node 1 appends these entries after the first proposal's successor, and commits them.
@@ -40,20 +39,12 @@ impl Follower {
             .map(drop)
     }
 
-    /// Rewinds the log, as a peer does when its node asks for that.
-    async fn rewinds_to(&self, index: u64) {
-        self.node.diverged().await;
-        self.node.rewind().await;
-        let reach = self.node.reach();
-        assert_eq!((reach.last, reach.applied), (index, index));
-    }
-
     /// Node 3 leads, and commits one proposal after this entry.
     async fn goes_on_after(&self, previous: LogId<u64>, ledger: &[&str]) {
         let mut next = proposal(3, previous.index + 1, "next");
-        next.log_id = log_id(AFTER_REWIND, 3, previous.index + 1);
+        next.log_id = log_id(LATER_TERM, 3, previous.index + 1);
         let mut request = append(3, Some(previous), vec![next.clone()], Some(next.log_id));
-        request.vote = Vote::new_committed(AFTER_REWIND, 3);
+        request.vote = Vote::new_committed(LATER_TERM, 3);
         assert_eq!(
             self.append(&request).await.unwrap(),
             AppendEntriesResponse::Success
@@ -67,7 +58,7 @@ fn blanks() -> Vec<Entry<TypeConfig>> {
 }
 
 #[tokio::test]
-async fn committed_entries_without_blocks_give_way_to_the_next_leaders_log() {
+async fn committed_entries_are_not_replaced() {
     let replacing = append(3, Some(log_id(1, 1, 3)), vec![proposal(3, 4, "next")], None);
     let passing_over = append(3, Some(log_id(3, 3, 4)), Vec::new(), None);
     for request in [replacing, passing_over] {
@@ -75,76 +66,7 @@ async fn committed_entries_without_blocks_give_way_to_the_next_leaders_log() {
         follower.is_told(blanks()).await;
         let error = follower.append(&request).await.unwrap_err();
         assert!(matches!(error, HandleError::Diverged(4)), "{error}");
-        follower.rewinds_to(3).await;
-        follower
-            .goes_on_after(log_id(1, 1, 3), &["first", "second", "next"])
-            .await;
     }
-}
-
-#[tokio::test]
-async fn another_content_under_the_same_id_gives_way_to_the_next_leaders() {
-    let follower = Follower::new().await;
-    let mut retold = append(3, Some(log_id(1, 1, 2)), vec![proposal(1, 3, "another")], None);
-    let error = follower.refused(&retold).await;
-    assert!(matches!(error, HandleError::Diverged(3)), "{error}");
-    follower.rewinds_to(2).await;
-    retold.vote = Vote::new_committed(AFTER_REWIND, 3);
-    follower.append(&retold).await.unwrap();
-    follower
-        .goes_on_after(log_id(1, 1, 3), &["first", "another", "next"])
-        .await;
-}
-
-#[tokio::test]
-async fn nothing_is_applied_after_a_contested_proposal_and_its_leader_is_left() {
-    let follower = Follower::new().await;
-    follower.is_told(vec![proposal(1, 4, "contested")]).await;
-    let more = append(
-        1,
-        Some(log_id(1, 1, 4)),
-        vec![proposal(1, 5, "more")],
-        Some(log_id(1, 1, 5)),
-    );
-    follower.append(&more).await.unwrap();
-    let confirmed = follower.reached.get();
-    follower.rewinds_to(3).await;
-    assert!(
-        follower.node.place() > confirmed,
-        "after a restart it must not look as if it had lost its files"
-    );
-    let answer = follower.append(&Follower::heartbeat(1)).await.unwrap();
-    assert!(
-        matches!(answer, AppendEntriesResponse::HigherVote(_)),
-        "{answer:?}"
-    );
-    follower
-        .goes_on_after(log_id(1, 1, 3), &["first", "second", "next"])
-        .await;
-}
-
-#[tokio::test]
-async fn a_log_that_contradicts_a_fetched_block_begins_anew_after_it() {
-    let follower = Follower::new().await;
-    let at = |index| OrderedAt {
-        index,
-        term: 1,
-        leader: 1,
-    };
-    let lacks = |index| {
-        follower
-            .node
-            .lacks(&at(index), |held| held == b"fetched")
-            .unwrap()
-    };
-    eventually("it knows its log", || async { lacks(3) }).await;
-    assert!(!lacks(4), "a log that is only short is completed by the leader");
-    follower.ledger.import("fetched", at(3));
-    follower.node.rewind().await;
-    assert!(!lacks(3));
-    follower
-        .goes_on_after(log_id(1, 1, 3), &["first", "fetched", "next"])
-        .await;
 }
 
 #[tokio::test]
@@ -165,15 +87,10 @@ async fn a_pointer_does_not_move_what_is_committed_back() {
     follower.ledger.knows(&[others, follower.ledger.clone()]);
     let error = follower.point(3, 3).await.unwrap_err();
     assert!(matches!(error, HandleError::Diverged(5)), "{error}");
-    follower.rewinds_to(5).await;
-    follower.point(3, 3).await.unwrap();
-    follower
-        .goes_on_after(log_id(3, 3, 5), &["first", "second", "third", "next"])
-        .await;
 }
 
 #[tokio::test]
-async fn a_former_leader_makes_nobody_rewind() {
+async fn a_former_leaders_entries_are_not_judged() {
     let follower = Follower::new().await;
     let blank = entry(3, 4, EntryPayload::Blank);
     let commit = append(3, Some(log_id(1, 1, 3)), vec![blank.clone()], Some(blank.log_id));
@@ -181,7 +98,6 @@ async fn a_former_leader_makes_nobody_rewind() {
     let late = append(1, Some(log_id(1, 1, 3)), vec![proposal(1, 4, "late")], None);
     let answer = follower.append(&late).await.unwrap();
     assert_eq!(answer, AppendEntriesResponse::HigherVote(commit.vote));
-    assert_eq!(follower.node.diverged().now_or_never(), None);
 }
 
 #[tokio::test]
@@ -200,8 +116,6 @@ async fn a_log_never_ends_in_a_later_term_than_the_vote() {
         error.to_string().contains("after the sender's election"),
         "{error}"
     );
-    follower.node.rewind().await;
-    assert_eq!(follower.node.reach().term, 50);
 }
 
 #[tokio::test]
@@ -236,7 +150,7 @@ async fn pointers_of_one_sender_take_turns_and_hold_up_no_other_sender() {
 }
 
 #[tokio::test]
-async fn entries_without_a_block_are_bounded_and_given_up_before_an_election() {
+async fn unapplied_entries_are_bounded() {
     let follower = Follower::new().await;
     let mut answer = AppendEntriesResponse::Success;
     for first in (4..1100).step_by(250) {
@@ -248,12 +162,11 @@ async fn entries_without_a_block_are_bounded_and_given_up_before_an_election() {
             .await
             .unwrap();
     }
-    // The newest block has entry 2.
+    // Entry 2 is applied.
     assert_eq!(
         answer,
         AppendEntriesResponse::PartialSuccess(Some(log_id(1, 1, 1026)))
     );
-    follower.rewinds_to(2).await;
 }
 
 /// Node 3 has ordered a second block at this index, and the node has fetched it. Raft has not come to it.
@@ -276,7 +189,7 @@ async fn a_pointer_to_a_block_that_was_fetched_before_a_restart_is_installed() {
 }
 
 #[tokio::test]
-async fn a_rewind_that_a_crash_has_interrupted_is_completed() {
+async fn a_log_that_is_older_than_the_ledger_is_dropped() {
     let follower = Follower::new().await;
     let longer_log = append(1, Some(log_id(1, 1, 3)), blanks(), None);
     follower.append(&longer_log).await.unwrap();
