@@ -26,7 +26,8 @@ pub fn accept_unchecked(office: &Office, number: u32) {
     let standing = office
         .0
         .network
-        .json("user", &["query", "billing", "standing", "\"provider/shop\""]);
+        .run("user", &["chaincode", "query", "standing", "\"provider/shop\""]);
+    let standing: Value = serde_json::from_str(&standing).unwrap();
     let digest = &standing["statements"][number as usize - 1]["digest"];
     say_unchecked(
         office,

@@ -1,0 +1,76 @@
+//! What the rules need to know of blocks.
+
+use crate::configuration::Configuration;
+use e2l_ledger::Digest;
+use std::sync::Arc;
+
+/// Names a block, and through its header's digest all its ancestors. Ordered by height first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct BlockId {
+    /// 0 for the genesis.
+    pub height: u64,
+    /// Digest of its header.
+    pub digest: Digest,
+}
+
+/// Names a Raft group. It has fixed members, and orders the blocks of one configuration. Later groups compare as greater.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Group {
+    /// The epoch of its configuration.
+    pub epoch: u64,
+    /// The block that has brought its configuration.
+    pub opened_by: BlockId,
+}
+
+/// A block's place in the chain, and its voters. The header's digest must commit to all of it.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Header {
+    /// The block.
+    pub id: BlockId,
+    /// Digest of the header below it.
+    pub parent: Digest,
+    /// The group that has ordered it. The genesis and a resume name the group that they open.
+    pub group: Group,
+    /// The configuration of that group. Its keys sign this header.
+    pub configuration: Arc<Configuration>,
+    /// The configuration that the block brings, if it is the genesis, a change of the configuration, or a resume.
+    pub opens: Option<Arc<Configuration>>,
+}
+
+impl Header {
+    /// The block below it. The genesis has none.
+    pub fn parent(&self) -> Option<BlockId> {
+        Some(BlockId {
+            height: self.id.height.checked_sub(1)?,
+            digest: self.parent,
+        })
+    }
+
+    /// The group that orders the next block.
+    pub fn next_group(&self) -> Group {
+        let opened = |configuration: &Arc<Configuration>| Group {
+            epoch: configuration.epoch,
+            opened_by: self.id,
+        };
+        self.opens.as_ref().map_or(self.group, opened)
+    }
+
+    /// The configuration of the next block.
+    pub fn next_configuration(&self) -> &Arc<Configuration> {
+        self.opens.as_ref().unwrap_or(&self.configuration)
+    }
+}
+
+/// The blocks that a peer has executed, from the genesis on.
+pub trait Chain {
+    /// The newest header.
+    fn tip(&self) -> Header;
+
+    /// The header at a height; `None` above the tip.
+    fn header(&self, height: u64) -> Option<Header>;
+
+    /// Whether a block is the tip or one of its ancestors.
+    fn contains(&self, block: BlockId) -> bool {
+        self.header(block.height).is_some_and(|header| header.id == block)
+    }
+}

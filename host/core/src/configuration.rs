@@ -1,0 +1,53 @@
+//! Who votes, and how many signatures make a quorum.
+
+use e2l_ledger::Digest;
+use std::collections::BTreeMap;
+
+/// A voter's signing key, named by the digest of its public key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Key(pub Digest);
+
+/// How many voters must sign a block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Policy {
+    /// More than half.
+    Majority,
+    /// At least two thirds.
+    TwoThirds,
+    /// Every voter.
+    All,
+}
+
+impl Policy {
+    /// The size of a quorum among so many voters. It is always more than half of them.
+    pub fn quorum(self, voters: usize) -> usize {
+        match self {
+            Self::Majority => voters / 2 + 1,
+            Self::TwoThirds => (2 * voters).div_ceil(3),
+            Self::All => voters,
+        }
+    }
+}
+
+/// The part of a network's configuration that decides finality.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Configuration {
+    /// 0 at the genesis. Each resume raises it.
+    pub epoch: u64,
+    /// Each voting actor's key, by the actor's name. There is at least one, and no key occurs twice.
+    pub voters: BTreeMap<String, Key>,
+    /// How many of them make a block final.
+    pub policy: Policy,
+}
+
+impl Configuration {
+    /// How many signatures make a block final.
+    pub fn quorum(&self) -> usize {
+        self.policy.quorum(self.voters.len())
+    }
+
+    /// Whether this is a voter's key.
+    pub fn has_key(&self, key: &Key) -> bool {
+        self.voters.values().any(|voter| voter == key)
+    }
+}

@@ -1,0 +1,345 @@
+//! One peer's part in the agreement, as a state machine.
+
+use crate::WINDOW;
+use crate::certificate::{FinalityProof, InvalidProof, QuorumCertificate};
+use crate::chain::{BlockId, Chain, Group, Header};
+use crate::configuration::Key;
+use crate::resume::ResumeError;
+use crate::signer::SignerFile;
+use crate::tally::Tally;
+use e2l_ledger::Digest;
+
+/// What a peer finds on its disk when it starts.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Stored {
+    /// The signer file. A new key has the default one.
+    pub signer_file: SignerFile,
+    /// The header of the ledger's newest quorum certificate, or the genesis.
+    pub last_final: Header,
+    /// A height that was sealed. It may be outdated.
+    pub sealed_height: u64,
+    /// The newest Raft group that has its storage here.
+    pub group: Option<Group>,
+}
+
+/// What a peer must do next.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub enum Action {
+    /// Replace the signer file with this one, and sync it.
+    SyncSignerFile(SignerFile),
+    /// Sign this block's header. Repeat the signature to the other peers until the block is final.
+    Sign(BlockId),
+    /// Store this quorum certificate with the ledger. Keep it if its block opens a group, or is the only one within [`WINDOW`] blocks.
+    StoreCertificate(QuorumCertificate),
+    /// Create this Raft group's storage, and sync it.
+    CreateGroup(Group),
+}
+
+/// Why a peer executes, signs and votes no more. It still serves the blocks that it has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
+pub enum Halt {
+    /// A block that conflicts with the own chain is final.
+    #[error("block {}, {}, is final and conflicts with this peer's chain", .0.height, .0.digest)]
+    Conflict(BlockId),
+    /// The peer may have voted in a Raft group whose storage is missing.
+    #[error("the Raft log is missing")]
+    LostRaftLog,
+    /// The key has signed this block, which is above the signer file.
+    #[error("this peer's key has signed block {}, so its files are an old copy", .0.height)]
+    OldCopy(BlockId),
+    /// The key is retired.
+    #[error("this peer's administrator has signed a resume")]
+    Retired,
+}
+
+/// Where the next block comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Source {
+    /// This Raft group has committed it.
+    Raft(Group),
+    /// Another peer has sent it. Its header has this digest.
+    Fetched(Digest),
+    /// It is the base of a resume, or one of the base's ancestors.
+    Base,
+    /// It is a resume whose base is the tip. The caller has verified the administrators' signatures.
+    Resume,
+}
+
+/// Why a block is not executed now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Refusal {
+    /// The peer has halted.
+    Halted(Halt),
+    /// Another group orders the next block. The entry is void.
+    OtherGroup,
+    /// The tip changes the configuration, and is not final yet.
+    Barrier,
+    /// [`WINDOW`] blocks are not final yet.
+    Window,
+    /// No verified proof covers the fetched block.
+    Unproven,
+}
+
+/// What a proof means for a peer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Verdict {
+    /// Its block becomes final. The blocks that the peer lacks may be [fetched](Source::Fetched).
+    Accepted,
+    /// It shows nothing new, or is of an earlier epoch.
+    Outdated,
+    /// It is too far ahead to be verified or used. Ask for the first proof above the final block.
+    Ahead,
+    /// It conflicts with the own chain, and is evidence. The peer has halted, unless its own block is sealed.
+    Conflict,
+}
+
+/// A peer's state in the agreement.
+///
+/// Pass it every event. After each, perform the [next action](Self::next_action) and [`complete`](Self::complete) it, until there is
+/// none. A crash at any point is safe. All methods take the same chain, which only grows.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Replica {
+    key: Key,
+    stored: Stored,
+    /// The highest height that was signed since the start.
+    announced: u64,
+    tally: Tally,
+    /// A verified proof that continues the own chain, until its block is final here.
+    target: Option<FinalityProof>,
+    halt: Option<Halt>,
+}
+
+impl Replica {
+    /// Starts with what is on the disk.
+    pub fn start(key: Key, stored: Stored) -> Self {
+        let halt = if stored.signer_file.is_retired {
+            Some(Halt::Retired)
+        } else {
+            (stored.group < stored.signer_file.group).then_some(Halt::LostRaftLog)
+        };
+        Self {
+            key,
+            stored,
+            announced: 0,
+            tally: Tally::default(),
+            target: None,
+            halt,
+        }
+    }
+
+    /// The newest final block.
+    pub fn last_final(&self) -> &Header {
+        &self.stored.last_final
+    }
+
+    /// The height of the newest block that is known to be sealed.
+    pub fn sealed_height(&self) -> u64 {
+        self.stored.sealed_height
+    }
+
+    /// The signer file, as it is on the disk.
+    pub fn signer_file(&self) -> SignerFile {
+        self.stored.signer_file
+    }
+
+    /// Why the peer has halted, if it has.
+    pub fn halt(&self) -> Option<Halt> {
+        self.halt
+    }
+
+    /// The Raft group in which the peer votes now, if any. A group runs until the block that closes it is final.
+    pub fn group(&self) -> Option<Group> {
+        let current = self.last_final().next_group();
+        self.signer_file()
+            .group
+            .filter(|joined| *joined == current && self.halt.is_none())
+    }
+
+    /// Whether the block after the tip may be executed. Call [`on_executed`](Self::on_executed) when it is on the chain.
+    ///
+    /// # Errors
+    /// Why it may not.
+    pub fn may_execute(&self, chain: &impl Chain, source: Source) -> Result<(), Refusal> {
+        if let Some(halt) = self.halt {
+            return Err(Refusal::Halted(halt));
+        }
+        let (tip, last_final) = (chain.tip(), self.last_final());
+        let proven = self
+            .target
+            .as_ref()
+            .and_then(|proof| proof.digest_at(tip.id.height.saturating_add(1)));
+        match source {
+            // A resume is needed when nothing becomes final.
+            Source::Resume => Ok(()),
+            Source::Raft(group) if group != tip.next_group() => Err(Refusal::OtherGroup),
+            Source::Fetched(digest) if proven != Some(digest) => Err(Refusal::Unproven),
+            _ if tip.next_group() != last_final.next_group() => Err(Refusal::Barrier),
+            _ if tip.id.height >= last_final.id.height.saturating_add(WINDOW) => Err(Refusal::Window),
+            _ => Ok(()),
+        }
+    }
+
+    /// The chain has a new tip.
+    pub fn on_executed(&mut self, chain: &impl Chain) {
+        if let Some(proof) = self.target.take() {
+            self.judge(chain, proof);
+        }
+    }
+
+    /// A key has signed a block. Returns whether that conflicts with the own chain, which calls for an alarm and no more.
+    pub fn on_signature(&mut self, chain: &impl Chain, key: Key, block: BlockId) -> bool {
+        if key == self.key && block.height > self.signer_file().height() {
+            self.halt.get_or_insert(Halt::OldCopy(block));
+        }
+        self.count(chain, key, block);
+        conflicts(chain, block)
+    }
+
+    /// Another peer shows that a block is final.
+    ///
+    /// # Errors
+    /// The proof is invalid.
+    pub fn on_proof(&mut self, chain: &impl Chain, proof: FinalityProof) -> Result<Verdict, InvalidProof> {
+        let header = &proof.certificate.header;
+        if header.group.epoch < chain.tip().group.epoch {
+            return Ok(Verdict::Outdated);
+        }
+        // A header's own word says nothing about its voters. They are known if it is executed, or its group was opened by a final block.
+        let opener = chain.header(header.group.opened_by.height).filter(|opener| {
+            opener.next_group() == header.group
+                && (header.group <= self.last_final().next_group() || opener.id == header.id)
+        });
+        let Some(opener) = opener else {
+            return Ok(Verdict::Ahead);
+        };
+        proof.verify(opener.next_configuration())?;
+        Ok(self.judge(chain, proof))
+    }
+
+    /// Compares a verified proof with the own chain.
+    fn judge(&mut self, chain: &impl Chain, proof: FinalityProof) -> Verdict {
+        let (header, final_height) = (&proof.certificate.header, self.last_final().id.height);
+        if header.group.epoch < chain.tip().group.epoch {
+            return Verdict::Outdated;
+        }
+        let conflict = proof.blocks().find(|block| conflicts(chain, *block));
+        if let Some(conflict) = conflict {
+            // Every voter has signed the own block. Otherwise the keys of any former quorum could halt the ledger.
+            if conflict.height > self.sealed_height() {
+                self.halt.get_or_insert(Halt::Conflict(header.id));
+            }
+            return Verdict::Conflict;
+        }
+        if header.id.height <= final_height {
+            return Verdict::Outdated;
+        }
+        let is_linked = proof.blocks().any(|block| chain.contains(block));
+        if !is_linked || header.id.height > final_height.saturating_add(WINDOW) {
+            return Verdict::Ahead;
+        }
+        self.target = Some(proof);
+        Verdict::Accepted
+    }
+
+    /// Retires the key for good. The administrator may release its signature on a resume when the signer file says so.
+    ///
+    /// # Errors
+    /// The resume reports another block than the highest that the key has signed. Nothing changes then.
+    pub fn retire(&mut self, reported: Option<BlockId>) -> Result<(), ResumeError> {
+        if reported != self.signer_file().signed {
+            return Err(ResumeError::OutdatedReport);
+        }
+        self.halt = Some(Halt::Retired);
+        Ok(())
+    }
+
+    /// What the peer must do now.
+    pub fn next_action(&self, chain: &impl Chain) -> Option<Action> {
+        let file = self.signer_file();
+        match self.halt {
+            Some(Halt::Retired) if !file.is_retired => Some(Action::SyncSignerFile(SignerFile {
+                is_retired: true,
+                ..file
+            })),
+            Some(_) => None,
+            None => self
+                .sign_next(chain)
+                .or_else(|| self.next_certificate(chain).map(Action::StoreCertificate))
+                .or_else(|| self.join_group()),
+        }
+    }
+
+    /// The action that [`next_action`](Self::next_action) has returned is done.
+    pub fn complete(&mut self, chain: &impl Chain, action: Action) {
+        match action {
+            Action::SyncSignerFile(file) => self.stored.signer_file = file,
+            Action::Sign(block) => {
+                self.announced = block.height;
+                self.count(chain, self.key, block);
+            }
+            Action::StoreCertificate(certificate) => {
+                self.tally.finalize(chain, &certificate);
+                self.target
+                    .take_if(|proof| proof.certificate.header.id <= certificate.header.id);
+                self.stored.last_final = certificate.header;
+                self.seal(chain);
+            }
+            Action::CreateGroup(group) => self.stored.group = Some(group),
+        }
+    }
+
+    fn count(&mut self, chain: &impl Chain, key: Key, block: BlockId) {
+        self.tally.add(chain, self.last_final().id.height, key, block);
+        self.seal(chain);
+    }
+
+    fn seal(&mut self, chain: &impl Chain) {
+        let sealed = self.tally.sealed_height(chain, self.last_final());
+        self.stored.sealed_height = self.sealed_height().max(sealed.unwrap_or(0));
+    }
+
+    /// Signs every block from the final one up, so that all voters sign the same headers. One sync covers all that are executed.
+    fn sign_next(&self, chain: &impl Chain) -> Option<Action> {
+        let file = self.signer_file();
+        let heights =
+            self.last_final().id.height.max(self.announced.saturating_add(1))..=chain.tip().id.height;
+        let headers = heights.filter_map(|height| chain.header(height));
+        let mut unsigned = headers
+            .filter(|header| header.configuration.has_key(&self.key) && file.permits(chain, header.id))
+            .map(|header| header.id);
+        let next = unsigned.next()?;
+        if next.height <= file.height() {
+            return Some(Action::Sign(next));
+        }
+        let signed = unsigned.next_back().or(Some(next));
+        Some(Action::SyncSignerFile(SignerFile { signed, ..file }))
+    }
+
+    fn next_certificate(&self, chain: &impl Chain) -> Option<QuorumCertificate> {
+        let proven = self.target.as_ref().map(|proof| &proof.certificate);
+        let proven = proven.filter(|certificate| chain.contains(certificate.header.id));
+        proven.cloned().or_else(|| self.tally.certificate(chain))
+    }
+
+    /// A voter creates a group's storage, notes the group in its signer file, and only then votes. It never joins an earlier group again.
+    fn join_group(&self) -> Option<Action> {
+        let (file, group) = (self.signer_file(), self.last_final().next_group());
+        if file.group >= Some(group) || !self.last_final().next_configuration().has_key(&self.key) {
+            return None;
+        }
+        if self.stored.group < Some(group) {
+            return Some(Action::CreateGroup(group));
+        }
+        // A crash has interrupted the joining of a later group, and the ledger was restored since.
+        let is_created = self.stored.group == Some(group);
+        is_created.then_some(Action::SyncSignerFile(SignerFile {
+            group: Some(group),
+            ..file
+        }))
+    }
+}
+
+/// Whether the chain has another block at this one's height.
+fn conflicts(chain: &impl Chain, block: BlockId) -> bool {
+    chain.header(block.height).is_some_and(|own| own.id != block)
+}
