@@ -229,7 +229,7 @@ fn final_segments_are_deleted_and_the_chain_goes_on() {
 fn an_unknown_format_is_refused_and_left_as_it_is() {
     let collector = Collector::new();
     drop(collector.begin());
-    let path = segments(&collector.spool_dir()).remove(0);
+    let path = segments(collector.spool_dir()).remove(0);
     let mut bytes = std::fs::read(&path).unwrap();
     bytes[6..8].copy_from_slice(b"02");
     std::fs::write(&path, &bytes).unwrap();

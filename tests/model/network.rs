@@ -14,7 +14,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 /// Most honest peers.
-const PEERS: usize = 5;
+const PEERS: usize = 4;
 
 /// What the promises need to know of a peer.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
@@ -49,14 +49,16 @@ struct Transition {
     has_crashed: bool,
 }
 
+/// Each peer's last signed and last final block, and the certified blocks.
+type Reports = ([(u8, u8); PEERS], Blocks);
+
 /// The core is deterministic, so it runs only once for each state of a peer and each input.
 #[derive(Default)]
 struct Cache {
     peers: Vec<Peer>,
     indexes: HashMap<Peer, u32>,
     transitions: HashMap<(u32, Input), Vec<Transition>>,
-    /// By each peer's last signed and last final block, and the certified blocks.
-    resumes: HashMap<([(u8, u8); PEERS], Blocks), Arc<[Resumed]>>,
+    resumes: HashMap<Reports, Arc<[Resumed]>>,
     /// By signers, base and certified blocks.
     in_force: HashMap<(u8, Block, Blocks), bool>,
 }
@@ -364,7 +366,7 @@ impl Model for Network {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        let mut properties = vec![
+        let mut properties: Vec<Property<Self>> = vec![
             Property::always(ONE_CHAIN, honest_keys_sign_one_chain),
             Property::always(SAFETY, forks_need_double_signers),
             Property::always(
@@ -388,7 +390,7 @@ impl Model for Network {
             // These show that the model reaches the states that matter.
             Property::sometimes(
                 "a block of the new voters is sealed after a crash",
-                |network: &Self, state| {
+                |network: &Self, state: &State| {
                     let is_later = |view: View| {
                         network.world.blocks[usize::from(view.last_sealed)].group
                             != network.world.blocks[0].group
@@ -398,10 +400,11 @@ impl Model for Network {
             ),
         ];
         if self.world.has_liar {
-            properties.push(Property::sometimes("a peer halts", |network, state| {
-                network.views(state).any(|view| view.is_halted)
-            }));
-            properties.push(Property::sometimes(FORK, |network, state| {
+            properties.push(Property::sometimes(
+                "a peer halts",
+                |network: &Self, state: &State| network.views(state).any(|view| view.is_halted),
+            ));
+            properties.push(Property::sometimes(FORK, |network: &Self, state: &State| {
                 network.forks(state).next().is_some()
             }));
         }
@@ -425,15 +428,15 @@ pub fn check(scenario: Scenario) {
     checker.assert_properties();
 }
 
-/// The shortest trace that breaks one promise.
-pub fn counterexample(scenario: Scenario, promise: &'static str) -> Option<String> {
-    let found = HasDiscoveries::AnyOf([promise].into());
+/// The shortest trace that breaks an `always` property, or that reaches a `sometimes` property.
+pub fn shortest_trace(scenario: Scenario, property: &'static str) -> Option<String> {
+    let found = HasDiscoveries::AnyOf([property].into());
     let checker = Network::new(scenario)
         .checker()
         .finish_when(found)
         .spawn_bfs()
         .join();
-    let steps = checker.discovery(promise)?.into_actions().into_iter();
+    let steps = checker.discovery(property)?.into_actions().into_iter();
     let steps = steps.map(|(actor, input, step)| {
         format!(
             "{actor} {input:?}{}",

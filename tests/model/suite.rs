@@ -82,7 +82,8 @@ impl Scenario {
 
 const THREE_WITH_LIAR: Scenario = Scenario::new("ABL", "ABCL");
 const FOUR_WITH_LIAR: Scenario = Scenario::new("ABCL", "ABL");
-const THREE: Scenario = Scenario::new("ABC", "CDE");
+/// `B` and `C` are two thirds of the old voters, and `A` and `D` can make a block final without them.
+const THREE: Scenario = Scenario::new("ABC", "AD");
 const FOUR: Scenario = Scenario::new("ABCD", "ABC");
 
 #[test]
@@ -102,6 +103,12 @@ fn honest_voters_keep_the_promises() {
 }
 
 #[test]
+fn one_liar_can_fork_three_voters() {
+    let trace = real::network::shortest_trace(THREE_WITH_LIAR, FORK);
+    println!("{}", trace.expect("2q - n is 1, so one liar suffices"));
+}
+
+#[test]
 fn every_planted_bug_is_found() {
     for (bug, scenario, broken) in [
         (Bug::SmallQuorum, FOUR_WITH_LIAR, SAFETY),
@@ -110,7 +117,7 @@ fn every_planted_bug_is_found() {
         (Bug::SignsBeforeSync, THREE_WITH_LIAR, ONE_CHAIN),
         (Bug::BaseFromSeal, THREE, FINAL_KEPT),
     ] {
-        let trace = mutant::network::counterexample(
+        let trace = mutant::network::shortest_trace(
             Scenario {
                 bug: Some(bug),
                 ..scenario

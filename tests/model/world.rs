@@ -114,20 +114,16 @@ impl World {
     /// A block with `*` changes the voters. An honest Raft offers one chain, and a lying one forks before and after the change.
     ///
     /// ```text
-    /// honest:  0 ── 1 ── 2* ── 3        with a liar:  0 ─┬─ 1* ─┬─ 2
-    ///                                                    │      └─ 3
-    ///                                                    └─ 4 ──── 5
+    /// honest:  0 ── 1* ── 2        with a liar:  0 ─┬─ 1* ─┬─ 2
+    ///                                               │      └─ 3
+    ///                                               └─ 4 ──── 5
     /// ```
     pub fn new(scenario: Scenario) -> Self {
         let has_liar = scenario.before.contains(LIAR);
-        let (parents, change): (&[Block], _) = if has_liar {
-            (&[0, 1, 1, 0, 4], 1)
-        } else {
-            (&[0, 1, 2], 2)
-        };
+        let parents: &[Block] = if has_liar { &[0, 1, 1, 0, 4] } else { &[0, 1] };
         let (mut blocks, mut lineages) = (vec![opening(None, 0, configuration(scenario.before, 0))], vec![1]);
         for (block, parent) in (1..).zip(parents) {
-            let opens = (block == change).then(|| configuration(scenario.after, 0));
+            let opens = (block == 1).then(|| configuration(scenario.after, 0));
             blocks.push(child(&blocks[*parent], block, opens));
             lineages.push(lineages[*parent] | 1 << block);
         }

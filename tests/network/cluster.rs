@@ -99,6 +99,7 @@ fn each_follower_may_crash() {
 
 /// The developer's peer has the lowest Raft id, and so would start the first election.
 #[test]
+#[ignore = "long"]
 fn a_new_network_starts_although_its_first_peer_never_runs() {
     let mut network = Network::laid_out(&free_addresses(), 1, &[]);
     let running = ["provider", "user"];

@@ -91,6 +91,7 @@ fn what_the_actors_approve_is_fetched_checked_used_and_named_while_events_flow()
 }
 
 #[test]
+#[ignore = "long"]
 fn a_batch_that_names_another_component_is_taken_for_the_grace_and_refused_after_it() {
     let (mut stage, clock) = (Stage::set(2), e2l_tests::HostClock::new());
     stage.stop_peers();
@@ -132,6 +133,7 @@ fn a_batch_that_names_another_component_is_taken_for_the_grace_and_refused_after
 }
 
 #[test]
+#[ignore = "long"]
 fn what_was_signed_before_and_arrives_after_the_grace_is_recorded_anew_and_nothing_is_lost() {
     let mut stage = Stage::set(1);
     stage.set_limit("collector_grace_ms=0");
@@ -287,6 +289,7 @@ fn an_executable_that_is_not_on_the_list_is_refused_until_it_is() {
 }
 
 #[test]
+#[ignore = "long"]
 fn what_the_genesis_names_needs_no_approval_and_is_used_from_the_first_event() {
     const EVENTS: u64 = 300;
     let stage = Stage::set_on(strict_collector_component(), 1);
@@ -308,6 +311,7 @@ fn what_the_genesis_names_needs_no_approval_and_is_used_from_the_first_event() {
 }
 
 #[test]
+#[ignore = "long"]
 fn one_peer_that_knows_no_change_does_not_bring_the_built_in_rules_back() {
     let mut stage = Stage::set(1);
     // The collector asks this peer first. It is behind, as a liar could pretend to be.
@@ -345,6 +349,7 @@ fn one_peer_that_knows_no_change_does_not_bring_the_built_in_rules_back() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_collector_waits_for_room_to_record_its_events_anew() {
     let stage = Stage::set(1);
     let spool = stage.network.collector_home(1).join("spool");

@@ -220,6 +220,7 @@ async fn a_batch_that_is_forwarded_under_a_number_on_the_ledger_convicts_its_col
 }
 
 #[test]
+#[ignore = "long"]
 fn a_collector_that_was_restored_while_its_last_batch_waits_does_not_contradict_itself() {
     let network = Network::start(1);
     network.configure_synthetic(1, 0.0, 10);

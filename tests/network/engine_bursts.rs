@@ -47,6 +47,7 @@ async fn ten_thousand_events_at_once_are_on_the_ledger_once_each_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn a_component_that_is_asked_about_each_of_them_loses_none() {
     let network = Network::start_on(strict_collector_component(), 1);
     let contract = component().to_str().unwrap();

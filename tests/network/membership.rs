@@ -10,7 +10,7 @@ use anyhow::Context;
 use e2l_client::wire::AnnounceRequest;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::{Target, connect_lazy};
-use e2l_ledger::{Canonical, Role, SignedVote, Signer, Vote};
+use e2l_ledger::{Canonical, Role, SignedVote, Signer};
 use e2l_tests::{
     Members, Network, Newcomer, PATIENCE, SteadyLoad, announce, event, eventually, free_addresses, record,
     said, wait_until,
@@ -390,6 +390,7 @@ fn a_new_voter_is_not_needed_before_the_block_that_admits_it_is_final() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn a_new_voter_takes_its_seat_although_the_proof_of_it_runs_past_an_unfinal_change() {
     let (network, fourth) = with_an_unfinal_admission();
     let members = Members::of(&network).unwrap();

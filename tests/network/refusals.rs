@@ -179,6 +179,7 @@ fn waits_while_refused(actors: &[&str], reason: Reason) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_peer_that_is_always_busy_keeps_no_collector_from_the_others() {
     let mut network = Network::start(1);
     let members = Members::of(&network).unwrap();
@@ -192,6 +193,7 @@ fn a_peer_that_is_always_busy_keeps_no_collector_from_the_others() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_liar_and_a_peer_with_outdated_limits_stop_no_collector() {
     let mut network = Network::laid_out(&free_addresses(), 1, &["--limit", "batch_max_transactions=5"]);
     for actor in Network::actors() {

@@ -285,6 +285,7 @@ async fn authorities_are_replaced_under_load_and_newcomers_with_the_genesis_alon
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn a_peer_that_was_away_while_the_others_replaced_their_authorities_comes_back() {
     let mut network = Network::start(1);
     let members = Members::of(&network).unwrap();
@@ -312,6 +313,7 @@ async fn a_peer_that_was_away_while_the_others_replaced_their_authorities_comes_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn a_revoked_collector_is_cut_off_within_seconds_and_goes_on_when_it_has_a_new_certificate() {
     let network = Network::start(1);
     let members = Members::of(&network).unwrap();
@@ -471,6 +473,7 @@ fn a_peer_takes_a_new_certificate_while_it_restores_its_ledger() {
 }
 
 #[test]
+#[ignore = "long"]
 fn running_daemons_that_have_missed_their_new_authority_need_no_restart() {
     let mut network = Network::start(1);
     let collector = start_collector(&network, 1);

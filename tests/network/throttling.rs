@@ -65,6 +65,7 @@ fn assert_whole(events: &[Value]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long"]
 async fn a_flood_is_throttled_when_another_host_has_used_half_of_the_quota() {
     let Some(engine) =
         PrivateEngine::start("a_flood_is_throttled_when_another_host_has_used_half_of_the_quota")

@@ -93,7 +93,6 @@ mod repair;
 mod restore;
 mod retired_keys;
 mod rotation;
-mod scattered_votes;
 mod scrubber;
 mod short_proofs;
 mod signed_ahead;

@@ -11,7 +11,6 @@ use crate::first_good::first_good;
 use crate::links::{Fetch, Link, Links};
 use crate::node::Node;
 use crate::proofs::{NoProof, final_header};
-use crate::scattered_votes::collect_endorsements;
 use e2l_ledger::proof::{Epoch, FinalHeaderProof};
 use e2l_store::StoreError;
 use parking_lot::Mutex;
@@ -152,12 +151,8 @@ async fn prove_from(node: &Arc<Node>, links: &Links, height: u64) -> Result<u64,
             Err(error) => Ok(Err(error)),
         }
     };
-    // Do both at once. A liar can delay the proofs, and a block's proof need not prove the change that the block makes.
-    let (found, collected) = tokio::join!(
-        first_good(links.quickest_first(), || tokio::time::sleep(PAGE_PATIENCE), ask),
-        collect_endorsements(node, links, height)
-    );
-    found.unwrap_or(collected.map(|()| height))
+    let found = first_good(links.quickest_first(), || tokio::time::sleep(PAGE_PATIENCE), ask).await;
+    found.unwrap_or(Ok(height))
 }
 
 /// The first height from that of a proof on which the proof's endorsements do not prove. They prove all heights up to the

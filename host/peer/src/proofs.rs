@@ -11,7 +11,7 @@ use e2l_ledger::proof::{
     AncestryProof, Anchor, Endorsements, FinalHeaderProof, HeaderRange, LogPageProof, MapProof, PageEntry,
     ProofError, Receipt, SenderHeadProof, StateValueProof, StoredChain, prove_final, prove_range_with,
 };
-use e2l_ledger::{Block, Certificate, Digest, Domain, Envelope, Header, Member, SenderHead, StateKey, Vote};
+use e2l_ledger::{Block, Certificate, Digest, Domain, Envelope, Header, Member, SenderHead, StateKey};
 use e2l_store::{LedgerStore, StoreError, View};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

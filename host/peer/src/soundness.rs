@@ -5,7 +5,7 @@ use crate::node::Node;
 use crate::proofs::{self, NoProof};
 use e2l_execution::check_proposal;
 use e2l_ledger::proof::FinalHeaderProof;
-use e2l_ledger::{Block, SignedVote, Vote};
+use e2l_ledger::{Block, SignedVote};
 use e2l_store::StoreError;
 
 /// Why a block is not served.

@@ -11,7 +11,6 @@ use crate::links::{Link, Links};
 use crate::node::Node;
 use crate::off_workers::off_workers;
 use crate::proofs::NoProof;
-use crate::scattered_votes::collect_endorsements;
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Canonical, Certificate};
 use e2l_store::StoreError;
@@ -91,7 +90,7 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
         let change = change.filter(|height| *height <= node.newest().header.height);
         if change.is_some() && final_height() == known && !node.is_halted() {
             count_known_proofs(&node);
-            seek_proof(&node, &links).await;
+            report_missing_proof(&node);
             learn_from_all(&node, &links, known).await;
         }
         known = final_height();
@@ -103,8 +102,8 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
     }
 }
 
-/// If a change waits only for its proof, tells the operator and asks the other peers for their endorsements.
-async fn seek_proof(node: &Arc<Node>, links: &Links) {
+/// If a change waits only for its proof, tells the operator.
+fn report_missing_proof(node: &Node) {
     let Some(height) = node.with_finality(Finality::stopped_below) else {
         return;
     };
@@ -113,9 +112,6 @@ async fn seek_proof(node: &Arc<Node>, links: &Links) {
          renew it with its old one, before you remove any actor"
     );
     node.alarms.tell(NO_PROOF, alarm);
-    if let Err(error) = collect_endorsements(node, links, height).await {
-        tracing::error!(%error, "endorsements cannot be kept");
-    }
 }
 
 /// Counts the proofs of changes that this peer was shown before it had executed them. The peer that showed them may be gone.

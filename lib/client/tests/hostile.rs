@@ -4,8 +4,7 @@
 use crate::support;
 
 use e2l_client::{
-    ClientError, IncomingLimits, LedgerClient, SubmitReceiver, SubmitSender, Target, Threads, connect,
-    connect_lazy, wire,
+    ClientError, IncomingLimits, LedgerClient, SubmitReceiver, SubmitSender, Target, connect, wire,
 };
 use futures::future::join_all;
 use h2::client::Builder;

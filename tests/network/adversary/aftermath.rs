@@ -3,15 +3,9 @@
 use super::malicious_peer::ACTOR;
 use super::stage::{FULL_PILE, HONEST, Stage};
 use crate::governance::propose_removal;
-use crate::hostile_input::issue;
 use e2l_client::wire::StatusReply;
-use e2l_identity::{Authority, Validity};
-use e2l_ledger::proof::Signed;
-use e2l_ledger::{
-    Acknowledgement, Canonical, Digest, PackedProposal, Role, SignedProposal, SignedVote, Signer, Vote,
-};
-use e2l_tests::{PATIENCE, event, wait_until};
-use std::time::Duration;
+use e2l_ledger::{Canonical, PackedProposal, Role, SignedProposal};
+use e2l_tests::{PATIENCE, wait_until};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bad_proposal_that_only_one_peer_took_stops_nobody() {

@@ -2,7 +2,7 @@
 
 use super::malicious_peer::{Story, now_nano};
 use super::stage::{HONEST, Stage};
-use e2l_ledger::{Block, Canonical, Envelope, PackedProposal, SignedProposal, Signer};
+use e2l_ledger::{Canonical, Envelope, PackedProposal, SignedProposal, Signer};
 use e2l_tests::{HostClock, PATIENCE, event};
 
 const HOUR: i64 = 3_600_000_000_000;

@@ -1,16 +1,11 @@
 //! A leader shows copies of a proposal or block that have one digest and differ in what no digest covers.
 
-use super::malicious_peer::{ACTOR, now_nano};
+use super::malicious_peer::now_nano;
 use super::stage::{HONEST, Stage};
 use bytes::Bytes;
 use e2l_client::Outcome;
-use e2l_client::wire::{FetchProposalRequest, GetBlockReply};
-use e2l_consensus::{MessageKind, forge};
-use e2l_identity::{Identity, Validity};
-use e2l_ledger::proof::{FinalHeaderProof, Signed};
-use e2l_ledger::{
-    Block, Canonical, Digest, Envelope, PackedProposal, SignedBatch, SignedProposal, SignedVote, Signer, Vote,
-};
+use e2l_identity::Validity;
+use e2l_ledger::{Block, Canonical, Digest, Envelope, PackedProposal, SignedBatch, SignedProposal, Signer};
 use e2l_tests::{PATIENCE, TestCollector, event, wait_until};
 use std::sync::Arc;
 

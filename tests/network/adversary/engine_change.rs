@@ -1,4 +1,4 @@
-//! A leader uses a change of the engine to stop an honest peer, and gives the other one a rival block meanwhile.
+//! A change of the engine reaches one honest peer long before the other.
 
 use super::leaving::{deciding_blocks, has_change, request_of};
 use super::malicious_peer::ACTOR;
@@ -20,27 +20,25 @@ async fn a_peer_without_the_new_engine_runs_until_the_others_have_the_change() {
         let request = request_of(&stage, &peer, function::CAN_EXECUTE, declared);
         stage.liar.continue_story(&mut story, request)
     }));
-    let (mut other_story, mut other_blocks) = (story.clone(), blocks.clone());
     let changes = vec![Change::Engine(engine)];
     blocks.extend(deciding_blocks(&stage, &mut story, HONEST[1], changes, &[ACTOR]));
     let height = story.height;
-    let (next, rival) = (stage.batch(0), stage.batch(1));
+    let next = stage.batch(0);
     blocks.push(stage.liar.continue_story(&mut story, next));
-    other_blocks.push(stage.liar.continue_story(&mut other_story, rival));
 
-    let entries = |blocks: Vec<_>| blocks.into_iter().map(Some).collect();
-    stage.liar.append(HONEST[0], entries(blocks), true).await;
+    let entries = Vec::from_iter(blocks.into_iter().map(Some));
+    stage.liar.append(HONEST[0], entries.clone(), true).await;
     wait_until("one peer has the change", PATIENCE, || {
         has_change(&stage, 0).then_some(())
     });
     // A peer that does not wait has stopped by then.
     tokio::time::sleep(Duration::from_secs(1)).await;
-    stage.liar.append(HONEST[1], entries(other_blocks), true).await;
+    assert!(stage.network.is_running(HONEST[0]));
+    stage.liar.append(HONEST[1], entries, true).await;
     stage
         .until_one(1, "the other peer has the change", |status| {
             status.applied_height == height
         })
         .await;
     assert!(has_change(&stage, 1));
-    assert!(stage.network.is_running(HONEST[0]), "one holder could be a liar");
 }

@@ -31,7 +31,7 @@ fn has_halted(status: &StatusReply) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_forks_the_chain_is_convicted_and_the_others_go_on_without_it() {
+async fn a_leader_that_forks_the_chain_is_convicted_and_the_others_go_on() {
     let mut stage = Stage::set("majority").await;
     stage.cut(true);
     fork(&mut stage, 20).await;

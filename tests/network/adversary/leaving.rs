@@ -7,7 +7,7 @@ use e2l_identity::Identity;
 use e2l_ledger::governance::{
     Change, Decision, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function,
 };
-use e2l_ledger::{Call, Canonical, Envelope, PeerPlace, Role, SignedRequest, Signer};
+use e2l_ledger::{Call, Canonical, Envelope, Role, SignedRequest, Signer};
 use e2l_tests::{PATIENCE, wait_until};
 
 pub const STAYING: usize = 0;

@@ -5,11 +5,8 @@ use super::stage::{HONEST, Stage};
 use bytes::Bytes;
 use e2l_client::wire::StatusReply;
 use e2l_consensus::{MessageKind, forge};
-use e2l_ledger::{
-    Acknowledgement, Call, Digest, Endorsement, Envelope, Role, SignedRequest, SignedVote, Signer, Vote,
-};
-use e2l_tests::{PATIENCE, event, wait_until};
-use std::time::Duration;
+use e2l_ledger::{Call, Envelope, Role, SignedRequest, Signer};
+use e2l_tests::{PATIENCE, event};
 
 /// The next proposal of a story, with a request of the liar's admin.
 fn with_request(stage: &Stage, story: &mut Story) -> Bytes {

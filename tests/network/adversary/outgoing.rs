@@ -1,6 +1,6 @@
 //! A block ends a peer's place or key, and cannot become final without that peer. The others talk to it until then, and no longer.
 
-use super::leaving::{LEAVING, STAYING, decide, decide_as, deciding_blocks, has_change, loss_of_vote};
+use super::leaving::{LEAVING, STAYING, decide, decide_as, deciding_blocks, has_change};
 use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::stage::{HONEST, Stage};
 use super::unprovable::{endorsement_of, tell};
@@ -51,12 +51,6 @@ async fn a_removed_peer_endorses_its_removal_when_one_of_four_is_away() {
     let mut stage = Stage::set_among(&["fourth"], &[]).await;
     let removal = Change::RemoveActor(HONEST[LEAVING].to_owned());
     hide_from_leaver(&mut stage, ACTOR, vec![removal], &[HONEST[STAYING], "fourth"]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_replaced_peer_fetches_and_endorses_its_replacement_although_nobody_leads() {
-    let mut stage = Stage::set("majority").await;
-    hide_from_leaver(&mut stage, HONEST[LEAVING], vec![replacement()], &[]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -116,11 +116,6 @@ impl Stage {
         self.between.iter().for_each(|between| between.cut(cut));
     }
 
-    /// Makes the published address of one honest peer unreachable, or reachable again. That peer can still call the other one.
-    pub fn cut_calls_to(&self, honest: usize, cut: bool) {
-        self.between[honest].cut(cut);
-    }
-
     /// Bytes that an honest peer has sent to those who have called its published address.
     pub fn answered_bytes(&self, honest: usize) -> u64 {
         self.between[honest].answered_bytes()

@@ -415,49 +415,6 @@ async fn a_peer_learns_what_is_final_from_one_that_cannot_prove_its_final_height
         .await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn peers_that_each_lack_the_others_endorsement_put_a_proof_together() {
-    let mut stage = Stage::set("all").await;
-    stage.liar.sign_no_votes();
-    stage.cut(true);
-    let mut story = stage.liar.beginning.clone();
-    stage.order(&mut story, 2).await;
-    let second = endorsement_of(&stage, HONEST[0], 2);
-    stage.order(&mut story, 3).await;
-    stage
-        .until("both have them", PATIENCE, |all| {
-            all.iter().all(|one| one.applied_height == 5)
-        })
-        .await;
-    // After a restart a peer announces only its newest votes.
-    for actor in HONEST {
-        stage.network.stop_peer(actor);
-    }
-    stage.cut(false);
-    for actor in HONEST {
-        stage.network.start_peer(actor);
-    }
-    tell(&stage, HONEST[0], &stage.liar.identity, &second).await;
-    eventually("the first block is proven", PATIENCE, || async {
-        let request = FetchBlocksRequest {
-            from_height: 1,
-            limit: 1,
-            unproven: false,
-            proofs_only: false,
-        };
-        let mut blocks = stage
-            .liar
-            .stub(HONEST[0])
-            .fetch_blocks(request)
-            .await?
-            .into_inner();
-        let reply = blocks.message().await?.unwrap_or_default();
-        Ok(FinalHeaderProof::decode(&reply.finality)?.verify(&stage.members.anchor())?)
-    })
-    .await
-    .unwrap();
-}
-
 /// Orders the first blocks, which give an actor a second authority.
 pub async fn add_authority(stage: &Stage, actor: &str) -> (Authority, Story) {
     let validity = Validity::days(OffsetDateTime::now_utc(), 1);

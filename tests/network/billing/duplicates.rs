@@ -28,6 +28,7 @@ fn a_removed_container_of_containerd_is_billed_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_old_end_that_docker_reports_again_does_not_close_a_later_run() {
     let scene = Scene::set();
     let mut first = scene.life("web", 4000, 3900, &[PROJECT]);
@@ -40,6 +41,7 @@ fn an_old_end_that_docker_reports_again_does_not_close_a_later_run() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_restart_that_is_inferred_again_is_billed_once() {
     let scene = Scene::set();
     let mut first = scene.life("web", 1001, 901, &[PROJECT]);

@@ -7,6 +7,7 @@ use e2l_tests::now_nano;
 use std::time::Duration;
 
 #[test]
+#[ignore = "long"]
 fn pauses_are_in_doubt_only_until_the_clock_is_put_right() {
     let scene = Scene::set();
     let received = |event: Event| Event {

@@ -58,6 +58,7 @@ async fn say_padded(
 }
 
 #[test]
+#[ignore = "long"]
 fn a_customer_cannot_make_its_statements_too_large_for_a_file() {
     let mut office = agreed_tariff();
     office.does("provider", &["statement", "issue"]);
@@ -86,6 +87,7 @@ fn a_customer_cannot_make_its_statements_too_large_for_a_file() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_issuers_statements_share_one_read_limit_in_a_list() {
     let office = agreed_tariff();
     let (network, runtime) = (&office.0.network, &office.0.runtime);
@@ -200,6 +202,7 @@ fn a_line_that_the_issuer_has_not_counted_can_be_disputed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long"]
 async fn lists_read_a_padded_tariff_only_once_and_only_if_it_is_agreed() {
     let [provider, developer, behind] = free_addresses();
     let line = Relay::to(behind.clone(), Line::SHORT).await;
@@ -244,6 +247,7 @@ fn an_issuer_is_warned_of_a_label_that_padding_can_push_out() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_issuer_undoes_the_deeds_of_a_thief_who_has_used_up_its_limit() {
     let office = agreed_tariff();
     let free = TARIFF

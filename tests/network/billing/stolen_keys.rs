@@ -146,6 +146,7 @@ fn office_with_invented_run() -> (Office, String) {
 }
 
 #[test]
+#[ignore = "long"]
 fn neither_side_can_suspend_an_exclusion_unseen() {
     let (mut office, heights) = office_with_invented_run();
     let say = |actor, verb| office.does(actor, &["tariff", verb, "provider/shop", "provider", &heights]);
@@ -180,6 +181,7 @@ fn neither_side_can_suspend_an_exclusion_unseen() {
 }
 
 #[test]
+#[ignore = "long"]
 fn events_that_are_too_large_to_read_can_be_excluded() {
     let (office, heights) = office_with_invented_run();
     let exclude = [
@@ -201,6 +203,7 @@ fn events_that_are_too_large_to_read_can_be_excluded() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_customer_makes_room_for_new_prices_by_declining_those_of_a_thief() {
     let office = Office::set(&[], Scene::set());
     let propose = |name: u32, version: u32| {

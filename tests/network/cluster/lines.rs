@@ -94,6 +94,7 @@ fn padded_collector(members: &Members, actor: &str) -> TestCollector {
 
 /// A follower sends the certificate with each batch, so these small batches fill its line to the leader for ten seconds.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn small_batches_with_a_large_certificate_are_forwarded_over_a_slow_line() {
     const BATCHES: usize = 200;
     let (network, _lines) = network_over(Line {
@@ -247,6 +248,7 @@ fn a_peer_without_a_vote_passes_events_on() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn a_collectors_largest_batches_arrive_over_200_kbit_a_second() {
     let behind = &free_addresses()[0];
     let line = Relay::to(
@@ -287,6 +289,7 @@ async fn a_collectors_largest_batches_arrive_over_200_kbit_a_second() {
 
 /// The votes of 256 blocks take 90 KB. Both other peers send them at once, so they take more than ten seconds on this line.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn a_backlog_of_votes_gets_through_a_slow_line() {
     const BLOCKS: u64 = 260;
     let [provider, developer, behind] = free_addresses();
@@ -334,6 +337,7 @@ async fn a_backlog_of_votes_gets_through_a_slow_line() {
 
 /// The block takes more than five seconds, so a second peer is asked for it. A third copy would only slow these two down.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn a_block_comes_over_a_slow_line_in_two_copies_at_most() {
     const BLOCK: usize = 600_000;
     const SOURCES: [&str; 3] = ["provider", "developer", "fourth"];

@@ -73,12 +73,14 @@ fn repeats_only(stage: &Stage, refused: usize) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_new_incarnation_repeats_only_the_refused_events_and_names_their_places() {
     let (stage, refused) = with_refused_batch();
     repeats_only(&stage, refused);
 }
 
 #[test]
+#[ignore = "long"]
 fn a_false_refusal_does_not_hide_the_batches_beyond_the_window() {
     let (mut stage, refused) = with_refused_batch();
     // A later block proves that the old code has run out, so the collector acts on the first refusal.

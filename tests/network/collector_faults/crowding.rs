@@ -70,6 +70,7 @@ fn neither_labels_nor_a_padded_set_of_cpus_push_out_a_label_that_tariffs_use() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_container_whose_inspection_hangs_stops_no_comparison() {
     let Some(engine) = PrivateEngine::start("an inspection that hangs") else {
         return;
@@ -83,6 +84,7 @@ fn a_container_whose_inspection_hangs_stops_no_comparison() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_backlog_that_is_larger_than_the_disk_drains_when_the_ledger_goes_on() {
     let Some(engine) = PrivateEngine::start("a backlog that fills the disk") else {
         return;

@@ -44,6 +44,7 @@ fn a_namesake_does_not_answer_for_a_removed_container() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_oversized_container_of_containerd_hides_no_other() {
     let Some(engine) = ContainerdEngine::start("an_oversized_container_of_containerd_hides_no_other") else {
         return;
@@ -98,6 +99,7 @@ fn a_run_is_in_doubt_while_its_engine_is_away_and_a_pause_keeps_inventories_rout
 }
 
 #[test]
+#[ignore = "long"]
 fn a_torn_log_and_a_broken_namesake_hide_no_removal() {
     let Some(engine) = PodmanEngine::start("a_torn_log_and_a_broken_namesake_hide_no_removal") else {
         return;

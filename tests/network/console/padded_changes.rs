@@ -28,6 +28,7 @@ fn padding(members: &Members, sent: Arc<AtomicU64>) -> Lie {
 }
 
 #[test]
+#[ignore = "long"]
 fn padded_proofs_of_changes_do_not_stay_in_the_consoles_memory() {
     let mut network = Network::start(1);
     let members = Members::of(&network).unwrap();

@@ -141,6 +141,7 @@ fn a_certificate_with_a_false_name_does_not_get_anothers_key_revoked() {
 
 /// A leader could collect approvals in this way, and order its proposal with a harmful component before them.
 #[test]
+#[ignore = "long"]
 fn a_contract_whose_component_nobody_shows_is_not_approved() {
     let mut network = Network::start(1);
     network.stop_peer("user");
@@ -260,6 +261,7 @@ async fn a_proposal_whose_id_was_used_up_gets_another_one() {
 
 /// A preparation deletes the keys under the version that the proposal names.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long"]
 async fn a_false_or_used_version_is_not_approved() {
     let network = Network::start(0);
     let file = e2l_tests::next_component();

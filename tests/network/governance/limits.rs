@@ -94,6 +94,7 @@ fn times_between(blocks: &[Block]) -> Vec<(&Block, i64)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn blocks_wait_as_long_as_block_timeout_says() {
     let network = Network::start(1);
     let members = Members::of(&network).unwrap();

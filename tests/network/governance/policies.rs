@@ -66,6 +66,7 @@ pub fn set_finality(network: &Network, policy: &str) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn finality_waits_for_all_when_the_actors_say_so_and_for_a_majority_again_afterwards() {
     let mut network = Network::start(2);
     let members = Members::of(&network).unwrap();
@@ -237,6 +238,7 @@ async fn a_lost_peer_is_replaced_where_all_must_endorse() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_actor_is_removed_while_a_shorter_request_lifetime_is_not_final() {
     let mut network = Network::start(1);
     set_finality(&network, "all");

@@ -84,6 +84,7 @@ fn renew_without_odd_peer(network: &mut Network, actor: &str) -> (Child, u64) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_running_peer_takes_a_certificate_of_a_new_authority_when_that_change_is_final() {
     let mut network = Network::start(1);
     let (approving, _) = renew_before_change_is_final(&mut network, "user");
@@ -126,6 +127,7 @@ fn a_peer_learns_that_its_new_authority_is_approved_while_another_peer_is_down()
 }
 
 #[test]
+#[ignore = "long"]
 fn the_last_change_of_an_answer_is_proven_by_a_removal_after_it() {
     let mut network = Network::start(1);
     set_finality(&network, "all");

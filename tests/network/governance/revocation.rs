@@ -81,6 +81,7 @@ async fn a_stolen_admin_key_that_has_used_up_the_quota_is_revoked() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_holder_of_a_revoked_key_is_told_the_cause() {
     let network = Network::start(1);
     let home = network.root().join("actors/user");

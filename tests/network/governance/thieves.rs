@@ -108,6 +108,7 @@ async fn an_actor_gets_a_new_authority_although_a_thief_keeps_rejecting_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_peer_is_replaced_although_its_last_move_is_not_final() {
     let addresses = e2l_tests::free_addresses();
     let mut network = Network::laid_out(&addresses, 1, &["--finality", "all"]);

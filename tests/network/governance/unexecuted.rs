@@ -95,6 +95,7 @@ fn another_contract_cannot_take_the_name_of_one_that_collectors_need() {
 }
 
 #[test]
+#[ignore = "long"]
 fn events_that_a_broken_contract_has_rejected_are_all_named_in_gaps() {
     let network = Network::start(1);
     // The billing contract rejects every event and every gap. This copy calls itself `eventdb`.

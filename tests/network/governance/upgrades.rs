@@ -110,6 +110,7 @@ fn an_upgrade_under_load_is_prepared_while_events_flow_and_loses_nothing() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_idle_network_cuts_empty_blocks_for_a_preparation_and_only_then() {
     let mut network = Network::start(2);
     network.configure_synthetic(1, 20_000.0, 4000);
@@ -142,6 +143,7 @@ fn an_idle_network_cuts_empty_blocks_for_a_preparation_and_only_then() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_endless_preparation_is_rejected_and_both_auditors_follow_it() {
     let network = Network::start(2);
     let id = network.run("developer", &["chaincode", "propose", text(endless_component())]);

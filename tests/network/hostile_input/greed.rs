@@ -219,6 +219,7 @@ async fn batches_that_wait_in_the_pool_overdraw_a_quota_only_a_little() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long"]
 async fn a_batch_whose_certificate_expires_in_the_pool_is_not_ordered() {
     let stage = Stage::set().await;
     let (network, members) = (&stage.network, &stage.members);

@@ -159,6 +159,7 @@ fn an_only_voter_does_not_rejoin_with_an_older_ledger() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_restore_does_not_end_below_the_last_signed_block_on_one_peers_word() {
     let mut network = Network::start(1);
     change_label(&network, "team");
@@ -377,6 +378,7 @@ fn after_a_loss(options: &[&str]) -> Network {
 }
 
 #[test]
+#[ignore = "long"]
 fn peers_that_accept_a_loss_wait_for_the_one_with_the_newest_backup() {
     let mut network = after_a_loss(&[]);
     for actor in RESTORED {

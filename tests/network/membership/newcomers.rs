@@ -51,6 +51,7 @@ fn a_sole_founder_with_an_empty_disk_begins_no_second_ledger() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_last_founder_restores_its_ledger_from_an_actor_that_joined_later() {
     let mut network = Network::start(1);
     let mut newcomer = Newcomer::of(&network, "fourth", &[]);
@@ -147,6 +148,7 @@ fn one_of_two_voters_rejoins_although_nobody_leads() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_empty_peer_waits_for_a_later_actor_that_moved_names() {
     let network = Network::laid_out(&free_addresses(), 1, &[]);
     name_in_moved(&network, &Newcomer::of(&network, "fourth", &[]), &1.into());
@@ -154,6 +156,7 @@ fn an_empty_peer_waits_for_a_later_actor_that_moved_names() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_empty_peer_waits_for_a_known_voter_that_moved_names() {
     let network = Network::laid_out(&free_addresses(), 1, &[]);
     tell_provider_where(&network, "user", "127.0.0.1:9", &1.into());

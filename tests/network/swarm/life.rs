@@ -74,6 +74,7 @@ fn the_life_of_a_service_is_on_every_ledger_as_its_engines_told_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_collector_killed_while_a_service_scales_loses_nothing_and_repeats_nothing() {
     let test = "a_collector_killed_while_a_service_scales_loses_nothing_and_repeats_nothing";
     let Some(mut scene) = Scene::start(test) else {

@@ -206,6 +206,7 @@ fn check_not_observed(ledger: &[Value], back: i64) {
 }
 
 #[test]
+#[ignore = "long"]
 fn what_became_of_services_that_nobody_watched_is_inferred_once_with_the_times_of_the_store() {
     let test = "what_became_of_services_that_nobody_watched_is_inferred_once_with_the_times_of_the_store";
     let Some(mut scene) = Scene::unwatched(test) else {

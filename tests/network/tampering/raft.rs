@@ -21,8 +21,7 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
         let intruder = Intruder::open(&log).unwrap();
         let column = if random.bool() { "entries" } else { "meta" };
         let records: Vec<RawRecord> = intruder.records(column).unwrap();
-        // An older valid vote alone is the one edit that is not found here (docs/decisions/0020-safety-by-counting.md); older
-        // files are in `files`.
+        // An older valid vote alone is not found here. `files` tests older files.
         let edited = edit(&intruder, &records, &Older::new(), random, false);
         kinds.count(&format!("raft {column}"), edited.kind);
         let gone = |key: &Vec<u8>| {

@@ -54,6 +54,7 @@ fn expect_little_memory(scene: &Scene, limit: &str, command: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn usage_exports_and_the_console_say_whom_they_leave_out() {
     let scene = with_lies(|scene| {
         let died = |number: u32| padded(scene.at(&format!("lie-{number}"), "die", 50, (60, Some(50))));

@@ -163,11 +163,10 @@ fn who_has_left_is_not_waited_for_and_does_not_count() {
     finality.begin(era(2, Policy::All, &["me", "one"]));
     execute(&mut finality, 1..=3);
     finality.voted("one", 3, header(3), None);
-    assert_eq!(finality.advance(), 0, "two votes about height 1");
-    finality.voted("two", 2, header(2), None);
-    assert_eq!(finality.advance(), 0, "it has no vote about height 2");
-    finality.voted("two", 1, header(1), None);
     assert_eq!(finality.advance(), 3);
+    finality.voted("two", 2, header(2), None);
+    assert!(!finality.is_sealed(1), "it has no vote about height 2");
+    finality.voted("two", 1, header(1), None);
     assert!(finality.is_sealed(1) && finality.is_sealed(3));
     assert_eq!(finality.endorsed_by(3), ["me", "one"]);
 }

@@ -7,7 +7,7 @@ use e2l_client::pipe::{Frame, write_frame};
 use e2l_ledger::proof::{
     Anchor, ConfigChange, Endorsements, FinalHeaderProof, all_changes, prove_change, prove_final,
 };
-use e2l_ledger::{Canonical, Certificate, Digest, Domain, StateMap, Vote};
+use e2l_ledger::{Canonical, Certificate, Digest, Domain, StateMap};
 use e2l_store::{LedgerStore, StoreError, StoreOptions, View, copy_for_reading};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};

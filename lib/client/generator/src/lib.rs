@@ -64,7 +64,7 @@ impl Interfaces {
         if self.shared_bytes {
             builder = builder.bytes(".");
         }
-        if self.package == "client" {
+        if self.package == "lib/client" {
             builder = builder.codec_path("crate::codec::BoundedCodec");
         }
         builder.compile_fds(descriptors).unwrap();

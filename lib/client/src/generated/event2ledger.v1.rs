@@ -499,10 +499,8 @@ pub struct PeerStatus {
     #[prost(bool, tag = "3")]
     pub reachable: bool,
     #[prost(uint64, tag = "4")]
-    pub acknowledged_height: u64,
-    #[prost(uint64, tag = "5")]
     pub endorsed_height: u64,
-    #[prost(int64, tag = "6")]
+    #[prost(int64, tag = "5")]
     pub last_heard_nano: i64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -615,9 +613,6 @@ pub struct RaftRequest {
     /// How far the sender is: canonical encoding of its signed Raft standing.
     #[prost(bytes = "bytes", tag = "6")]
     pub standing: ::prost::bytes::Bytes,
-    /// With what only a leader sends: who has voted for it. Canonical encodings of Raft standings with signatures and certificates.
-    #[prost(bytes = "bytes", repeated, tag = "7")]
-    pub election: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RaftReply {
@@ -626,9 +621,6 @@ pub struct RaftReply {
     /// The same of the receiver, after it has taken the message.
     #[prost(bytes = "bytes", tag = "2")]
     pub standing: ::prost::bytes::Bytes,
-    /// In the answer to a request for a vote: the certificate that the standing is signed with, DER bytes.
-    #[prost(bytes = "bytes", tag = "3")]
-    pub certificate: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ForwardRequest {
@@ -664,19 +656,10 @@ pub struct AnnounceRequest {
     pub applied_height: u64,
     #[prost(uint64, tag = "4")]
     pub final_height: u64,
-    #[prost(uint64, tag = "5")]
-    pub acknowledged_height: u64,
-    /// A height that the sender has executed, 0 for none: the receiver says how it stands there, or at its own newest
-    /// height if that is lower.
-    #[prost(uint64, tag = "6")]
-    pub compare_height: u64,
-    /// How the sender stands at the newest height that both have executed, as far as it knows.
-    #[prost(message, optional, tag = "7")]
-    pub standpoint: ::core::option::Option<Standpoint>,
     /// Evidence that the sender has and has not passed on to the receiver since its start, canonical encodings.
-    #[prost(bytes = "bytes", repeated, tag = "8")]
+    #[prost(bytes = "bytes", repeated, tag = "5")]
     pub evidence: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    #[prost(message, optional, tag = "9")]
+    #[prost(message, optional, tag = "6")]
     pub outlook: ::core::option::Option<Outlook>,
 }
 /// What a peer says of its work and of who leads, so that others know it who hear less than it does.
@@ -697,35 +680,17 @@ pub struct AnnounceReply {
     pub applied_height: u64,
     #[prost(uint64, tag = "2")]
     pub final_height: u64,
-    /// The receiver's own newest votes, so that a peer that was away hears them at once; none while the sender has votes
-    /// to tell and nothing to ask.
+    /// The receiver's own newest vote, so that a peer that was away hears it at once. It is left out if it was sent lately.
     #[prost(bytes = "bytes", repeated, tag = "3")]
     pub votes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
     #[prost(bytes = "bytes", tag = "4")]
     pub certificate: ::prost::bytes::Bytes,
-    /// How the receiver stands at the height that the sender asks about.
-    #[prost(message, optional, tag = "5")]
-    pub standpoint: ::core::option::Option<Standpoint>,
     /// The receiver's: a peer that nobody can call learns it only so.
-    #[prost(message, optional, tag = "6")]
+    #[prost(message, optional, tag = "5")]
     pub outlook: ::core::option::Option<Outlook>,
     /// The receiver's clock, in nanoseconds since the Unix epoch.
-    #[prost(int64, tag = "7")]
+    #[prost(int64, tag = "6")]
     pub clock_nano: i64,
-}
-/// What a peer has computed at a height, signed. Headers commit to all below: two peers that stand alike at one height
-/// have the same chain up to there.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct Standpoint {
-    /// Canonical encoding of the peer's own signed endorsement.
-    #[prost(bytes = "bytes", tag = "1")]
-    pub endorsement: ::prost::bytes::Bytes,
-    /// DER of the certificate that signed it.
-    #[prost(bytes = "bytes", tag = "2")]
-    pub certificate: ::prost::bytes::Bytes,
-    /// Canonical encoding of the header that is endorsed.
-    #[prost(bytes = "bytes", tag = "3")]
-    pub header: ::prost::bytes::Bytes,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FetchBlocksRequest {
@@ -787,99 +752,6 @@ pub struct StandingReply {
     pub raft_standing: ::prost::bytes::Bytes,
     #[prost(bytes = "bytes", tag = "13")]
     pub raft_certificate: ::prost::bytes::Bytes,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct FetchProposalRequest {
-    #[prost(uint64, tag = "1")]
-    pub height: u64,
-    /// What the caller has heard about that height: canonical encodings of votes with signatures and certificates.
-    #[prost(bytes = "bytes", repeated, tag = "2")]
-    pub votes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-}
-/// NOT_FOUND: the peer has no such block. UNAVAILABLE: it has not executed that height yet; ask again.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct FetchProposalReply {
-    /// Canonical encoding of the proposal's header with its leader's signature and certificate.
-    #[prost(bytes = "bytes", tag = "1")]
-    pub proposal: ::prost::bytes::Bytes,
-    /// Canonical encodings of the votes about that height that the peer has heard, with signatures and certificates.
-    #[prost(bytes = "bytes", repeated, tag = "2")]
-    pub votes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    /// How the peer stands at that height.
-    #[prost(message, optional, tag = "3")]
-    pub standpoint: ::core::option::Option<Standpoint>,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct CrossCheckRequest {
-    /// Height of the first proposal. 0 only asks whether the receiver answers.
-    #[prost(uint64, tag = "1")]
-    pub height: u64,
-    /// Digests of at most 256 proposals, one for each height from there on. With none, the caller asks which proposal the
-    /// receiver has executed at that height.
-    #[prost(bytes = "bytes", repeated, tag = "2")]
-    pub proposals: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    /// The caller's answer to the question in the receiver's last reply.
-    #[prost(message, optional, tag = "3")]
-    pub answer: ::core::option::Option<RelayedAnswer>,
-}
-/// It names no rival if the receiver has no other proposal at any of these heights.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct CrossCheckReply {
-    /// The lowest proposal that differs. Canonical encoding of its header, with its leader's signature and certificate.
-    #[prost(bytes = "bytes", tag = "1")]
-    pub rival: ::prost::bytes::Bytes,
-    /// Whether the receiver has executed it. Otherwise it is about to, and may still give way.
-    #[prost(bool, tag = "2")]
-    pub executed: bool,
-    /// The receiver's own question, in case it cannot call the caller. Only a reply for height 0 has one.
-    #[prost(message, optional, tag = "3")]
-    pub question: ::core::option::Option<RelayedQuestion>,
-}
-/// A cross-check in the opposite direction. An empty one only asks the caller to call again soon.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct RelayedQuestion {
-    /// The answer must repeat it.
-    #[prost(uint64, tag = "1")]
-    pub id: u64,
-    /// As in CrossCheckRequest.
-    #[prost(uint64, tag = "2")]
-    pub height: u64,
-    /// As in CrossCheckRequest.
-    #[prost(bytes = "bytes", repeated, tag = "3")]
-    pub proposals: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    /// Asks for a part of a block that the caller has executed.
-    #[prost(message, optional, tag = "4")]
-    pub block: ::core::option::Option<BlockPartRequest>,
-}
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct BlockPartRequest {
-    /// Height of the block.
-    #[prost(uint64, tag = "1")]
-    pub height: u64,
-    /// Where the part begins in the block's canonical bytes.
-    #[prost(uint64, tag = "2")]
-    pub offset: u64,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct BlockPart {
-    /// 32 KiB. The last part is shorter, and may be empty.
-    #[prost(bytes = "bytes", tag = "1")]
-    pub bytes: ::prost::bytes::Bytes,
-}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct RelayedAnswer {
-    /// The id of the question.
-    #[prost(uint64, tag = "1")]
-    pub id: u64,
-    /// As in CrossCheckReply.
-    #[prost(bytes = "bytes", tag = "2")]
-    pub rival: ::prost::bytes::Bytes,
-    /// As in CrossCheckReply.
-    #[prost(bool, tag = "3")]
-    pub executed: bool,
-    /// The part that was asked for. It is missing if the caller does not have it.
-    #[prost(message, optional, tag = "4")]
-    pub block: ::core::option::Option<BlockPart>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ConfigChangesRequest {
@@ -2462,8 +2334,7 @@ pub mod peering_client {
                 .insert(GrpcMethod::new("event2ledger.v1.Peering", "Forward"));
             self.inner.unary(req, path, codec).await
         }
-        /// Votes (acknowledgements and endorsements) and where the sender stands: as long as the link holds, and an answer to
-        /// each message before the next.
+        /// Endorsements, evidence and heights: as long as the link holds, and an answer to each message before the next.
         pub async fn announce(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::AnnounceRequest>,
@@ -2557,56 +2428,6 @@ pub mod peering_client {
                 .insert(GrpcMethod::new("event2ledger.v1.Peering", "Standing"));
             self.inner.unary(req, path, codec).await
         }
-        /// What the peer was told about one height, signed by whoever told it: for a peer that was told otherwise.
-        pub async fn fetch_proposal(
-            &mut self,
-            request: impl tonic::IntoRequest<super::FetchProposalRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FetchProposalReply>,
-            tonic::Status,
-        > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::BoundedCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/event2ledger.v1.Peering/FetchProposal",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("event2ledger.v1.Peering", "FetchProposal"));
-            self.inner.unary(req, path, codec).await
-        }
-        /// Asked before the caller executes proposals: whether the receiver was told others for the same heights.
-        pub async fn cross_check(
-            &mut self,
-            request: impl tonic::IntoRequest<super::CrossCheckRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::CrossCheckReply>,
-            tonic::Status,
-        > {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::BoundedCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/event2ledger.v1.Peering/CrossCheck",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("event2ledger.v1.Peering", "CrossCheck"));
-            self.inner.unary(req, path, codec).await
-        }
     }
 }
 /// Generated server implementations.
@@ -2638,8 +2459,7 @@ pub mod peering_server {
             >
             + std::marker::Send
             + 'static;
-        /// Votes (acknowledgements and endorsements) and where the sender stands: as long as the link holds, and an answer to
-        /// each message before the next.
+        /// Endorsements, evidence and heights: as long as the link holds, and an answer to each message before the next.
         async fn announce(
             &self,
             request: tonic::Request<tonic::Streaming<super::AnnounceRequest>>,
@@ -2668,19 +2488,6 @@ pub mod peering_server {
             &self,
             request: tonic::Request<super::StandingRequest>,
         ) -> std::result::Result<tonic::Response<super::StandingReply>, tonic::Status>;
-        /// What the peer was told about one height, signed by whoever told it: for a peer that was told otherwise.
-        async fn fetch_proposal(
-            &self,
-            request: tonic::Request<super::FetchProposalRequest>,
-        ) -> std::result::Result<
-            tonic::Response<super::FetchProposalReply>,
-            tonic::Status,
-        >;
-        /// Asked before the caller executes proposals: whether the receiver was told others for the same heights.
-        async fn cross_check(
-            &self,
-            request: tonic::Request<super::CrossCheckRequest>,
-        ) -> std::result::Result<tonic::Response<super::CrossCheckReply>, tonic::Status>;
     }
     /// Between peers.
     #[derive(Debug)]
@@ -3010,96 +2817,6 @@ pub mod peering_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = StandingSvc(inner);
-                        let codec = crate::codec::BoundedCodec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/event2ledger.v1.Peering/FetchProposal" => {
-                    #[allow(non_camel_case_types)]
-                    struct FetchProposalSvc<T: Peering>(pub Arc<T>);
-                    impl<
-                        T: Peering,
-                    > tonic::server::UnaryService<super::FetchProposalRequest>
-                    for FetchProposalSvc<T> {
-                        type Response = super::FetchProposalReply;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::FetchProposalRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peering>::fetch_proposal(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = FetchProposalSvc(inner);
-                        let codec = crate::codec::BoundedCodec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/event2ledger.v1.Peering/CrossCheck" => {
-                    #[allow(non_camel_case_types)]
-                    struct CrossCheckSvc<T: Peering>(pub Arc<T>);
-                    impl<
-                        T: Peering,
-                    > tonic::server::UnaryService<super::CrossCheckRequest>
-                    for CrossCheckSvc<T> {
-                        type Response = super::CrossCheckReply;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::CrossCheckRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peering>::cross_check(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = CrossCheckSvc(inner);
                         let codec = crate::codec::BoundedCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(
