@@ -37,7 +37,7 @@ fn alarms(network: &Network, actor: &str) -> Vec<String> {
     let status = network.json(actor, &["peer", "status"]);
     let status = status.get(0).unwrap_or(&status);
     let alarms = status["alarms"].as_array().unwrap().iter();
-    let alarms = alarms.map(|alarm| alarm.as_str().unwrap().to_owned());
+    let alarms = alarms.map(|alarm| alarm["message"].as_str().unwrap().to_owned());
     alarms.filter(|alarm| alarm.contains(NAMES[1])).collect()
 }
 

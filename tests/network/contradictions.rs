@@ -86,7 +86,10 @@ async fn a_collector_that_numbers_two_batches_alike_is_convicted() {
     verify_offline(&network, "user");
     let status = members.reader("user").unwrap().status().await.unwrap();
     assert!(
-        status.alarms.iter().any(|alarm| alarm.contains("collector-1")),
+        status
+            .alarms
+            .iter()
+            .any(|alarm| alarm.message.contains("collector-1")),
         "{:?}",
         status.alarms
     );

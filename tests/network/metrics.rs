@@ -46,7 +46,14 @@ fn metrics_show_progress_and_damage_on_loopback_only() {
         mended.then_some(text)
     });
     assert_eq!(metric(&text, "e2l_peer_transactions"), 3);
-    assert_eq!(metric(&text, "e2l_peer_alarms"), 1);
+    assert!(
+        network
+            .peer_log("user")
+            .contains("not served until it is repaired")
+    );
+    wait_until("the alarm ends with the repair", PATIENCE, || {
+        (metric(&http_get(&address, "/metrics").1, "e2l_peer_alarms") == 0).then_some(())
+    });
     assert!(text.ends_with("# EOF\n"), "OpenMetrics ends so");
     assert!(text.contains("e2l_peer_linked{actor=\"provider\"}"), "{text}");
     wait_until("it is healthy", PATIENCE, || {
@@ -114,7 +121,7 @@ fn it_is_told_who_is_away_who_leads_and_that_the_ledger_stands_still() {
         let status = network.json("provider", &["peer", "status"]);
         let alarms = status["alarms"].as_array().unwrap().iter();
         alarms
-            .map(|alarm| alarm.as_str().unwrap().to_owned())
+            .map(|alarm| alarm["message"].as_str().unwrap().to_owned())
             .collect::<Vec<_>>()
     };
     let health = |expected: u16| {
@@ -157,6 +164,12 @@ fn it_is_told_who_is_away_who_leads_and_that_the_ledger_stands_still() {
     assert!(told[0].contains("user is away"), "{told:?}");
     let (_, text) = http_get(&address, "/metrics");
     assert_eq!(metric(&text, "e2l_peer_alarms"), 1);
+    let series = r#"e2l_peer_alarms{code="unreachable",severity="warning"} 1"#;
+    assert!(text.contains(series), "{text}");
+    let shown = network.run("provider", &["peer", "status"]);
+    for part in ["WARNING", "[unreachable]", "docs/how-to/alarms.md#unreachable"] {
+        assert!(shown.contains(part), "{shown}");
+    }
     assert_eq!(metric(&text, "e2l_peer_healthy"), 1);
     assert!(text.contains("e2l_peer_linked{actor=\"user\"} 0"), "{text}");
 

@@ -14,6 +14,9 @@ const NEAR = 20;
 const moment = (at) => (dayOf(at) === dayOf(Date.now()) ? clock(at) : stamp(at));
 const alarm = (who, text) => h("p", { class: "bad" }, name(who), ": ", quote(text));
 
+const peerAlarm = (who, { severity, code, message, help }) =>
+  h("p", { class: severity === "warning" ? "warn" : "bad" }, name(who), ": ", quote(`${severity} [${code}] ${message}. See ${help}`));
+
 const running = ({ count, youngest, overdue }) => [
   numbers([[count.toLocaleString("en"), count === 1 ? "container" : "containers"]]),
   table([
@@ -77,7 +80,7 @@ const peers = (all) => [
     ["Final block", (peer) => peer.final_height, "right"],
     ["Ledger", (peer) => standing(peer, all)],
   ], all, "No peer is known."),
-  all.map((peer) => peer.alarms?.map((text) => alarm(peer.actor, text))),
+  all.map((peer) => peer.alarms?.map((one) => peerAlarm(peer.actor, one))),
 ];
 
 const collectors = (all) => [

@@ -1,198 +1,245 @@
-//! Alarms in force.
+//! The conditions that need an operator.
+//!
+//! Each [`Cause`] has at most one alarm, and belongs to one [`Kind`]. The kind gives the alarm its code, its severity and its
+//! section in docs/how-to/alarms.md. Whoever finds a cause raises its alarm, and clears it when the cause is gone.
+//!
+//! A cause names at most an actor, so the configuration bounds the number of alarms.
 
+use e2l_client::wire::Alarm;
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::collections::BTreeMap;
 
-/// Most that are kept of those that stay until the restart: whoever causes them without end must not fill memory and status.
-const MOST_LASTING: usize = 100;
-/// Most that are kept of those that end with their cause. There is one for each actor and each thing that can be the matter with
-/// it, so that nobody causes them without end.
-const MOST_PASSING: usize = 1000;
-/// Causes that are counted when there is no room for them.
-const MOST_COUNTED: usize = 10_000;
+/// A group of causes with one section in the guide. The critical ones come first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kind {
+    /// Signatures contradict each other.
+    Contradiction,
+    /// This peer's files are damaged, or cannot be written.
+    Storage,
+    /// This peer does not vote or sign.
+    NotVoting,
+    /// No block becomes final.
+    Standstill,
+    /// Two peers have no link.
+    Unreachable,
+    /// Clocks or block times differ.
+    Clock,
+    /// This peer's certificate ends soon.
+    Certificate,
+    /// Collectors may have stopped recording.
+    Collectors,
+}
 
-/// What needs somebody's attention, each one sentence. A cause has one alarm, however often it shows and whatever follows
-/// from it. What ends by itself, such as a peer that is away, has room of its own: one member's misdeeds hide none of it.
-#[derive(Debug)]
-pub struct Alarms(Mutex<Messages>);
+impl Kind {
+    /// Every kind.
+    pub const ALL: [Self; 8] = [
+        Self::Contradiction,
+        Self::Storage,
+        Self::NotVoting,
+        Self::Standstill,
+        Self::Unreachable,
+        Self::Clock,
+        Self::Certificate,
+        Self::Collectors,
+    ];
 
-impl Default for Alarms {
-    fn default() -> Self {
-        Self(Mutex::new(Messages {
-            passing: Room::of(MOST_PASSING),
-            lasting: Room::of(MOST_LASTING),
-        }))
+    /// The stable name for scripts and alerting rules.
+    pub fn code(self) -> &'static str {
+        match self {
+            Self::Contradiction => "contradiction",
+            Self::Storage => "storage",
+            Self::NotVoting => "not-voting",
+            Self::Standstill => "standstill",
+            Self::Unreachable => "unreachable",
+            Self::Clock => "clock",
+            Self::Certificate => "certificate",
+            Self::Collectors => "collectors",
+        }
+    }
+
+    /// `critical` or `warning`.
+    pub fn severity(self) -> &'static str {
+        if self.is_critical() { "critical" } else { "warning" }
+    }
+
+    fn is_critical(self) -> bool {
+        self <= Self::Standstill
+    }
+
+    /// Where the operator finds what to do, as a path in the repository.
+    fn help(self) -> String {
+        format!("docs/how-to/alarms.md#{}", self.code())
     }
 }
+
+/// A condition that needs an operator. A `String` names an actor.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Cause {
+    /// The actor's peer has endorsed another block than this peer has.
+    Conflict(String),
+    /// There is evidence against a member of the actor.
+    Evidence(String),
+    /// Damaged records wait for their repair.
+    Damage,
+    /// A repair has failed.
+    RepairFailed,
+    /// The final or the sealed height cannot be written.
+    WriteFailed,
+    /// The ledger must be restored.
+    CorruptLedger,
+    /// This peer has halted.
+    Halted,
+    /// This peer must catch up before it votes.
+    Rejoining,
+    /// This peer's key has signed a height above its ledger.
+    SignedAhead,
+    /// This peer's key has signed another block than its ledger has.
+    SignedOtherwise,
+    /// This peer's certificate is revoked, or ends before the next block.
+    UntrustedKey,
+    /// No installed release has the network's engine.
+    MissingEngine,
+    /// Work waits, or nobody leads.
+    Standstill,
+    /// A change of the configuration waits for its proof.
+    UnprovenChange,
+    /// The actor's peer does not answer.
+    PeerAway(String),
+    /// A peer's address cannot be called.
+    UnusableAddress,
+    /// Other peers answer this one, but do not reach it.
+    NotReached,
+    /// The operator has left out actors.
+    LeftOut,
+    /// Another voter's clock differs from this peer's.
+    ClockDrift,
+    /// The newest block is dated in the future.
+    LedgerAhead,
+    /// The actor's peer has backdated a block.
+    Backdated(String),
+    /// This peer's certificate ends soon.
+    CertificateExpires,
+    /// Collectors of the actor send no heartbeats.
+    SilentCollectors(String),
+    /// The actor has too many collectors to watch.
+    UnwatchedCollectors(String),
+}
+
+impl Cause {
+    fn kind(&self) -> Kind {
+        match self {
+            Self::Conflict(_) | Self::Evidence(_) => Kind::Contradiction,
+            Self::Damage | Self::RepairFailed | Self::WriteFailed | Self::CorruptLedger => Kind::Storage,
+            Self::Halted
+            | Self::Rejoining
+            | Self::SignedAhead
+            | Self::SignedOtherwise
+            | Self::UntrustedKey
+            | Self::MissingEngine => Kind::NotVoting,
+            Self::Standstill | Self::UnprovenChange => Kind::Standstill,
+            Self::PeerAway(_) | Self::UnusableAddress | Self::NotReached | Self::LeftOut => Kind::Unreachable,
+            Self::ClockDrift | Self::LedgerAhead | Self::Backdated(_) => Kind::Clock,
+            Self::CertificateExpires => Kind::Certificate,
+            Self::SilentCollectors(_) | Self::UnwatchedCollectors(_) => Kind::Collectors,
+        }
+    }
+
+    /// The actor that it is about, if any.
+    pub fn actor(&self) -> Option<&str> {
+        match self {
+            Self::Conflict(actor)
+            | Self::Evidence(actor)
+            | Self::PeerAway(actor)
+            | Self::Backdated(actor)
+            | Self::SilentCollectors(actor)
+            | Self::UnwatchedCollectors(actor) => Some(actor),
+            _ => None,
+        }
+    }
+}
+
+/// The message of each active alarm.
+#[derive(Debug, Default)]
+pub struct Alarms(Mutex<BTreeMap<Cause, String>>);
 
 impl Alarms {
-    /// Raises an alarm that is its own cause: logged once, shown in the status until the peer restarts.
-    pub fn raise(&self, message: String) {
-        self.keep(&message.clone(), message);
-    }
-
-    /// Raises the alarm of a cause that lasts until the peer restarts, or gives it other words. Logged when the words are new.
-    pub fn keep(&self, cause: &str, message: String) {
-        let new = self.0.lock().lasting.set(cause, &message);
-        log(new, &message);
-    }
-
-    /// Raises the alarm of a cause, or gives it other words. Logged when the words are new, shown until the cause
-    /// [is gone](Self::end).
-    pub fn tell(&self, cause: &str, message: String) {
-        let new = self.0.lock().passing.set(cause, &message);
-        log(new, &message);
-    }
-
-    /// Raises the alarm of a cause that has none yet: what comes later follows from what was told first.
-    pub fn tell_first(&self, cause: &str, message: String) {
-        let mut messages = self.0.lock();
-        let new = !messages.passing.kept.contains_key(cause) && messages.passing.set(cause, &message);
-        drop(messages);
-        log(new, &message);
-    }
-
-    /// A cause is gone, and its alarm with it; nothing happens if it has none.
-    pub fn end(&self, cause: &str) {
-        if let Some(message) = self.0.lock().passing.remove(cause) {
-            tracing::info!(alarm = %message, "the alarm is over");
+    /// Raises a cause's alarm, or replaces its message. A new message is logged.
+    pub fn raise(&self, cause: Cause, message: String) {
+        let kind = cause.kind();
+        if self.0.lock().insert(cause, message.clone()).as_ref() == Some(&message) {
+            return;
+        }
+        let (code, help) = (kind.code(), kind.help());
+        if kind.is_critical() {
+            tracing::error!(code, alarm = %message, help, "ALARM");
+        } else {
+            tracing::warn!(code, alarm = %message, help, "ALARM");
         }
     }
 
-    /// Alarms in force, a bounded number; the last one says how many are left out.
-    pub fn shown(&self) -> Vec<String> {
-        self.0.lock().shown()
-    }
-}
-
-fn log(new: bool, message: &str) {
-    if new {
-        tracing::error!(alarm = %message, "ALARM");
-    }
-}
-
-#[derive(Debug)]
-struct Messages {
-    passing: Room,
-    lasting: Room,
-}
-
-impl Messages {
-    /// All that are kept, and how many were not. What ends by itself comes first.
-    fn shown(&self) -> Vec<String> {
-        let rooms = [&self.passing, &self.lasting];
-        let kept = rooms.iter().flat_map(|room| room.kept.values());
-        let mut shown: Vec<String> = kept.cloned().collect();
-        let left_out: usize = rooms.iter().map(|room| room.left_out.len()).sum();
-        if left_out > 0 {
-            shown.push(format!(
-                "{left_out} more alarms since the start: see this peer's log"
-            ));
-        }
-        shown
-    }
-}
-
-#[derive(Debug)]
-struct Room {
-    most: usize,
-    /// By cause.
-    kept: BTreeMap<String, String>,
-    /// Causes without room, each once.
-    left_out: BTreeSet<u64>,
-}
-
-impl Room {
-    fn of(most: usize) -> Self {
-        Self {
-            most,
-            kept: BTreeMap::new(),
-            left_out: BTreeSet::new(),
+    /// Raises a cause's alarm unless it is active.
+    pub fn raise_once(&self, cause: Cause, message: String) {
+        if !self.0.lock().contains_key(&cause) {
+            self.raise(cause, message);
         }
     }
 
-    /// Sets a cause's words; says whether they are new. Of a cause without room only the first are.
-    fn set(&mut self, cause: &str, message: &str) -> bool {
-        if let Some(known) = self.kept.get_mut(cause) {
-            let new = *known != message;
-            message.clone_into(known);
-            return new;
-        }
-        if self.kept.len() < self.most {
-            self.left_out.remove(&short(cause));
-            self.kept.insert(cause.to_owned(), message.to_owned());
-            return true;
-        }
-        self.left_out.len() < MOST_COUNTED && self.left_out.insert(short(cause))
+    /// Ends a cause's alarm, if it is active.
+    pub fn clear(&self, cause: &Cause) {
+        self.clear_if(|active| active == cause);
     }
 
-    fn remove(&mut self, cause: &str) -> Option<String> {
-        self.left_out.remove(&short(cause));
-        self.kept.remove(cause)
+    /// Ends the alarms whose causes are gone.
+    pub fn clear_if(&self, is_gone: impl Fn(&Cause) -> bool) {
+        let ended = Vec::from_iter(self.0.lock().extract_if(.., |cause, _| is_gone(cause)));
+        for (cause, message) in ended {
+            tracing::info!(code = cause.kind().code(), alarm = %message, "the alarm is over");
+        }
     }
-}
 
-/// What stands for a cause that is only counted.
-fn short(cause: &str) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    cause.hash(&mut hasher);
-    hasher.finish()
+    /// The active alarms, the critical ones first.
+    pub fn active(&self) -> Vec<Alarm> {
+        let alarms = self.0.lock();
+        let mut alarms = Vec::from_iter(alarms.iter().map(|(cause, message)| (cause.kind(), message)));
+        alarms.sort_by_key(|(kind, _)| *kind);
+        let alarms = alarms.into_iter().map(|(kind, message)| Alarm {
+            code: kind.code().to_owned(),
+            severity: kind.severity().to_owned(),
+            message: message.clone(),
+            help: kind.help(),
+        });
+        alarms.collect()
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn what_lasts_is_bounded_and_hides_nothing_that_comes_later() {
-        let alarms = Alarms::default();
-        for number in 0..MOST_LASTING + 5 {
-            for _ in 0..3 {
-                alarms.raise(format!("member {number} is a liar"));
-            }
-        }
-        for _ in 0..100 {
-            alarms.tell("user", "the peer of user is away".to_owned());
-        }
-        let shown = alarms.shown();
-        assert_eq!(shown.len(), MOST_LASTING + 2);
-        assert_eq!(shown[0], "the peer of user is away");
-        let last = shown.last().unwrap();
-        assert!(last.starts_with("5 more"), "each cause counts once: {last}");
-    }
-
-    #[test]
-    fn what_has_no_room_is_logged_and_counted_once_until_it_ends() {
-        let mut room = Room::of(1);
-        assert!(room.set("0", "it is wrong"));
-        assert!(!room.set("0", "it is wrong"), "once is enough");
-        assert!(room.set("1", "it is wrong"));
-        assert!(!room.set("1", "it is wrong"));
-        assert_eq!(room.left_out.len(), 1);
-        assert_eq!(room.remove("1"), None);
-        assert!(room.left_out.is_empty());
-        assert!(room.set("1", "it is wrong again"));
-        room.remove("0");
-        assert!(room.set("1", "there is room"));
-        assert!(room.left_out.is_empty());
-        for number in 0..2 * MOST_COUNTED {
-            room.set(&format!("{number} more"), "it is wrong");
-        }
-        assert_eq!(room.left_out.len(), MOST_COUNTED);
+    fn messages(alarms: &Alarms) -> Vec<String> {
+        alarms.active().into_iter().map(|alarm| alarm.message).collect()
     }
 
     #[test]
     fn a_cause_has_one_alarm_until_it_is_gone() {
         let alarms = Alarms::default();
-        alarms.tell("disk", "the disk is nearly full".to_owned());
-        alarms.tell("disk", "the disk is full".to_owned());
-        alarms.tell_first("disk", "a block cannot be written".to_owned());
-        assert_eq!(alarms.shown(), ["the disk is full"]);
-        alarms.end("disk");
-        alarms.end("disk");
-        assert!(alarms.shown().is_empty());
-        alarms.tell_first("disk", "the disk is full again".to_owned());
-        assert_eq!(alarms.shown(), ["the disk is full again"]);
+        alarms.raise(Cause::PeerAway("user".to_owned()), "user is away".to_owned());
+        alarms.raise(Cause::Damage, "block 5".to_owned());
+        alarms.raise(Cause::Damage, "blocks 5 to 6".to_owned());
+        alarms.raise_once(Cause::Damage, "block 7".to_owned());
+        assert_eq!(messages(&alarms), ["blocks 5 to 6", "user is away"]);
+        alarms.clear(&Cause::Damage);
+        alarms.clear(&Cause::PeerAway("provider".to_owned()));
+        assert_eq!(messages(&alarms), ["user is away"]);
+    }
+
+    #[test]
+    fn every_kind_has_its_section_in_the_guide() {
+        let guide = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/how-to/alarms.md");
+        let guide = std::fs::read_to_string(guide).unwrap().to_lowercase();
+        for kind in Kind::ALL {
+            let section = format!("\n## {}\n\n**{}.**", kind.code(), kind.severity());
+            assert!(guide.contains(&section), "{section}");
+        }
     }
 }

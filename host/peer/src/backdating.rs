@@ -4,6 +4,7 @@
 //! its collector's clock may be ahead. An honest proposal can even have both, and refusing it can stop ordering. So a small
 //! difference only raises an alarm. This check depends on clocks. It is not a rule of the ledger, and proven blocks skip it.
 
+use crate::alarms::Cause;
 use crate::application::check_signed;
 use crate::block_time::{TimeError, other_voters};
 use crate::node::Node;
@@ -68,8 +69,8 @@ pub fn report_backdated(node: &Node, proposal: &SignedProposal) {
         .filter_map(|envelope| created_nano(envelope));
     let behind = behind_nano(proposal.header.time_nano, batches, now_nano());
     if behind > UNNOTICED_BACKDATING_NANO && !is_executed_elsewhere(node, &proposal.header) {
-        node.alarms.tell_first(
-            &format!("backdated by {}", proposal.header.leader.actor),
+        node.alarms.raise_once(
+            Cause::Backdated(proposal.header.leader.actor.clone()),
             describe(&proposal.header, behind),
         );
     }

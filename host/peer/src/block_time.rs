@@ -1,16 +1,12 @@
 //! Which block times a follower accepts, and the alarm about clocks that differ.
 
+use crate::alarms::Cause;
 use crate::lookahead::FARTHEST;
 use crate::node::Node;
 use crate::votes_in::now_nano;
 use e2l_ledger::NetworkConfig;
 use e2l_reader::rfc3339;
 use std::time::Instant;
-
-/// Cause of the alarm about other peers' clocks.
-const CLOCKS_DIFFER: &str = "clocks differ";
-/// Cause of the alarm about the ledger's time.
-const LEDGER_AHEAD: &str = "ledger ahead";
 
 /// Why a block time is not accepted.
 #[derive(Debug, thiserror::Error)]
@@ -112,14 +108,14 @@ pub fn compare_clocks(node: &Node) {
         .map(|(relation, actors)| format!("{relation} that of {}", actors.join(" and ")))
         .collect();
     if said.is_empty() {
-        return node.alarms.end(CLOCKS_DIFFER);
+        return node.alarms.clear(&Cause::ClockDrift);
     }
     let alarm = format!(
         "this peer's clock is more than {} ms {}: synchronise the clocks, or a faulty peer can stop ordering",
         config.limits.clock_drift_ms,
         said.join(", and ")
     );
-    node.alarms.tell(CLOCKS_DIFFER, alarm);
+    node.alarms.raise(Cause::ClockDrift, alarm);
 }
 
 /// Raises or ends the alarm that the newest block is dated in the future. Quotas refill by block time, which stands still until then.
@@ -127,14 +123,13 @@ pub fn check_ledger_time(node: &Node) {
     let newest = node.newest().header;
     let drift = nano_of(allowed_drift_ms(node, newest.height));
     if newest.time_nano <= now_nano().saturating_add(drift) {
-        return node.alarms.end(LEDGER_AHEAD);
+        return node.alarms.clear(&Cause::LedgerAhead);
     }
     let alarm = format!(
-        "the ledger's time {} is ahead of this peer's clock. If this clock is right, quotas do not refill until then: see \"A clock was \
-         ahead\" in docs/how-to/recovery.md",
+        "the ledger's time {} is ahead of this peer's clock. If this clock is right, quotas do not refill until then",
         rfc3339(newest.time_nano)
     );
-    node.alarms.tell_first(LEDGER_AHEAD, alarm);
+    node.alarms.raise_once(Cause::LedgerAhead, alarm);
 }
 
 /// The voting actors, without this peer's own.

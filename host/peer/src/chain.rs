@@ -2,6 +2,7 @@
 //! runs on one thread with a stack that deep contract calls need.
 
 use crate::admission::inspect;
+use crate::alarms::Cause;
 use crate::backdating::report_backdated;
 use crate::catch_up::ordered_at;
 use crate::evidence::check_ledger_batch;
@@ -20,9 +21,6 @@ use e2l_ledger::{
 };
 use e2l_store::{ActorVote, BlockWrite, StoreError, View};
 use std::sync::Arc;
-
-/// Cause of the alarm that this peer has signed something else than its ledger has.
-const SIGNED_OTHERWISE: &str = "signed otherwise";
 
 /// Why the chain cannot go on. All but [`ChainError::Foreign`] stop the peer.
 #[derive(Debug, thiserror::Error)]
@@ -244,8 +242,8 @@ impl Chain {
     /// Raises an alarm if this peer has endorsed another header at this height. [`report_signed_ahead`] covers later heights.
     fn signs_not(&self, height: u64, (last, digest): (u64, Digest)) {
         if last == height {
-            self.node.alarms.tell_first(
-                SIGNED_OTHERWISE,
+            self.node.alarms.raise_once(
+                Cause::SignedOtherwise,
                 format!(
                     "this peer's endorsement of height {height} was of {digest}, and its ledger has something else there \
                      now: it signs nothing at this height; compare its ledger with the others' (`e2l audit`)"
@@ -382,7 +380,9 @@ impl Chain {
                 execution.block.header.digest(),
                 block.header.digest()
             );
-            self.node.alarms.raise(format!("height {height}: {why}"));
+            self.node
+                .alarms
+                .raise(Cause::Halted, format!("height {height}: {why}"));
             // The executor has gone on with its own result, and cannot go back.
             self.node.stopping.demand(format!(
                 "height {height}: {why}; compare releases and engine profiles, and see docs/how-to/recovery.md"

@@ -1,5 +1,6 @@
 //! Contradictions of others: found, verified as any third party would, kept, and passed on to the other peers.
 
+use crate::alarms::Cause;
 use crate::chain::leader_certificate;
 use crate::evidence_book::Piece;
 use crate::node::Node;
@@ -195,10 +196,9 @@ pub fn convict(node: &Node, evidence: &Evidence) -> Result<(), StoreError> {
     let actor = piece.guilty.actor.clone();
     let keep = |piece: &Piece| node.store.save_evidence(&piece.name, &piece.bytes);
     if node.evidence.admit(piece, keep)? {
-        // One alarm for each actor: nobody hides other alarms behind contradictions of his own.
         let what = node.evidence.against(&actor);
-        node.alarms.keep(
-            &format!("contradictions of {actor}"),
+        node.alarms.raise(
+            Cause::Evidence(actor),
             format!("{what}: `e2l evidence` shows the proof"),
         );
     }

@@ -3,6 +3,7 @@
 //! Either a leader has forked the chain, or this peer computes wrong results. A conflicting endorsement alone only raises an alarm:
 //! otherwise every member could halt every peer (docs/decisions/0020-safety-by-counting.md).
 
+use crate::alarms::Cause;
 use crate::catch_up::keep_endorsements;
 use crate::evidence::check_proposals;
 use crate::fetched::{block_of, fetch_proof};
@@ -17,25 +18,20 @@ use std::time::Duration;
 /// Pause between two requests for the proof of a conflicting block.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The cause of the alarm about an actor's conflicting endorsement.
-pub fn conflict_alarm(actor: &str) -> String {
-    format!("conflict with {actor}")
-}
-
 /// Watches one other peer's chain until the process ends.
 pub async fn watch_for_fork(node: Arc<Node>, link: Arc<Link>) {
     let (actor, mut is_proven) = (&link.actor, false);
-    let cause = conflict_alarm(actor);
+    let cause = Cause::Conflict(actor.clone());
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         let Some(height) = node.with_finality(|finality| finality.conflict(actor)) else {
-            node.alarms.end(&cause);
+            node.alarms.clear(&cause);
             continue;
         };
         let alarm = format!(
             "the peer of {actor} has endorsed another block at height {height} than this peer has: compare the ledgers with `e2l audit`"
         );
-        node.alarms.tell(&cause, alarm);
+        node.alarms.raise(cause.clone(), alarm);
         if !is_proven
             && let Ok(proof) = fetch_proof(&node, &link, height).await
             && node
@@ -55,11 +51,10 @@ async fn halt(node: &Node, link: &Link, proof: &FinalHeaderProof) -> Result<(), 
     let height = proof.header.height;
     let alarm = |difference: &str| {
         let alarm = format!(
-            "this peer has halted, because the peer of {} proves that another block {height} is final{difference}; see \"A halted peer\" in \
-             docs/how-to/recovery.md",
+            "this peer has halted, because the peer of {} proves that another block {height} is final{difference}",
             link.actor
         );
-        node.alarms.keep("halted", alarm);
+        node.alarms.raise(Cause::Halted, alarm);
     };
     node.halt();
     alarm("");

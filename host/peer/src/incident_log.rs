@@ -1,6 +1,7 @@
 //! One incident for one cause: what is damaged side by side, or list by list at one time, is noted together, so that a
-//! whole column that is gone is one entry and one alarm, and not one per block.
+//! whole column that is gone is one entry, and not one per block.
 
+use crate::alarms::Cause;
 use crate::incident::Incident;
 use crate::node::Node;
 use crate::repair::{Damage, Damaged};
@@ -27,15 +28,12 @@ impl IncidentLog {
         tracing::error!(what = %damage.what, why = %damage.why, found_by = damage.found_by, "damage was found");
         let mut runs = self.0.lock();
         let run = runs.open(damage, quarantined, Instant::now());
-        let alarm = format!(
-            "damaged: {}: {}; not served until it is repaired",
-            run.incident.what, run.incident.why
-        );
-        node.alarms.keep(&format!("damage of {}", run.first), alarm);
-        run.incident.save(&node.store, &run.name)
+        let saved = run.incident.save(&node.store, &run.name);
+        runs.update_alarm(node);
+        saved
     }
 
-    /// Notes that it is repaired, and records kept aside meanwhile.
+    /// Notes that it is repaired, and records kept aside meanwhile. The last repair ends the alarm.
     ///
     /// # Errors
     /// The record cannot be written.
@@ -48,10 +46,10 @@ impl IncidentLog {
     ) -> Result<(), StoreError> {
         tracing::warn!(%what, from, "damage was repaired");
         let mut runs = self.0.lock();
-        match runs.close(what, from, quarantined) {
-            Some(run) => run.incident.save(&node.store, &run.name),
-            None => Ok(()),
-        }
+        let run = runs.close(what, from, quarantined);
+        let saved = run.map_or(Ok(()), |run| run.incident.save(&node.store, &run.name));
+        runs.update_alarm(node);
+        saved
     }
 }
 
@@ -73,6 +71,16 @@ struct Run {
 struct Runs(Vec<Run>);
 
 impl Runs {
+    /// The alarm names the oldest incident that is not repaired.
+    fn update_alarm(&self, node: &Node) {
+        let Some(run) = self.0.iter().find(|run| !run.open.is_empty()) else {
+            return node.alarms.clear(&Cause::Damage);
+        };
+        let Incident { what, why, .. } = &run.incident;
+        let alarm = format!("damaged: {what}: {why}; not served until it is repaired");
+        node.alarms.raise(Cause::Damage, alarm);
+    }
+
     fn open(&mut self, damage: &Damage, quarantined: usize, now: Instant) -> &mut Run {
         self.0
             .retain(|run| !run.open.is_empty() || now.duration_since(run.touched) < RUN);

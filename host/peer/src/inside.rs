@@ -201,10 +201,10 @@ impl Mender {
     }
 
     /// Alarms in force, and how far this ledger is executed and final.
-    pub fn standing(&self) -> (Vec<String>, u64, u64) {
+    pub fn standing(&self) -> (Vec<e2l_client::wire::Alarm>, u64, u64) {
         let newest = self.node.newest().header.height;
         let finalized = self.node.finalized().map_or(0, |known| known.at.header.height);
-        (self.node.alarms(), newest, finalized)
+        (self.node.alarms.active(), newest, finalized)
     }
 
     /// Why this peer would stop and restore its ledger at its next start.

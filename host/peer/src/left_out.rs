@@ -3,6 +3,7 @@
 //! A peer that lies can take the lead again and again, or keep a rejoining peer waiting. The others could then never remove its actor. The option
 //! only helps where the others are a majority of the voters that the ledger names.
 
+use crate::alarms::Cause;
 use crate::node::Node;
 use anyhow::{Result, ensure};
 use std::collections::BTreeSet;
@@ -23,7 +24,7 @@ impl Node {
         }
         if !actors.is_empty() {
             let names = Vec::from_iter(actors.iter().map(String::as_str)).join(", ");
-            self.alarms.tell("left out", format!("the operator has left out {names}: drop the option --without when the actors have settled the matter"));
+            self.alarms.raise(Cause::LeftOut, format!("the operator has left out {names}: drop the option --without when the actors have settled the matter"));
         }
         self.left_out.get_or_init(|| actors);
         Ok(())

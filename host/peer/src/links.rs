@@ -2,6 +2,7 @@
 
 pub use crate::link::{BLOCK_TIMEOUT, Fetch, Link};
 
+use crate::alarms::Cause;
 use crate::downloads::Downloads;
 use crate::node::Node;
 use crate::options::MovedPeer;
@@ -18,8 +19,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::ClientConfig;
 
-/// Cause of the alarm about peers that have no link.
-const NO_LINK: &str = "no link";
 /// Longest attempt to call a peer that waits for its vote. That peer waits 10 s for the answer.
 const STAGING_TIMEOUT: Duration = Duration::from_secs(7);
 
@@ -99,10 +98,10 @@ impl Links {
         // Of a peer that has moved the newest address counts, and the one before as long as that is all there is.
         unusable.retain(|raft_id, _| !links.contains_key(raft_id));
         if unusable.is_empty() {
-            self.node.alarms.end(NO_LINK);
+            self.node.alarms.clear(&Cause::UnusableAddress);
         } else {
             let named: Vec<String> = unusable.values().cloned().collect();
-            self.node.alarms.tell(NO_LINK, named.join(". "));
+            self.node.alarms.raise(Cause::UnusableAddress, named.join(". "));
         }
         *self.peers.write() = Peers {
             links,

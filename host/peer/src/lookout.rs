@@ -1,5 +1,6 @@
 //! Looks all the time how the network stands, and raises an alarm when somebody is away, clocks differ or the ledger stands still.
 
+use crate::alarms::Cause;
 use crate::block_time::{check_ledger_time, compare_clocks};
 use crate::links::Links;
 use crate::node::Node;
@@ -14,17 +15,14 @@ use std::time::{Duration, Instant};
 
 /// Between two looks.
 const LOOK: Duration = Duration::from_millis(500);
-/// Cause of the alarm that no work gets onto the ledger.
-const STANDSTILL: &str = "standstill";
 
 /// Runs until the peer stops.
 pub async fn look_out(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>) {
     let mut stopping = node.stopping.begun();
-    let mut told = BTreeSet::new();
     loop {
         let now = Instant::now();
         node.situation.lock().see(sight(&node, &raft, now), now);
-        tell(&node, &links, &mut told, now);
+        update_alarms(&node, &links, now);
         compare_clocks(&node);
         check_ledger_time(&node);
         tokio::select! {
@@ -94,8 +92,8 @@ fn as_others_say(node: &Node, away: &BTreeSet<String>, now: Instant) -> Leaderle
     }
 }
 
-/// Raises and ends the alarms; `told` has the actors that have one for being away.
-fn tell(node: &Node, links: &Links, told: &mut BTreeSet<String>, now: Instant) {
+/// Raises and ends the alarms about a standstill and about peers that are away. Ends all alarms about removed actors.
+fn update_alarms(node: &Node, links: &Links, now: Instant) {
     let situation = node.situation.lock().clone();
     // A leader that cannot call this peer is told of there.
     let uncalled = situation
@@ -108,24 +106,20 @@ fn tell(node: &Node, links: &Links, told: &mut BTreeSet<String>, now: Instant) {
         .or_else(rumour)
         .filter(|_| !node.is_halted())
     {
-        Some(trouble) => node.alarms.tell(STANDSTILL, trouble),
-        None => node.alarms.end(STANDSTILL),
+        Some(trouble) => node.alarms.raise(Cause::Standstill, trouble),
+        None => node.alarms.clear(&Cause::Standstill),
     }
     let away = situation.away(now);
-    told.retain(|actor| {
-        let goes_on = away.contains(actor.as_str());
-        if !goes_on {
-            node.alarms.end(&cause(actor));
-        }
-        goes_on
-    });
     let config = node.config();
+    node.alarms.clear_if(|cause| match cause {
+        Cause::PeerAway(actor) => !away.contains(actor.as_str()),
+        _ => cause.actor().is_some_and(|actor| config.actor(actor).is_none()),
+    });
     let is_away = |actor: &ActorConfig| away.contains(actor.name.as_str());
     for (actor, peer) in config.voters().filter(|(actor, _)| is_away(actor)) {
         let why = why_away(links, &actor.name, &peer.address);
         let alarm = format!("the peer of {} is away: {why}", actor.name);
-        node.alarms.tell(&cause(&actor.name), alarm);
-        told.insert(actor.name.clone());
+        node.alarms.raise(Cause::PeerAway(actor.name.clone()), alarm);
     }
 }
 
@@ -141,8 +135,4 @@ fn why_away(links: &Links, actor: &str, address: &str) -> String {
     } else {
         format!("nobody answers at {address}; see whether it runs, and what is between it and this peer")
     }
-}
-
-fn cause(actor: &str) -> String {
-    format!("{actor} is away")
 }

@@ -1,14 +1,15 @@
 //! Follows the configuration: links to the peers that vote, who is in the Raft group, and whether this peer still is.
 
+use crate::alarms::Cause;
 use crate::announcer::announce;
 use crate::chain_thread::ChainThread;
 use crate::finality::Finality;
-use crate::fork::{conflict_alarm, watch_for_fork};
+use crate::fork::watch_for_fork;
 use crate::join::{fetch_new, no_peer_since, observe};
 use crate::links::{Link, Links};
 use crate::lost_data::Marks;
 use crate::node::Node;
-use crate::take_part::{NOT_VOTING, recover_without_vote, take_part};
+use crate::take_part::{recover_without_vote, take_part};
 use crate::unfinal::learn_finality;
 use e2l_consensus::{Leadership, RaftNode};
 use std::collections::BTreeMap;
@@ -76,7 +77,7 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
             let stays = talks_to(&known.link);
             if !stays {
                 node.on_link(&known.link.actor, false);
-                node.alarms.end(&conflict_alarm(&known.link.actor));
+                node.alarms.clear(&Cause::Conflict(known.link.actor.clone()));
             }
             stays
         });
@@ -160,7 +161,7 @@ pub async fn serve_in_role(
                 () = until(&node, || !node.is_voter()) => raft.resign().await,
             }
             // A peer without a vote no longer waits to use it.
-            node.alarms.end(NOT_VOTING);
+            node.alarms.clear(&Cause::Rejoining);
         }
     };
     tokio::select! {

@@ -1,5 +1,6 @@
 //! What a peer tells those who monitor it.
 
+use crate::alarms::Kind;
 use crate::api::kept::readable_incidents;
 use crate::api::status;
 use crate::node::Node;
@@ -174,11 +175,7 @@ fn gather(watched: &Watched) -> Result<String, String> {
         "When the last full check ended, Unix time; 0 for never",
         passed,
     );
-    gauge(
-        "alarms",
-        "Alarms in force: see e2l peer status",
-        status.alarms.len() as u64,
-    );
+
     gauge(
         "incidents",
         "Damage found: see e2l incidents",
@@ -194,6 +191,15 @@ fn gather(watched: &Watched) -> Result<String, String> {
         "Contradictions of others: see e2l evidence",
         evidence.len() as u64,
     );
+    let alarms = Family::<[(&str, &str); 2], Gauge>::default();
+    for kind in Kind::ALL {
+        let active = status.alarms.iter().filter(|alarm| alarm.code == kind.code());
+        let labels = [("code", kind.code()), ("severity", kind.severity())];
+        alarms
+            .get_or_create(&labels)
+            .set(i64::try_from(active.count()).unwrap_or(i64::MAX));
+    }
+    registry.register("alarms", "Active alarms: see e2l peer status", alarms);
     let (reachable, endorsed, leader) = (OfActor::default(), OfActor::default(), OfActor::default());
     if !status.leader.is_empty() {
         leader.get_or_create(&[("actor", status.leader.clone())]).set(1);

@@ -12,7 +12,7 @@ mod outgoing;
 mod start;
 mod stopping;
 
-use crate::alarms::Alarms;
+use crate::alarms::{Alarms, Cause};
 use crate::change_proofs::ChangeProofs;
 use crate::clocks::Clocks;
 use crate::decision_pace::DecisionPace;
@@ -275,15 +275,12 @@ impl Node {
         envelopes > 0 || self.newest().header.height > self.with_finality(Finality::final_height)
     }
 
-    /// Alarms in force, a bounded number; the last one says how many are left out.
-    pub fn alarms(&self) -> Vec<String> {
-        self.alarms.shown()
-    }
-
     /// The ledger can only be mended by a restore: the peer stops, and restores it when it is started again.
     pub fn must_restore(&self, why: &str) {
-        self.alarms
-            .raise(format!("the ledger is damaged and must be restored: {why}"));
+        self.alarms.raise(
+            Cause::CorruptLedger,
+            format!("the ledger is damaged and must be restored: {why}"),
+        );
         if let Err(error) = self.store.condemn(why) {
             tracing::error!(%error, "that it must be restored cannot be noted");
         }

@@ -2,6 +2,7 @@
 //! get none of the batches and votes that they have for their leader: its port is not the one that the configuration names, or
 //! a firewall closes it.
 
+use crate::alarms::Cause;
 use crate::node::Node;
 use e2l_consensus::RaftNode;
 use std::sync::Arc;
@@ -13,9 +14,6 @@ const TICK: Duration = Duration::from_millis(500);
 const SILENCE: Duration = Duration::from_secs(5);
 /// How long that may last before somebody has to look into it.
 const PATIENCE: Duration = Duration::from_secs(10);
-
-/// The cause of the alarm.
-const ALARM: &str = "not reached";
 
 /// Whether so many of the voters, this peer besides, are a majority.
 fn is_majority(calling: usize, voters: usize) -> bool {
@@ -46,9 +44,9 @@ pub async fn watch_reach(node: Arc<Node>, raft: Arc<RaftNode>) {
         let mut one_way = others;
         one_way.retain(|actor| does_not_call(&node, actor));
         if one_way.is_empty() {
-            node.alarms.end(ALARM);
+            node.alarms.clear(&Cause::NotReached);
         } else {
-            node.alarms.tell(ALARM, unreached(&node, &one_way));
+            node.alarms.raise(Cause::NotReached, unreached(&node, &one_way));
         }
     }
 }

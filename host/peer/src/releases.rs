@@ -2,6 +2,7 @@
 //! takes over at the height from which on it executes, in the same process and with the same files.
 
 use crate::admission::{Brought, check, take};
+use crate::alarms::Cause;
 use crate::node::Node;
 use crate::own_request::own_request;
 use e2l_client::engine_of;
@@ -82,7 +83,7 @@ pub async fn until_change_is_handed_on(node: &Node, releases: Vec<PathBuf>) {
     let installed = tokio::task::spawn_blocking(move || release_with(&releases, &demanded).is_some());
     let is_installed = installed.await.unwrap_or(false);
     if !is_installed {
-        node.alarms.raise(format!(
+        node.alarms.raise(Cause::MissingEngine, format!(
             "the network has changed its engine at height {height}, and no release under `releases` in peer.toml has it: install \
              that release, and restart this peer"
         ));

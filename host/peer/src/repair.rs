@@ -1,6 +1,7 @@
 //! What is damaged is never served: it is kept aside, what is true is fetched from another peer (or made anew from
 //! what holds), checked and written, and the incident is recorded.
 
+use crate::alarms::Cause;
 use crate::catch_up::keep_endorsements;
 use crate::fetched::fetch_block;
 use crate::incident_log::IncidentLog;
@@ -120,10 +121,10 @@ impl Repairer {
                     Err(error @ StoreError::Read { .. }) if error.is_damage() => {
                         this.node.must_restore(&error.to_string());
                     }
-                    Err(error) => this
-                        .node
-                        .alarms
-                        .raise(format!("{} cannot be repaired: {error}", damage.what)),
+                    Err(error) => {
+                        let alarm = format!("{} cannot be repaired: {error}", damage.what);
+                        this.node.alarms.raise(Cause::RepairFailed, alarm);
+                    }
                     Ok(()) => {}
                 }
                 this.under_way.lock().remove(&damage.what);

@@ -1,5 +1,6 @@
 //! New certificates: this peer's own while it runs, and the others' after it was away.
 
+use crate::alarms::Cause;
 use crate::links::Links;
 use crate::node::Node;
 use crate::off_workers::off_workers;
@@ -13,8 +14,6 @@ use std::time::Duration;
 const INTRODUCTION_PAUSE: Duration = Duration::from_secs(1);
 /// How often a peer whose key is revoked looks whether it has a new one.
 const KEY_PAUSE: Duration = Duration::from_millis(250);
-/// Cause of the alarm that blocks wait for a new key.
-const REVOKED: &str = "key revoked";
 
 /// Takes every new identity that fits, until the process ends: what is signed and which connections are made from then on
 /// is with the new one. Connections that others have made go on.
@@ -53,15 +52,12 @@ pub async fn wait_for_new_key(node: &Node, block_time_nano: i64) {
         return;
     }
     let alarm = "this peer's certificate is not trusted any more, or ends before the next block: blocks wait until you renew it with `e2l cert renew`";
-    node.alarms.tell(REVOKED, alarm.to_owned());
+    node.alarms.raise(Cause::UntrustedKey, alarm.to_owned());
     while needs_new_key(node, block_time_nano) {
         tokio::time::sleep(KEY_PAUSE).await;
     }
-    node.alarms.end(REVOKED);
+    node.alarms.clear(&Cause::UntrustedKey);
 }
-
-/// Cause of the alarm that this peer's certificate is about to end.
-const EXPIRY: &str = "certificate";
 
 /// Says when this peer's certificate should be replaced, and raises an alarm when little time is left. Until the process ends.
 pub async fn tell_expiry(node: Arc<Node>) {
@@ -73,9 +69,9 @@ pub async fn tell_expiry(node: Arc<Node>) {
             let alarm = format!(
                 "this peer's certificate {when}: renew it with `e2l cert renew`, or the others hang up"
             );
-            node.alarms.tell(EXPIRY, alarm);
+            node.alarms.raise(Cause::CertificateExpires, alarm);
         } else {
-            node.alarms.end(EXPIRY);
+            node.alarms.clear(&Cause::CertificateExpires);
         }
     };
     watch_expiry(identity, tell).await;

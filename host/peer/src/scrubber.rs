@@ -1,6 +1,7 @@
 //! Walks the whole ledger in the background, again and again, at a bounded rate: damage is found before anybody
 //! asks for what is damaged.
 
+use crate::alarms::Cause;
 use crate::chain_thread::ChainThread;
 use crate::fault::{Fault, check_block};
 use crate::index_check::check_index;
@@ -131,6 +132,7 @@ impl Scrubber {
         if clean {
             self.node.scrub.last_pass.store(now_nano(), Ordering::Relaxed);
             self.node.scrub.found_index_whole();
+            self.node.alarms.clear(&Cause::RepairFailed);
         }
         Ok(clean)
     }

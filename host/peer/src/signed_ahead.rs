@@ -1,12 +1,10 @@
 //! A peer signs nothing below its last vote. That vote is above its ledger if the peer has lost files, or if a thief has signed it.
 
+use crate::alarms::Cause;
 use crate::node::Node;
 use e2l_ledger::{Certificate, InForce};
 use e2l_store::StoreError;
 use std::collections::BTreeSet;
-
-/// Cause of the alarm.
-const SIGNED_AHEAD: &str = "signed ahead";
 
 /// Forgets the votes for later heights that others have shown under a key that the block at `height` retires. A thief may have signed them.
 /// Call it before this peer endorses that block, which may not become final otherwise.
@@ -32,7 +30,7 @@ pub fn forget_retired_votes(
 pub fn report_signed_ahead(node: &Node, height: u64, config: &InForce) -> Result<(), StoreError> {
     let last = node.store.signed().map_or(0, |(last, _)| last);
     if last <= height || !node.me.votes_under(config) {
-        node.alarms.end(SIGNED_AHEAD);
+        node.alarms.clear(&Cause::SignedAhead);
         return Ok(());
     }
     let certificates = node.store.shown_certificates(height)?;
@@ -46,6 +44,6 @@ pub fn report_signed_ahead(node: &Node, height: u64, config: &InForce) -> Result
             String::from_iter(keys)
         );
     }
-    node.alarms.tell(SIGNED_AHEAD, alarm);
+    node.alarms.raise(Cause::SignedAhead, alarm);
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! Collectors that have fallen silent: what happens on their hosts is on nobody's books.
 
+use crate::alarms::Cause;
 use crate::collectors::{Heads, MOST_SENDERS, chaincodes, heads, heartbeat, interval};
 use crate::node::{Executed, Node};
 use e2l_ledger::{Certificate, Digest, Member, SenderHead, StateKey};
@@ -53,7 +54,7 @@ impl Watch {
     fn look(&mut self, node: &Node, at: &Executed, now: Instant) -> Result<(), StoreError> {
         let names = chaincodes(node);
         let Heads { collectors, cut } = heads(&at.view)?;
-        cut.iter().for_each(|actor| tell_unwatched(node, actor));
+        cut.iter().for_each(|actor| report_unwatched(node, actor));
         let heads = BTreeMap::from_iter(collectors);
         self.0.retain(|member, _| heads.contains_key(member));
         for (member, head) in heads {
@@ -113,7 +114,7 @@ fn find_keys(view: &View, collectors: &mut [(&Member, &mut Heard)]) -> Result<()
 /// stops.
 pub async fn watch_silence(node: Arc<Node>) {
     let mut stopping = node.stopping.begun();
-    let (mut watch, mut told) = (Watch::default(), BTreeSet::new());
+    let mut watch = Watch::default();
     loop {
         tokio::select! {
             () = tokio::time::sleep(LOOK) => {}
@@ -138,7 +139,7 @@ pub async fn watch_silence(node: Arc<Node>) {
         watch = watched;
         match silent {
             Ok(silent) => {
-                tell(&node, &silent, &mut told);
+                update_alarms(&node, &silent);
                 *node.silent.0.lock() = silent;
             }
             // Damage is the scrubber's to find and to report.
@@ -148,35 +149,28 @@ pub async fn watch_silence(node: Arc<Node>) {
 }
 
 /// Raises an alarm for an actor that has too many senders. Senders stay for ever, so only the actor's removal ends it.
-fn tell_unwatched(node: &Node, actor: &str) {
-    let cause = format!("unwatched collectors of {actor}");
-    if node.config().actor(actor).is_none() {
-        node.alarms.end(&cause);
-    } else {
-        let why =
-            format!("only its first {MOST_SENDERS} senders by name are watched, and shown by e2l collectors");
-        node.alarms.tell(&cause, format!("{cause}: {why}"));
+fn report_unwatched(node: &Node, actor: &str) {
+    if node.config().actor(actor).is_some() {
+        let alarm = format!(
+            "unwatched collectors of {actor}: only its first {MOST_SENDERS} senders by name are watched, and shown by e2l collectors"
+        );
+        node.alarms
+            .raise(Cause::UnwatchedCollectors(actor.to_owned()), alarm);
     }
 }
 
-/// One alarm for each actor: nobody fills the peer's alarms with collectors of his own. `told` has the actors with one.
-fn tell(node: &Node, silent: &BTreeSet<Member>, told: &mut BTreeSet<String>) {
-    let cause = |actor: &str| format!("silent collectors of {actor}");
+/// Raises one alarm for each actor with silent collectors, and ends the others.
+fn update_alarms(node: &Node, silent: &BTreeSet<Member>) {
     let mut of_actor: BTreeMap<&str, Vec<&Member>> = BTreeMap::new();
     for member in silent {
         of_actor.entry(&member.actor).or_default().push(member);
     }
-    told.retain(|actor| {
-        let goes_on = of_actor.contains_key(actor.as_str());
-        if !goes_on {
-            node.alarms.end(&cause(actor));
-            tracing::info!(actor, "the actor's collectors that were silent are heard again");
-        }
-        goes_on
-    });
+    node.alarms.clear_if(
+        |cause| matches!(cause, Cause::SilentCollectors(actor) if !of_actor.contains_key(actor.as_str())),
+    );
     for (actor, members) in of_actor {
-        node.alarms.tell(&cause(actor), words(actor, &members));
-        told.insert(actor.to_owned());
+        node.alarms
+            .raise(Cause::SilentCollectors(actor.to_owned()), words(actor, &members));
     }
 }
 

@@ -2,6 +2,7 @@
 //! may have lost any of them, it follows without voting until it holds again all that was committed with its help
 //! (docs/decisions/0020-safety-by-counting.md).
 
+use crate::alarms::Cause;
 use crate::incident::Incident;
 use crate::links::Links;
 use crate::lost_data::Marks;
@@ -21,9 +22,6 @@ const PAUSE: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(3);
 /// Pause before those that were not heard are asked again.
 const LATE_PAUSE: Duration = Duration::from_secs(1);
-
-/// Cause of the alarm that this peer does not vote.
-pub const NOT_VOTING: &str = "not voting";
 
 /// Pause before a founder looks again whether others vote, and how often it does.
 const FOUNDING_PAUSE: Duration = Duration::from_millis(20);
@@ -180,8 +178,8 @@ fn what_is_lost(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Option<St
 /// The store cannot be written.
 pub fn note_loss(node: &Node, why: &str) -> Result<(), ConsensusError> {
     let now = now_nano();
-    node.alarms.tell(
-        NOT_VOTING,
+    node.alarms.raise(
+        Cause::Rejoining,
         not_voting(&format!(
             ": its files are older than what it has said, because {why}"
         )),
@@ -203,7 +201,7 @@ async fn follow_until_whole(
     links: &Links,
     accepts_loss: bool,
 ) -> Result<(), ConsensusError> {
-    node.alarms.tell_first(NOT_VOTING, not_voting(""));
+    node.alarms.raise_once(Cause::Rejoining, not_voting(""));
     raft.participate(Participation::Following)?;
     loop {
         tokio::time::sleep(PAUSE).await;
@@ -245,7 +243,7 @@ async fn follow_until_whole(
             break;
         }
     }
-    node.alarms.end(NOT_VOTING);
+    node.alarms.clear(&Cause::Rejoining);
     tracing::warn!("this peer has caught up and votes again");
     close_notes(node)
 }
@@ -271,7 +269,7 @@ fn has_their_blocks(node: &Node, answers: &[Standing]) -> bool {
 /// Returns the answers of all other voters once this peer has their final blocks. Call it before this peer follows a leader,
 /// which could otherwise make it endorse other blocks at those heights.
 async fn wait_for_newest_copy(node: &Node, links: &Links) -> Vec<Standing> {
-    node.alarms.tell_first(NOT_VOTING, not_voting(""));
+    node.alarms.raise_once(Cause::Rejoining, not_voting(""));
     loop {
         let answers = ask_until(node, links, Duration::MAX).await;
         let has_blocks = gets_their_blocks(node, &answers).await;

@@ -4,6 +4,7 @@
 //! could otherwise leave a final change that nobody can prove. A peer that was away may hear only such votes. It asks the others for the
 //! proof of the change.
 
+use crate::alarms::Cause;
 use crate::catch_up::keep_endorsements;
 use crate::config_changes::{MOST_CHANGES_SENT, final_change, is_under_earlier_authorities};
 use crate::finality::Finality;
@@ -20,8 +21,6 @@ use std::time::{Duration, Instant};
 
 /// How long a change may wait for votes before the others are asked.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Cause of the alarm.
-const NO_PROOF: &str = "change without proof";
 
 /// Heights above the final one whose blocks change the configuration, ascending.
 pub fn unfinal_changes(node: &Node, final_height: u64) -> impl Iterator<Item = u64> + use<> {
@@ -95,7 +94,7 @@ pub async fn finalize_changes(node: Arc<Node>, links: Arc<Links>) {
         }
         known = final_height();
         if change.is_some_and(|height| height <= known) {
-            node.alarms.end(NO_PROOF);
+            node.alarms.clear(&Cause::UnprovenChange);
             // Endorsements with certificates of a new authority were ignored, and count now.
             node.count_stored_endorsements();
         }
@@ -111,7 +110,7 @@ fn report_missing_proof(node: &Node) {
         "block {height} changes the configuration, and its endorsements do not prove it yet: if a peer was restarted with a new authority, \
          renew it with its old one, before you remove any actor"
     );
-    node.alarms.tell(NO_PROOF, alarm);
+    node.alarms.raise(Cause::UnprovenChange, alarm);
 }
 
 /// Counts the proofs of changes that this peer was shown before it had executed them. The peer that showed them may be gone.

@@ -241,7 +241,7 @@ impl Members {
             let alarms: Vec<_> = status
                 .alarms
                 .iter()
-                .filter(|alarm| !alarm.contains("e2l evidence") && !alarm.contains("is away"))
+                .filter(|alarm| !alarm.message.contains("e2l evidence") && !alarm.message.contains("is away"))
                 .collect();
             ensure!(alarms.is_empty(), "{actor} alarms: {alarms:?}");
             let root = copy.state_root().map(|root| root.0.to_vec());

@@ -20,15 +20,22 @@ pub fn http_get(address: &str, path: &str) -> (u16, String) {
     (status.parse().expect("a number"), answer)
 }
 
-/// A metric without labels in OpenMetrics text.
+/// The value of a metric, summed over its labels.
 ///
 /// # Panics
 /// It is not there.
 pub fn metric(text: &str, name: &str) -> i64 {
-    let line = text
+    let lines = text
         .lines()
-        .find(|line| line.split([' ', '{']).next() == Some(name));
-    let line = line.unwrap_or_else(|| panic!("no {name} in {text}"));
-    let value = line.rsplit(' ').next().and_then(|value| value.parse().ok());
-    value.unwrap_or_else(|| panic!("no number: {line}"))
+        .filter(|line| line.split([' ', '{']).next() == Some(name));
+    let values = lines.map(|line| {
+        let value = line
+            .rsplit(' ')
+            .next()
+            .and_then(|value| value.parse::<i64>().ok());
+        value.unwrap_or_else(|| panic!("no number: {line}"))
+    });
+    values
+        .reduce(|sum, value| sum + value)
+        .unwrap_or_else(|| panic!("no {name} in {text}"))
 }

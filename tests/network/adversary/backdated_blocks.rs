@@ -93,7 +93,8 @@ async fn a_block_that_is_dated_back_by_an_hour_raises_an_alarm() {
     stage
         .until("it is final, and its leader is named", PATIENCE, |all| {
             let mut alarms = all.iter().flat_map(|one| &one.alarms);
-            all[0].final_height == 1 && alarms.any(|alarm| alarm.contains("developer has dated block 1"))
+            all[0].final_height == 1
+                && alarms.any(|alarm| alarm.message.contains("developer has dated block 1"))
         })
         .await;
 }

@@ -27,7 +27,7 @@ fn has_halted(status: &StatusReply) -> bool {
     status
         .alarms
         .iter()
-        .any(|alarm| alarm.contains("this peer has halted"))
+        .any(|alarm| alarm.message.contains("this peer has halted"))
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -71,8 +71,8 @@ async fn nothing_conflicting_becomes_final_where_all_must_endorse() {
     fork(&mut stage, 0).await;
     let warns = |one: &StatusReply| {
         one.alarms
-            .concat()
-            .contains("has endorsed another block at height 1")
+            .iter()
+            .any(|alarm| alarm.message.contains("has endorsed another block at height 1"))
     };
     stage
         .until("both warn", PATIENCE, |all| all.iter().all(warns))

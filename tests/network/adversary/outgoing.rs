@@ -186,7 +186,12 @@ async fn a_peer_whose_key_is_revoked_still_waits_after_it_has_fetched_a_block() 
         .await;
     stays_at(&stage, fetched).await;
     let alarms = stage.status(LEAVING).await.alarms;
-    assert!(alarms.concat().contains("e2l cert renew"), "{alarms:?}");
+    assert!(
+        alarms
+            .iter()
+            .any(|alarm| alarm.message.contains("e2l cert renew")),
+        "{alarms:?}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -230,7 +235,10 @@ async fn e2l_gives_no_successor_an_address_that_the_old_peer_would_keep() {
 }
 
 fn waits_for_key(status: &e2l_client::wire::StatusReply) -> bool {
-    status.alarms.concat().contains("blocks wait")
+    status
+        .alarms
+        .iter()
+        .any(|alarm| alarm.message.contains("blocks wait"))
 }
 
 #[tokio::test(flavor = "multi_thread")]

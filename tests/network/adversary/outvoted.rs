@@ -107,7 +107,10 @@ async fn an_outvoted_peer_names_the_first_transaction_and_endorses_nothing_more(
     let expected = format!("the first transaction that differs is {tx_id} at index 0: here VALID");
     eventually("the victim says what differs", PATIENCE, || async {
         let alarms = stage.status(1).await.alarms;
-        anyhow::ensure!(alarms.iter().any(|alarm| alarm.contains(&expected)), "{alarms:?}");
+        anyhow::ensure!(
+            alarms.iter().any(|alarm| alarm.message.contains(&expected)),
+            "{alarms:?}"
+        );
         Ok(())
     })
     .await

@@ -368,7 +368,14 @@ async fn a_revocation_undoes_a_thiefs_vote_that_the_peer_has_taken_for_its_own()
     until_sealed(&stage, decide(&stage, revocation(&key), &HONEST).await.height).await;
     let remedy = format!("e2l cert revoke key:{}", key.certificate().key_digest());
     assert!(stage.network.peer_log(VICTIM).contains(&remedy));
-    assert!(!stage.status(1).await.alarms.concat().contains(&remedy));
+    assert!(
+        !stage
+            .status(1)
+            .await
+            .alarms
+            .iter()
+            .any(|alarm| alarm.message.contains(&remedy))
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -83,7 +83,7 @@ async fn a_peer_with_a_fast_clock_takes_no_term_that_the_other_refuses() {
     let warns = |one: &StatusReply| {
         one.alarms
             .iter()
-            .any(|alarm| alarm.contains("synchronise the clocks"))
+            .any(|alarm| alarm.message.contains("synchronise the clocks"))
     };
     stage
         .until("both warn", PATIENCE, |all| all.iter().all(warns))
@@ -120,7 +120,7 @@ async fn an_operator_accepts_the_time_of_a_block_that_only_a_fast_clock_has_allo
     let warns = |one: &StatusReply| {
         one.alarms
             .iter()
-            .any(|alarm| alarm.contains("quotas do not refill"))
+            .any(|alarm| alarm.message.contains("quotas do not refill"))
     };
     stage
         .until("both warn", PATIENCE, |all| all.iter().all(warns))

@@ -14,7 +14,7 @@ struct Standing {
     height: u64,
     state_root: Vec<u8>,
     pooled: u64,
-    alarms: Vec<String>,
+    alarms: Vec<e2l_client::wire::Alarm>,
 }
 
 impl From<wire::StatusReply> for Standing {
@@ -28,7 +28,7 @@ impl From<wire::StatusReply> for Standing {
             alarms: status
                 .alarms
                 .into_iter()
-                .filter(|alarm| !alarm.contains("e2l evidence"))
+                .filter(|alarm| !alarm.message.contains("e2l evidence"))
                 .collect(),
         }
     }

@@ -24,7 +24,7 @@ pub fn run(stage: &Stage, in_place: u64, at_start: u64) {
             incidents,
             "a false incident"
         );
-        assert_eq!(mender.node().alarms(), Vec::<String>::new(), "a false alarm");
+        assert_eq!(mender.node().alarms.active(), [], "a false alarm");
         stop(mender);
     }
     for _ in 0..at_start {
@@ -32,7 +32,7 @@ pub fn run(stage: &Stage, in_place: u64, at_start: u64) {
         let mut open = stage.open();
         assert_eq!(open.restoring, None, "a false alarm");
         open.compare_log(stage.options(), false).unwrap();
-        assert_eq!(open.node.alarms(), Vec::<String>::new(), "a false alarm");
+        assert_eq!(open.node.alarms.active(), [], "a false alarm");
         close(open);
     }
 }

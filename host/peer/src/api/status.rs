@@ -57,7 +57,7 @@ pub fn status(node: &Node, raft: &RaftNode) -> StatusReply {
         pool_bytes,
         scrubbed_height: node.scrub.height(),
         scrub_pass_nano: node.scrub.last_pass_nano(),
-        alarms: node.alarms(),
+        alarms: node.alarms.active(),
         ledger: situation.motion(now).to_string(),
         trouble: trouble.unwrap_or_default(),
         certificate_expires: expiry.ends,

@@ -164,9 +164,9 @@ fn who_has_left_is_not_waited_for_and_does_not_count() {
     execute(&mut finality, 1..=3);
     finality.voted("one", 3, header(3), None);
     assert_eq!(finality.advance(), 3);
-    finality.voted("two", 2, header(2), None);
+    finality.voted("two", 2, header(2), Some(header(2)));
     assert!(!finality.is_sealed(1), "it has no vote about height 2");
-    finality.voted("two", 1, header(1), None);
+    finality.voted("two", 1, header(1), Some(header(1)));
     assert!(finality.is_sealed(1) && finality.is_sealed(3));
     assert_eq!(finality.endorsed_by(3), ["me", "one"]);
 }

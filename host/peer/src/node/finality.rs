@@ -1,12 +1,14 @@
 //! How a peer comes to finality: by what it executes, and what the others endorse.
 
 use super::{Executed, Node};
+use crate::alarms::Cause;
 use crate::finality::Finality;
 use crate::pool::{Pooled, heads_after};
 use crate::unfinal_changes::{first_unprovable, unfinal_changes};
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
 use e2l_ledger::{Block, Digest, Header, InForce, Quorum, SignedVote, Vote};
+use e2l_store::StoreError;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -149,14 +151,19 @@ impl Node {
     fn save_sealed_height(&self) {
         let sealed = self.with_finality(Finality::sealed_height);
         // A start ignores a sealed height above the saved final height.
-        if self.store.sealed_height() < sealed
-            && sealed <= self.store.final_height()
-            && let Err(error) = self.store.save_sealed_height(sealed)
-        {
-            self.alarms.tell_first(
-                "sealed height",
-                format!("the sealed height cannot be written: {error}"),
-            );
+        if self.store.sealed_height() < sealed && sealed <= self.store.final_height() {
+            self.report_write("sealed", self.store.save_sealed_height(sealed));
+        }
+    }
+
+    /// Raises or ends the alarm that a height cannot be written.
+    fn report_write(&self, height: &str, written: Result<(), StoreError>) {
+        match written {
+            Ok(()) => self.alarms.clear(&Cause::WriteFailed),
+            Err(error) => {
+                let alarm = format!("the {height} height cannot be written: {error}");
+                self.alarms.raise_once(Cause::WriteFailed, alarm);
+            }
         }
     }
 
@@ -166,10 +173,7 @@ impl Node {
         let Some(at) = self.heights.close(height) else {
             return;
         };
-        if let Err(error) = self.store.save_final_height(height) {
-            self.alarms
-                .raise(format!("the final height cannot be written: {error}"));
-        }
+        self.report_write("final", self.store.save_final_height(height));
         self.anchor.know_final(&at.header);
         self.heights.finalize(at);
         self.settle();

@@ -465,9 +465,9 @@ pub struct StatusReply {
     pub pool_envelopes: u64,
     #[prost(uint64, tag = "17")]
     pub pool_bytes: u64,
-    /// Alarms in force, each one sentence.
-    #[prost(string, repeated, tag = "18")]
-    pub alarms: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Active alarms, the critical ones first.
+    #[prost(message, repeated, tag = "18")]
+    pub alarms: ::prost::alloc::vec::Vec<Alarm>,
     /// Transactions of all blocks up to the final height.
     #[prost(uint64, tag = "19")]
     pub transactions: u64,
@@ -489,6 +489,22 @@ pub struct StatusReply {
     /// Whether it should be replaced now.
     #[prost(bool, tag = "25")]
     pub certificate_is_due: bool,
+}
+/// A condition that needs an operator.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Alarm {
+    /// Its kind, such as "storage". docs/how-to/alarms.md has all.
+    #[prost(string, tag = "1")]
+    pub code: ::prost::alloc::string::String,
+    /// "critical" or "warning".
+    #[prost(string, tag = "2")]
+    pub severity: ::prost::alloc::string::String,
+    /// What is wrong, for people.
+    #[prost(string, tag = "3")]
+    pub message: ::prost::alloc::string::String,
+    /// Where to read what to do, as a path in the repository.
+    #[prost(string, tag = "4")]
+    pub help: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PeerStatus {

@@ -80,11 +80,14 @@ fn print_people(view: &StatusView) -> CliResult<()> {
         ("checked", scrubbed(view)),
         ("certificate", certificate(view)),
     ];
-    let facts = lines.iter().map(|(name, value)| (Style::Bold, *name, value));
-    let alarms = view.alarms.iter().map(|alarm| (Style::Bad, "ALARM", alarm));
+    let facts = lines.into_iter().map(|(name, value)| (Style::Bold, name, value));
+    let alarms = view.alarms.iter().map(|alarm| match alarm.severity.as_str() {
+        "warning" => (Style::Warn, "WARNING", alarm.to_string()),
+        _ => (Style::Bad, "CRITICAL", alarm.to_string()),
+    });
     for (style, name, value) in facts.chain(alarms) {
         let indent = " ".repeat(14);
-        let text = format!("{indent}{}", sanitise(value));
+        let text = format!("{indent}{}", sanitise(&value));
         let text = terminal.wrap(&text, &indent);
         let name = terminal.paint(style, &format!("{name:<13}"));
         writeln!(out, "{name} {}", text.trim_start())?;
@@ -289,7 +292,7 @@ fn judge(answers: &[Answer], session: &Session) -> CliResult<()> {
             Answer::Silent { actor, error, .. } => silent.push(format!("{actor}: {error}")),
             Answer::Status(view) => {
                 for alarm in &view.alarms {
-                    session.note(&format!("{}: {alarm}", view.actor));
+                    session.note(&format!("{}: {} {alarm}", view.actor, alarm.severity));
                 }
                 if view.certificate_is_due {
                     session.note(&format!(

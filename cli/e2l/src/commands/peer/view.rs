@@ -2,6 +2,7 @@
 
 use e2l_client::wire;
 use serde::Serialize;
+use std::fmt;
 
 /// A peer's own word, as JSON has it. Times are nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, Serialize)]
@@ -28,7 +29,7 @@ pub(super) struct StatusView {
     pub(super) scrubbed_height: u64,
     /// When it last came to the end and found no damage; null for never since the peer's start.
     pub(super) scrub_pass_nano: Option<i64>,
-    pub(super) alarms: Vec<String>,
+    pub(super) alarms: Vec<AlarmView>,
     /// What the ledger does: moves, idle, or stands still.
     pub(super) ledger: String,
     /// What keeps the peer from bringing work to the ledger.
@@ -38,6 +39,21 @@ pub(super) struct StatusView {
     /// Whether that should be replaced now.
     pub(super) certificate_is_due: bool,
     pub(super) peers: Vec<OtherView>,
+}
+
+/// A condition that needs an operator, as [`wire::Alarm`] describes it.
+#[derive(Debug, Clone, Serialize)]
+pub(super) struct AlarmView {
+    code: String,
+    pub(super) severity: String,
+    message: String,
+    help: String,
+}
+
+impl fmt::Display for AlarmView {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "[{}] {}. See {}", self.code, self.message, self.help)
+    }
 }
 
 /// Another peer, as this one sees it.
@@ -53,6 +69,12 @@ pub(super) struct OtherView {
 impl StatusView {
     /// What `status` says, asked at `address`.
     pub(super) fn new(status: wire::StatusReply, address: &str) -> Self {
+        let alarms = status.alarms.into_iter().map(|alarm| AlarmView {
+            code: alarm.code,
+            severity: alarm.severity,
+            message: alarm.message,
+            help: alarm.help,
+        });
         let peers = status.peers.into_iter().map(|other| OtherView {
             actor: other.actor,
             address: other.address,
@@ -81,7 +103,7 @@ impl StatusView {
             pool_bytes: status.pool_bytes,
             scrubbed_height: status.scrubbed_height,
             scrub_pass_nano: Some(status.scrub_pass_nano).filter(|nano| *nano != 0),
-            alarms: status.alarms,
+            alarms: alarms.collect(),
             ledger: status.ledger,
             trouble: Some(status.trouble).filter(|trouble| !trouble.is_empty()),
             certificate_expires: status.certificate_expires,
