@@ -83,7 +83,7 @@ else
     rm -rf "$focus"
 fi
 # What `make test` leaves out.
-cargo test --workspace --locked "${runner[@]}" --test reproducible --test cli --test networks -- --ignored
+cargo test --workspace --locked "${runner[@]}" --test reproducible --test cli --test execution --test networks -- --ignored
 cargo test --workspace --locked "${runner[@]}" --test networks adversary::
 CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-target}/fuzz" cargo test --manifest-path tests/fuzz/Cargo.toml --lib --locked
 scripts/fuzz.sh "${E2L_SECONDS:-60}"

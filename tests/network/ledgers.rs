@@ -68,6 +68,7 @@ fn nowhere(actor: &str) -> Stdio {
 }
 
 #[test]
+#[ignore = "long"]
 fn what_cannot_be_logged_stops_nobody() {
     let mut network = Network::laid_out(&free_addresses(), 1, &[]);
     for actor in Network::actors() {

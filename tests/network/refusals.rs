@@ -128,6 +128,7 @@ fn a_collector_that_two_peers_refuse_waits_for_the_third() {
 
 /// Its own clock may be slow, so that the certificate still looks valid to it.
 #[test]
+#[ignore = "long"]
 fn a_collector_whose_certificate_all_peers_refuse_waits() {
     waits_while_refused(&Network::actors(), Reason::Unauthentic);
 }

@@ -206,6 +206,7 @@ fn damage(file: &Path, like_it: &[PathBuf], older: &Path, kind: &str, random: &m
 }
 
 #[test]
+#[ignore = "long"]
 fn files_that_are_edited_under_a_running_peer_make_it_serve_no_lie() {
     let seed = e2l_tests::seed();
     let mut random = Rng::with_seed(seed);

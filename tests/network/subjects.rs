@@ -274,6 +274,7 @@ fn containers_of_containerd_are_told_apart_whatever_they_are_called() {
 }
 
 #[test]
+#[ignore = "long"]
 fn false_claims_to_be_tasks_make_no_listing_slow() {
     const EVENTS: usize = 2000;
     let mut scene = Scene::set();

@@ -15,6 +15,7 @@ fn bills_two_runs(events: &[Vec<Event>], scene: Scene) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_removed_container_of_containerd_is_billed_once() {
     let scene = Scene::set();
     let lives = [(4000, 3900), (900, 600)].map(|(from, to)| {

@@ -25,6 +25,7 @@ fn service(scene: &Scene, name: &str, container: &str) -> Vec<Event> {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_true_task_of_another_service_is_not_confirmed() {
     let scene = Scene::set();
     let lives = [
@@ -42,6 +43,7 @@ fn a_true_task_of_another_service_is_not_confirmed() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_excluded_list_of_tasks_confirms_nothing() {
     let scene = Scene::set();
     let lives = [
@@ -63,6 +65,7 @@ fn an_excluded_list_of_tasks_confirms_nothing() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_excluded_service_does_not_cast_doubt_on_its_namesake() {
     let scene = Scene::set();
     // The true service is older than its collector, so it is known only by its id.

@@ -24,6 +24,7 @@ fn billed_by_label() -> Office {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_label_is_dropped_only_on_purpose_and_its_statements_stay_valid() {
     let mut office = billed_by_label();
     office.0.now = e2l_tests::now_nano();
@@ -54,6 +55,7 @@ fn a_label_is_dropped_only_on_purpose_and_its_statements_stay_valid() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_statement_is_not_shown_as_it_was_before_the_checkpoint() {
     let mut office = billed_by_label();
     let _liar = office.0.with_liar(old_pages());

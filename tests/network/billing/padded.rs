@@ -136,6 +136,7 @@ fn false_statement() -> Office {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_true_statement_is_not_accepted_on_top_of_a_false_one() {
     let mut office = false_statement();
     office.0.now = e2l_tests::now_nano();
@@ -149,6 +150,7 @@ fn a_true_statement_is_not_accepted_on_top_of_a_false_one() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_proposed_version_does_not_hide_that_two_tariffs_bill_the_same() {
     let office = agreed_tariff();
     let other = TARIFF
@@ -170,6 +172,7 @@ fn a_proposed_version_does_not_hide_that_two_tariffs_bill_the_same() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_tariff_that_could_never_find_its_container_is_refused() {
     let office = Office::set(&[], Scene::set());
     let file = office.file(
@@ -184,6 +187,7 @@ fn a_tariff_that_could_never_find_its_container_is_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_line_that_the_issuer_has_not_counted_can_be_disputed() {
     let office = false_statement();
     let dispute = |line| {
@@ -239,6 +243,7 @@ async fn lists_read_a_padded_tariff_only_once_and_only_if_it_is_agreed() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_issuer_is_warned_of_a_label_that_padding_can_push_out() {
     let office = Office::set(&[], Scene::set());
     let tariff = office.file("tariff.toml", &format!("{TARIFF}of = \"label:gpu=yes\""));

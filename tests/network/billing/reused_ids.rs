@@ -4,6 +4,7 @@ use super::{Office, PROJECT, TARIFF};
 use crate::usage::Scene;
 
 #[test]
+#[ignore = "long"]
 fn a_customer_pays_only_for_its_own_containers_under_an_id() {
     let scene = Scene::set();
     let lives =

@@ -6,6 +6,7 @@ use crate::usage::Scene;
 use e2l_reader::rfc3339;
 
 #[test]
+#[ignore = "long"]
 fn a_day_after_its_end_a_statement_waits_for_no_collector() {
     let mut scene = Scene::set();
     let now = scene.now;
@@ -75,6 +76,7 @@ fn a_day_after_its_end_a_statement_waits_for_no_collector() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_accepted_statement_is_not_refused_for_the_time_of_its_block() {
     let scene = Scene::set();
     let mut office = Office::set(&[scene.life("shop-1", 400, 100, &[PROJECT])], scene);

@@ -36,6 +36,7 @@ fn contradict(scene: &Scene) -> u64 {
 }
 
 #[test]
+#[ignore = "long"]
 fn both_sides_can_exclude_what_a_thief_has_said_about_another_host() {
     let scene = Scene::set();
     let mut office = Office::set(

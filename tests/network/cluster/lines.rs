@@ -181,6 +181,7 @@ fn collector_at(network: &Network, number: usize, actor: &str, address: &str) ->
 }
 
 #[test]
+#[ignore = "long"]
 fn a_peer_that_the_others_cannot_call_does_not_keep_the_lead_and_still_takes_work() {
     // It founds the network, and so leads first.
     const FOUNDER: &str = "developer";
@@ -383,7 +384,7 @@ async fn an_idle_ledger_sends_few_bytes() {
     let (network, lines) = network_over(Line::SHORT).await;
     let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
     collector.submit(vec![event("web", "start")]).await.unwrap();
-    // The quietest line leads to the leader. It carries the two followers' announcements and cross-checks, and no heartbeats of Raft.
+    // The quietest line leads to the leader. It carries the two followers' announcements, and no heartbeats of Raft.
     let is_quiet = || async {
         let passed = || lines.iter().map(|line| line.sent_bytes() + line.answered_bytes());
         let (before, began) = (Vec::from_iter(passed()), std::time::Instant::now());

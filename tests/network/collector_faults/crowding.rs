@@ -40,6 +40,7 @@ fn wait_for_log(network: &Network, text: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn neither_labels_nor_a_padded_set_of_cpus_push_out_a_label_that_tariffs_use() {
     let Some(engine) = PrivateEngine::start("labels that push out others") else {
         return;
@@ -111,6 +112,7 @@ fn a_backlog_that_is_larger_than_the_disk_drains_when_the_ledger_goes_on() {
 }
 
 #[test]
+#[ignore = "long"]
 fn hanging_inspections_do_not_hide_the_limits_of_other_containers() {
     let Some(engine) = PrivateEngine::start("many inspections that hang") else {
         return;
@@ -162,6 +164,7 @@ fn slow_proxy(socket: &Path, engine: PathBuf, delays: Vec<(String, u64)>) -> Rec
 }
 
 #[test]
+#[ignore = "long"]
 fn what_waits_in_a_slow_queue_keeps_the_time_of_its_inspection() {
     let Some(engine) = PrivateEngine::start("a slow queue") else {
         return;
@@ -203,6 +206,7 @@ fn what_waits_in_a_slow_queue_keeps_the_time_of_its_inspection() {
 }
 
 #[test]
+#[ignore = "long"]
 fn large_events_behind_a_hanging_inspection_are_not_lost() {
     let Some(engine) = PrivateEngine::start("large events behind a hanging inspection") else {
         return;

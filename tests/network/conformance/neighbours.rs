@@ -20,6 +20,7 @@ fn running_unwatched(scene: &mut Scene<'_>) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_namesake_does_not_answer_for_a_removed_container() {
     let Some(engine) = PrivateEngine::start("a_namesake_does_not_answer_for_a_removed_container") else {
         return;
@@ -61,6 +62,7 @@ fn an_oversized_container_of_containerd_hides_no_other() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_run_is_in_doubt_while_its_engine_is_away_and_a_pause_keeps_inventories_routine() {
     let Some(engine) = ContainerdEngine::start("a_run_is_in_doubt_while_its_engine_is_away") else {
         return;

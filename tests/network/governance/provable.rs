@@ -98,6 +98,7 @@ fn a_running_peer_takes_a_certificate_of_a_new_authority_when_that_change_is_fin
 }
 
 #[test]
+#[ignore = "long"]
 fn an_endorsement_by_a_new_authority_does_not_make_the_change_final_that_brings_it() {
     let mut network = Network::start(1);
     let (approving, change) = renew_before_change_is_final(&mut network, ODD);
@@ -117,6 +118,7 @@ fn an_endorsement_by_a_new_authority_does_not_make_the_change_final_that_brings_
 }
 
 #[test]
+#[ignore = "long"]
 fn a_peer_learns_that_its_new_authority_is_approved_while_another_peer_is_down() {
     let mut network = Network::start(1);
     let (mut approving, _) = renew_without_odd_peer(&mut network, ODD);

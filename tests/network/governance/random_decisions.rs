@@ -145,6 +145,7 @@ fn change(random: &mut Rng, config: &NetworkConfig) -> Change {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long"]
 async fn the_python_auditor_agrees_with_the_peers_on_random_decisions() {
     let network = Network::start(1);
     let members = Members::of(&network).unwrap();

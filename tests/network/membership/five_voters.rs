@@ -20,6 +20,7 @@ async fn without_two() -> Network {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn two_actors_that_are_gone_are_removed_together() {
     let network = without_two().await;
     network.decide(&["peer", "remove", LOST[0], LOST[1]]);
@@ -29,6 +30,7 @@ async fn two_actors_that_are_gone_are_removed_together() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn two_peers_that_rejoin_together_vote_again() {
     let mut network = without_two().await;
     // Neither can finish before both have said that they rejoin.
@@ -50,6 +52,7 @@ fn both_log(network: &Network, words: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
 async fn a_new_peer_counts_the_endorsements_of_the_one_that_it_replaces() {
     let mut network = without_two().await;
     let config = Members::of(&network).unwrap().config().clone();

@@ -28,6 +28,7 @@ fn wait_for_claim(scene: &Scene, container: &str, verdict: &str) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_container_is_the_task_that_its_labels_claim_if_the_manager_says_so() {
     let test = "a_container_is_the_task_that_its_labels_claim_if_the_manager_says_so";
     let Some(mut scene) = Scene::unwatched(test) else {

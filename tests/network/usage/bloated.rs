@@ -35,6 +35,7 @@ fn export(scene: &Scene, what: &str, arguments: &[&str]) -> (String, Vec<Vec<Val
 }
 
 #[test]
+#[ignore = "long"]
 fn days_long_before_the_genesis_are_exported_on_request() {
     let mut scene = Scene::set();
     let on_day = |days_ago: i64| scene.at("web", "start", days_ago * DAY, (0, None));
@@ -91,6 +92,7 @@ fn with_made_up_collectors(old_days: i64) -> (Scene, LyingPeer, Arc<AtomicUsize>
 }
 
 #[test]
+#[ignore = "long"]
 fn an_export_reads_each_collector_once_however_many_days_it_has() {
     let (scene, _peer, answers) = with_made_up_collectors(30);
     assert_eq!(export(&scene, "runs", &[]).1.concat().len(), 31);
@@ -99,6 +101,7 @@ fn an_export_reads_each_collector_once_however_many_days_it_has() {
 }
 
 #[test]
+#[ignore = "long"]
 fn ids_that_many_collectors_make_up_are_not_looked_up_one_by_one() {
     let (scene, _peer, answers) = with_made_up_collectors(0);
     let members = Members::of(&scene.network).unwrap();
@@ -119,6 +122,7 @@ fn ids_that_many_collectors_make_up_are_not_looked_up_one_by_one() {
 }
 
 #[test]
+#[ignore = "long"]
 fn what_one_actor_has_recorded_is_read_without_the_others_collectors() {
     let (scene, _peer, answers) = with_made_up_collectors(1);
     let only = ["--recorded-by", "provider"];

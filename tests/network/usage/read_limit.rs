@@ -124,6 +124,7 @@ fn usage_exports_and_the_console_say_whom_they_leave_out() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_padded_second_recording_does_not_hide_the_first() {
     let scene = with_lies(|scene| vec![padded(scene.at("web", "update", 150, (200, None))); 64]);
     let id = made_up_id("web");
@@ -153,6 +154,7 @@ fn a_padded_second_recording_does_not_hide_the_first() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_swarm_label_does_not_load_a_whole_history() {
     let service = "s".repeat(25);
     let scene = with_lies(|scene| {

@@ -81,6 +81,7 @@ fn with_every_limit_at_its_lowest_events_and_changes_find_room() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_limit_that_would_keep_events_off_the_ledger_does_not_come_into_force() {
     deep(|| {
         let members = Members::new(Limits::default());
@@ -219,6 +220,7 @@ fn longer_events_need_more_of_the_other_limits() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_new_contract_is_tried_too_and_one_that_fails_already_holds_up_nothing() {
     deep(|| {
         // So long events that the contract has no memory for them.

@@ -358,7 +358,7 @@ pub struct Incident {
     /// Height of the damaged block, of the first of several; 0 where it is not one.
     #[prost(uint64, tag = "2")]
     pub height: u64,
-    /// Damage: "read", "scrub" or "start". An accepted loss: "accept-loss". An ended dispute: "operator" or "other peers".
+    /// Damage: "read", "scrub" or "start". An accepted loss: "accept-loss".
     #[prost(string, tag = "3")]
     pub found_by: ::prost::alloc::string::String,
     #[prost(string, tag = "4")]
