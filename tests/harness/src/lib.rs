@@ -34,6 +34,7 @@ mod refusing_peer;
 mod relay;
 mod said;
 mod small_disk;
+mod stand_in;
 mod steady_load;
 mod swarm;
 mod test_engine;

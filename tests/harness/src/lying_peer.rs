@@ -2,16 +2,13 @@
 //! final what it tells nobody.
 
 use crate::members::Members;
+use crate::stand_in::StandIn;
 use anyhow::Result;
 use e2l_client::wire::submit_reply::Outcome;
-use e2l_client::{IncomingLimits, LedgerClient, TlsIncoming, ledger_server, serve, wire};
-use e2l_identity::{StaticTrust, server_config};
-use e2l_ledger::Role;
+use e2l_client::{LedgerClient, ledger_server, wire};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::runtime::{Builder, Runtime};
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 
@@ -21,7 +18,7 @@ pub type Lie = Arc<dyn Fn(&mut Vec<u8>) + Send + Sync>;
 
 /// Stands in an actor's place, at its peer's address and with its peer's key. Dropping it ends it.
 pub struct LyingPeer {
-    runtime: Option<Runtime>,
+    _server: StandIn,
 }
 
 impl LyingPeer {
@@ -58,29 +55,11 @@ impl LyingPeer {
         lie: Lie,
         refusal: Option<wire::Refusal>,
     ) -> Result<Self> {
-        let identity = members.identity(actor, Role::Peer, "peer")?;
-        let tls = server_config(&identity, Arc::new(StaticTrust(Arc::clone(members.config()))))?;
-        let address = members.address(actor)?.parse()?;
-        let runtime = Builder::new_multi_thread()
-            .worker_threads(1)
-            .enable_all()
-            .build()?;
-        let incoming = runtime.block_on(TlsIncoming::bind(address, tls, IncomingLimits::default()))?;
-        let truth = runtime.block_on(async { members.reader(honest) })?;
-        let routes = Routes::new(ledger_server(Lying { truth, lie, refusal }));
-        runtime.spawn(serve(routes, incoming, std::future::pending(), Duration::ZERO));
-        Ok(Self {
-            runtime: Some(runtime),
-        })
-    }
-}
-
-impl Drop for LyingPeer {
-    fn drop(&mut self) {
-        if let Some(runtime) = self.runtime.take() {
-            // Waits: the address is to be free.
-            runtime.shutdown_timeout(Duration::from_secs(10));
-        }
+        let _server = StandIn::start(members, actor, || {
+            let truth = members.reader(honest)?;
+            Ok(Routes::new(ledger_server(Lying { truth, lie, refusal })))
+        })?;
+        Ok(Self { _server })
     }
 }
 

@@ -1,18 +1,15 @@
 //! A peer with a valid certificate that refuses everything.
 
 use crate::members::Members;
+use crate::stand_in::StandIn;
 use anyhow::Result;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::wire::submit_reply::Outcome;
-use e2l_client::{IncomingLimits, TlsIncoming, ledger_server, refusal, refusal_status, serve, wire};
-use e2l_identity::{StaticTrust, server_config};
-use e2l_ledger::Role;
+use e2l_client::{ledger_server, refusal, refusal_status, wire};
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
-use tokio::runtime::{Builder, Runtime};
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 
@@ -20,7 +17,7 @@ use tonic::{Request, Response, Status, Streaming};
 /// reason. Dropping it ends it.
 pub struct RefusingPeer {
     refused: Arc<AtomicU64>,
-    runtime: Option<Runtime>,
+    _server: StandIn,
 }
 
 impl RefusingPeer {
@@ -29,38 +26,18 @@ impl RefusingPeer {
     /// # Errors
     /// The peer's identity or address cannot be used.
     pub fn start(members: &Members, actor: &str, reason: Reason) -> Result<Self> {
-        let identity = members.identity(actor, Role::Peer, "peer")?;
-        let tls = server_config(&identity, Arc::new(StaticTrust(Arc::clone(members.config()))))?;
-        let address = members.address(actor)?.parse()?;
         let refused = Arc::new(AtomicU64::new(0));
         let routes = Routes::new(ledger_server(Refusing {
             reason,
             refused: Arc::clone(&refused),
         }));
-        let runtime = Builder::new_multi_thread()
-            .worker_threads(1)
-            .enable_all()
-            .build()?;
-        let incoming = runtime.block_on(TlsIncoming::bind(address, tls, IncomingLimits::default()))?;
-        runtime.spawn(serve(routes, incoming, std::future::pending(), Duration::ZERO));
-        Ok(Self {
-            refused,
-            runtime: Some(runtime),
-        })
+        let _server = StandIn::start(members, actor, || Ok(routes))?;
+        Ok(Self { refused, _server })
     }
 
     /// Batches that it has refused.
     pub fn refused(&self) -> u64 {
         self.refused.load(Ordering::SeqCst)
-    }
-}
-
-impl Drop for RefusingPeer {
-    fn drop(&mut self) {
-        if let Some(runtime) = self.runtime.take() {
-            // Waits: the address is to be free.
-            runtime.shutdown_timeout(Duration::from_secs(10));
-        }
     }
 }
 
