@@ -71,7 +71,6 @@ rounds 1 "${E2L_ROUNDS:-5}" tampering E2L_TAMPER_EDITS 2000 edits E2L_ROUNDS
 rounds 1 "${E2L_FUZZ_ROUNDS:-10}" fuzzed_admission E2L_FUZZ_CASES 100000 components E2L_FUZZ_ROUNDS
 rounds "${E2L_JOBS:-4}" "${E2L_FAULT_ROUNDS:-20}" collector_faults E2L_ROUNDS 50 faults E2L_FAULT_ROUNDS
 E2L_HOSTILE_CALLS=1000 cargo test --workspace --locked --test execution hostile_calls_end_alike
-E2L_HISTORIES=5000 cargo test --workspace --locked --test reader learning::
 # Statements that say something false, signed by their issuer.
 E2L_CHANGES=100000 cargo test --workspace --locked --test billing
 # The FinOps Foundation's validator needs Python 3.12 or later: E2L_NEW_PYTHON names one. It does not run with newer versions of pyarrow.

@@ -26,9 +26,7 @@ impl AcceptedLoss {
         if !file.exists() {
             return Ok(None);
         }
-        SavedChanges::FILES
-            .iter()
-            .try_for_each(|name| remove(&spool.join(name)))?;
+        remove(&spool.join(SavedChanges::FILE))?;
         Ok(Some(Self(file)))
     }
 

@@ -88,8 +88,6 @@ impl Collector {
         let network = genesis.genesis.digest();
         let pins = read_pins(&options.genesis, &network)?;
         let anchor = Arc::new(Anchor::checked(&genesis.genesis).with_pins(pins));
-        // A collector shows nobody the proof of a change.
-        anchor.limit_proofs(0);
         let config = genesis.genesis.config;
         keep_first(&config.labels);
         let member = identity.member().clone();

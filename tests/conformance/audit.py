@@ -93,7 +93,7 @@ class StateMap:
 
 class Audit:
     def __init__(self, anchor, created, components, directory):
-        self.anchor, self.epoch, self.directory = anchor, anchor.at(0), directory
+        self.anchor, self.in_force, self.directory = anchor, anchor.at(0), directory
         self.certificates, self.heads, self.requests, self.quotas = {}, {}, set(), {}
         # The member that has last signed with a key, by the key's digest and the actor.
         self.holders = {}
@@ -102,25 +102,23 @@ class Audit:
         # Components by digest, those of the genesis; others come with proposals. What contracts have, and what runs, by name.
         self.components, self.spaces, self.running = components, {}, {}
         self.height, self.transactions, self.changes = 0, 0, 0
-        # Proofs of headers that lie below others, whose configurations come with later blocks.
-        self.unproven = []
         # Whose call has met the policy of a proposal.
         self.callers = {}
         # Digest of the component that event.md describes: the first that is active as `eventdb`.
         self.events = None
         # From which height on the state is not made anew, and for want of what.
         self.unknown_from = None
-        config = b"\1" + self.epoch.encoding
+        config = b"\1" + self.in_force.encoding
         self.state.put(state_key(0, b"config", b""), config)
         self.look_at_contracts()
         empty = digest("merkle empty", b"")
         genesis = (anchor.network + struct.pack("<Q", 0) + bytes(32) + anchor.network + empty + struct.pack("<I", 0)
-                   + self.state.root() + 2 * self.epoch.root + struct.pack("<qQ", created, 0))
+                   + self.state.root() + 2 * self.in_force.root + struct.pack("<qQ", created, 0))
         self.tip = dict(height=0, time=created, proposal=anchor.network, digest=digest("header", b"\1" + genesis))
 
     @property
     def config(self):
-        return self.epoch.config
+        return self.in_force.config
 
     @property
     def limits(self):
@@ -131,11 +129,10 @@ class Audit:
         (header, encoded), proposal, results = decode(encoding, "block")
         finality = decode(proof, "final_header")
         hold(finality["header"][1] == encoded, "its header is not the one that was endorsed")
-        self.unproven.append(finality)
         below = self.tip
         self.height, self.time, self.raft_index = header["height"], header["time"], header["raft_index"]
-        self.epoch = self.anchor.at(self.height)
-        hold(header["network"] == self.anchor.network and header["config_root"] == self.epoch.root,
+        self.in_force = self.anchor.at(self.height)
+        hold(header["network"] == self.anchor.network and header["config_root"] == self.in_force.root,
              "it is of another network, or of another configuration than the blocks below have made")
         hold(header["height"] == below["height"] + 1 and header["previous"] == below["digest"],
              f"it does not follow block {below['height']}")
@@ -162,28 +159,17 @@ class Audit:
             self.unknown("whether a step of a preparation was within its limits, and the words if it was not")
         if not self.unknown_from:
             hold(header["state_root"] == self.state.root(), "its state root is not that of the state made anew")
+        try:
+            formats.verify_final_header(finality, self.anchor)
+        except Failure as failure:
+            raise Failure(f"it is not proven to be final: {failure}") from failure
         self.transactions += len(results)
         self.tip = dict(height=self.height, time=self.time, proposal=header["proposal"],
                         digest=digest("header", b"\1" + encoded))
 
-    def prove(self, height):
-        """Checks the proofs for which the configurations up to `height` are enough, and all where there is none."""
-        def waits(proof):
-            endorsed = [proof["header"], *proof["descendants"]][-1][0]
-            changes = endorsed["next_config_root"] != endorsed["config_root"]
-            return height is not None and endorsed["height"] + changes > height
-
-        for proof in self.unproven:
-            if not waits(proof):
-                try:
-                    formats.verify_final_header(proof, self.anchor)
-                except Failure as failure:
-                    raise Finding(f"block {proof['header'][0]['height']}: it is not proven to be final: {failure}") from failure
-        self.unproven = [proof for proof in self.unproven if waits(proof)]
-
     def put_in_force(self, header):
         """Makes the changes that the block has approved; their outcome must be what its header names."""
-        before = self.epoch
+        before = self.in_force
         found = self.governance.outcomes(before, self.height, self.time, self.prepared_by, not self.unknown_from)
         after, became = next(((after, became) for after, became in found
                               if (after or before).root == header["next_config_root"]), (None, None))
@@ -211,7 +197,7 @@ class Audit:
             self.state.put(state_key(0, b"config", b""), encoding)
             self.anchor.learn(after)
             self.changes += 1
-            self.epoch = after
+            self.in_force = after
             self.look_at_contracts()
 
     def put_failed(self, key):
@@ -444,7 +430,7 @@ class Audit:
         certificate = self.certificates.get(signature[0])
         hold(certificate, "its leader's certificate is not on the ledger")
         actor, role, name = certificate.member
-        hold(certificate.member == ordered["leader"] and role == PEER and self.epoch.voters.get(actor) == name,
+        hold(certificate.member == ordered["leader"] and role == PEER and self.in_force.voters.get(actor) == name,
              "its signer may not propose it")
         certificate.check_good(self.config, self.time)
         certificate.check_signature(signature, digest("proposal", b"\1" + encoded))
@@ -669,7 +655,7 @@ class Audit:
         caller = governance.Caller(sender, identity, self.height, certificate, self.time, expires)
         before = len(self.governance.approved)
         try:
-            expected, said = VALID, self.governance.call(caller, function, argument, self.epoch).encode()
+            expected, said = VALID, self.governance.call(caller, function, argument, self.in_force).encode()
             for key in self.governance.approved[before:]:
                 self.callers[key] = Caller(sender, identity, self.height, index, self.time)
         except governance.Refused as refused:
@@ -691,10 +677,8 @@ def audit(directory):
             block, proof = (directory / f"{height:010}.{kind}" for kind in ("block", "final"))
             hold(block.exists() and proof.exists(), "it is not there")
             audit.block(block.read_bytes(), proof.read_bytes())
-            audit.prove(height + 1)
         except (Failure, AssertionError, ValueError) as error:
             raise Finding(f"block {height}: {error or 'it is malformed'}") from error
-    audit.prove(None)
     return audit
 
 

@@ -298,8 +298,8 @@ class Reader:
     def block(self):
         return self.span(self.header), self.proposal(), self.list(lambda: self.span(self.result))
 
-    def map(self):
-        pairs = self.list(lambda: (self.text(), self.text()))
+    def map(self, value):
+        pairs = self.list(lambda: (self.text(), value()))
         keys = [key.encode() for key, _ in pairs]
         assert keys == sorted(set(keys)), "keys must be strictly ascending"
         return dict(pairs)
@@ -315,7 +315,7 @@ class Reader:
                     cpuset_cpus=self.option(self.text), memory=number(), memory_reservation=number())
 
     def event(self):
-        return dict(kind=self.u8(), action=self.text(), actor_id=self.text(), attributes=self.map(),
+        return dict(kind=self.u8(), action=self.text(), actor_id=self.text(), attributes=self.map(self.text),
                     scope=self.text(), time=self.i64(), time_nano=self.i64(), received=self.i64(),
                     sequence=self.u64(), observation=self.u8(), facts=self.option(self.facts))
 
@@ -324,13 +324,16 @@ class Reader:
         return dict(index=self.u32(), count=self.u32(), path=self.list(self.hash))
 
     def vote(self):
-        assert self.u8() == 1, "unknown tag"
         return dict(network=self.hash(), height=self.u64(), of=self.hash())
 
+    def signed_vote(self):
+        return dict(vote=self.span(self.vote), key=self.take(32), signature=self.take(64))
+
+    def headers(self):
+        return self.list(lambda: self.span(self.header))
+
     def final_header(self):
-        return dict(header=self.span(self.header), descendants=self.list(lambda: self.span(self.header)),
-                    endorsements=self.list(lambda: (self.span(self.vote), self.signature())),
-                    certificates=self.list(self.data_))
+        return dict(header=self.span(self.header), descendants=self.headers(), signatures=self.map(lambda: self.take(64)))
 
     def statement(self):
         kind = self.tag(2)
@@ -366,10 +369,11 @@ class Reader:
 
     def config(self):
         """A configuration, its fields as genesis.json names them."""
-        text, peer = self.text, lambda: dict(name=self.text(), raft_id=self.u64(), address=self.text())
+        text = self.text
+        peer = lambda: dict(name=text(), raft_id=self.u64(), address=text(), signing_key=self.take(32).hex())
         actor = lambda: dict(name=text(), authorities=[der.hex() for der in self.list(self.data_)],
                              peer=self.option(peer), suffrage=SUFFRAGE[self.tag(3)])
-        return dict(network=text(), actors=self.list(actor), revocations=self.revocations(),
+        return dict(network=text(), epoch=self.u64(), actors=self.list(actor), revocations=self.revocations(),
                     finality=self.policy(), lifecycle=self.policy(), limits=self.limits(), chaincodes=self.list(self.chaincode),
                     engine=dict(engine=text(), architecture=text(), configuration=self.hash().hex()),
                     next_raft_id=self.u64(), executables=self.digests(),
@@ -394,8 +398,8 @@ class Reader:
         return [value.hex() for value in digests]
 
     def policy(self):
-        tag = self.tag(3)
-        return ("all", "majority")[tag] if tag < 2 else dict(at_least=self.u32())
+        name = POLICIES[self.tag(4)]
+        return dict(at_least=self.u32()) if name == "at_least" else name
 
     def limits(self):
         return {name: self.u64() for name, _, _ in LIMITS}
@@ -408,7 +412,9 @@ class Reader:
 
     def evidence(self):
         kind = self.tag(3)
-        statement = (self.vote, self.proposal_header, self.batch_header)[kind]
+        if kind == 0:
+            return kind, self.signed_vote(), self.signed_vote(), self.headers()
+        statement = self.proposal_header if kind == 1 else self.batch_header
         signed = lambda: (self.span(statement), self.signature(), self.data_())
         return kind, signed(), signed()
 
@@ -497,6 +503,8 @@ class Failure(Exception):
 
 ROLES = ("peer", "collector", "admin", "client", "auditor")
 SUFFRAGE = ("nonvoter", "voter", "staging")
+POLICIES = ("all", "majority", "at_least", "two_thirds")
+WINDOW = 64
 NAME = re.compile("[a-z0-9][a-z0-9-]{0,62}")
 LABEL = re.compile("[!-<>-~]{1,128}")
 
@@ -696,10 +704,6 @@ class Certificate:
         self.check_trusted(config)
         check(self.x509.first <= nano // 10**9 <= self.x509.last, "Certificate")
 
-    def check_good_since(self, config, nano):
-        self.check_trusted(config)
-        check(nano // 10**9 <= self.x509.last, "Certificate")
-
     def check_issued(self, config):
         check(self.network == config["network"], "Certificate")
         actors = [actor for actor in config["actors"] if actor["name"] == self.member[0]]
@@ -708,9 +712,9 @@ class Certificate:
 
     def check_issued_ever(self, anchor):
         """Under any configuration that is known."""
-        for epoch in anchor.epochs:
+        for in_force in anchor.versions:
             try:
-                return self.check_issued(epoch.config)
+                return self.check_issued(in_force.config)
             except Failure:
                 continue
         raise Failure("Certificate")
@@ -729,14 +733,15 @@ def list_(values): return struct.pack("<I", len(values)) + b"".join(values)
 
 def encode_policy(value):
     if isinstance(value, str):
-        return bytes([("all", "majority").index(value)])
+        return bytes([POLICIES.index(value)])
     return b"\2" + struct.pack("<I", value["at_least"])
 
 
 def encode_peer(value):
     if not value:
         return b"\0"
-    return b"\1" + text_(value["name"]) + struct.pack("<Q", value["raft_id"]) + text_(value["address"])
+    return (b"\1" + text_(value["name"]) + struct.pack("<Q", value["raft_id"]) + text_(value["address"])
+            + bytes.fromhex(value["signing_key"]))
 
 
 def encode_authorities(value): return list_([data_(bytes.fromhex(der)) for der in value])
@@ -774,6 +779,7 @@ def encode_config(config):
     """The encoding of a configuration, without its version byte: its parts, in their order."""
     return b"".join((
         text_(config["network"]),
+        struct.pack("<Q", config["epoch"]),
         list_([encode_actor(value) for value in config["actors"]]),
         encode_revocations(config.get("revocations", NONE_REVOKED)),
         encode_policy(config["finality"]),
@@ -796,7 +802,7 @@ def encode_replaced_collector(value):
     return (b"\0" if component is None else b"\1" + bytes.fromhex(component)) + struct.pack("<q", value["until_nano"])
 
 
-class Epoch:
+class ConfigVersion:
     """A configuration that is usable, the first height that it is in force at, and what follows from it. Another raises
     AssertionError. Beside its own fields the configuration has `revoked`: the keys that are revoked, in order."""
 
@@ -821,9 +827,12 @@ class Epoch:
             except (LookupError, ValueError) as error:
                 raise AssertionError("no authority") from error
         assert len({peer["raft_id"] for peer in peers}) == len(peers)
+        assert len({bytes.fromhex(peer["signing_key"]) for peer in peers}) == len(peers)
         assert all(peer["raft_id"] < config["next_raft_id"] for peer in peers)
         assert all(actor["peer"] or actor["suffrage"] == "nonvoter" for actor in actors)
         self.voters = {actor["name"]: actor["peer"]["name"] for actor in actors if actor["suffrage"] == "voter"}
+        self.keys = {actor["name"]: bytes.fromhex(actor["peer"]["signing_key"]) for actor in actors if actor["name"] in self.voters}
+        assert isinstance(config["finality"], str), "finality is no number"
         self.required, self.approvals = (self.policy(config[policy]) for policy in ("finality", "lifecycle"))
         for required in (self.required, self.approvals):
             assert 1 <= required <= len(self.voters)
@@ -832,19 +841,13 @@ class Epoch:
         labels = config.get("labels", [])
         assert len(labels) <= 32 and all(LABEL.fullmatch(key) for key in labels), "a label's key"
 
-    def is_gone(self, actor, later):
-        """Whether a voter is no actor any more in a later epoch, or has another peer and the same authorities."""
-        now, then = (next((known for known in epoch.config["actors"] if known["name"] == actor), None) for epoch in (self, later))
-        return not then or bool(then["peer"] and then["peer"]["name"] != now["peer"]["name"]
-                                and then["authorities"] == now["authorities"])
-
     def policy(self, policy):
         return self.of(len(self.voters), policy)
 
     @staticmethod
     def of(voters, policy):
-        return {"all": max(voters, 1), "majority": voters // 2 + 1}[policy] if isinstance(policy, str) else max(
-            policy["at_least"], 1)
+        named = {"all": voters, "majority": voters // 2 + 1, "two_thirds": (2 * voters + 2) // 3}
+        return max(named[policy] if isinstance(policy, str) else policy["at_least"], 1)
 
     def required_of(self, voters):
         """Approvals that so many voters need."""
@@ -856,9 +859,10 @@ class Anchor:
     """What a verifier takes from genesis.json, and the changes of the configuration that it has seen since."""
 
     def __init__(self, file):
-        first = Epoch(file["genesis"]["config"])
+        first = ConfigVersion(file["genesis"]["config"])
         assert first.config.get("revocations", NONE_REVOKED) == NONE_REVOKED, "a genesis revokes nothing"
-        self.epochs = [first]
+        assert first.config["epoch"] == 0, "a genesis begins the first epoch"
+        self.versions = [first]
         created = file["genesis"]["created_nano"]
         self.network = digest("genesis", b"\1" + struct.pack("<q", created) + first.encoding)
         approval, approved = digest("genesis approval", self.network), set()
@@ -873,69 +877,38 @@ class Anchor:
 
     def at(self, height):
         """The configuration that a height is executed under, as far as is known."""
-        return next(epoch for epoch in reversed(self.epochs) if epoch.start <= height)
+        return next(in_force for in_force in reversed(self.versions) if in_force.start <= height)
 
-    def after(self, header):
-        """The configuration of the height after a header."""
-        epoch = self.at(header["height"] + 1)
-        check(epoch.root == header["next_config_root"], "Configuration")
-        return epoch
-
-    def learn(self, epoch):
-        if all(epoch.start != known.start for known in self.epochs):
-            self.epochs = sorted([*self.epochs, epoch], key=lambda known: known.start)
+    def learn(self, version):
+        """Takes the next configuration, or one that is known."""
+        if version.start > self.versions[-1].start:
+            self.versions.append(version)
+        known = self.at(version.start)
+        check((known.start, known.root) == (version.start, version.root), "Inconsistent")
 
 
 LIMITS = [(name, int(low.replace(",", "")), int(high.replace(",", ""))) for name, low, high in re.findall(
     r"^\| (\w+) \| [\d,]+ \| ([\d,]+) \| ([\d,]+) \|$", (SPEC / "README.md").read_text(), re.M)]
-assert len(LIMITS) == 25
+assert len(LIMITS) == 24
 
 
 def verify_final_header(proof, anchor):
     chain = [proof["header"], *proof["descendants"]]
-    for header, _ in chain:
-        check(header["network"] == anchor.network, "OtherNetwork")
-        check(header["config_root"] == anchor.at(header["height"]).root, "Configuration")
-    check_chain(chain)
-    (first, encoded), (endorsed, _) = chain[0], chain[-1]
-    own, above = (anchor.at(header["height"]) for header in (first, endorsed))
-    actors = endorsers(proof, chain[-1], own, above, above.config)
-    check_quorum(own, actors, lambda: anchor.after(endorsed))
-    return first, dict(height=first["height"], digest=digest("header", b"\1" + encoded).hex(), endorsed_by=actors,
-                       voters=len(own.voters))
-
-
-def check_chain(chain):
-    """Whether each header follows the one before it."""
-    for (below, encoded), (header, _) in zip(chain, chain[1:]):
-        follows = (header["network"] == below["network"] and header["previous"] == digest("header", b"\1" + encoded)
-                   and header["height"] == below["height"] + 1 and header["config_root"] == below["next_config_root"])
-        check(follows and header["time"] >= below["time"], "Chain")
-
-
-def endorsers(proof, endorsed, own, above, judge):
-    """The actors that have endorsed a header: with a vote in both epochs, and certificates that are good by the configuration `judge`."""
-    header, encoded = endorsed
-    of, actors = digest("header", b"\1" + encoded), []
-    check(len(proof["certificates"]) == len(proof["endorsements"]), "Endorsement")
-    for ((vote, said), signature), der in zip(proof["endorsements"], proof["certificates"]):
-        check(vote == dict(network=header["network"], height=header["height"], of=of), "Endorsement")
-        signer = Certificate(der)
-        actor, role, name = signer.member
-        check(role == ROLES.index("peer") and own.voters.get(actor) == above.voters.get(actor) == name, "Endorsement")
-        signer.check_good_since(judge, header["time"])
-        signer.check_signature(signature, digest("endorsement", b"\1" + said[1:]))
-        check(not actors or actors[-1] < actor, "Endorsement")
-        actors.append(actor)
-    return actors
-
-
-def check_quorum(own, actors, after):
-    """Whether these are enough by an epoch. Who is gone by the one that `after` gives is not waited for."""
-    if len(actors) < own.required:
-        check(len(actors) > len(own.voters) // 2, "TooFewEndorsements")
-        later = after()
-        check(all(actor in actors or own.is_gone(actor, later) for actor in own.voters), "TooFewEndorsements")
+    (first, encoded), (certified, last) = chain[0], chain[-1]
+    check(first["network"] == anchor.network, "OtherNetwork")
+    check(len(chain) <= WINDOW, "Inconsistent")
+    for (below, before), (header, _) in zip(chain, chain[1:]):
+        follows = (header["network"] == below["network"] and header["previous"] == digest("header", b"\1" + before)
+                   and header["height"] == below["height"] + 1 and header["time"] >= below["time"])
+        check(follows and header["config_root"] == below["config_root"] == below["next_config_root"], "Chain")
+    own = anchor.at(first["height"])
+    check(first["config_root"] == own.root == anchor.at(certified["height"]).root, "Configuration")
+    vote = digest("endorsement", b"\1" + anchor.network + struct.pack("<Q", certified["height"]) + digest("header", b"\1" + last))
+    for actor, signature in proof["signatures"].items():
+        check(actor in own.keys and ed25519(own.keys[actor], vote, signature), "Endorsement")
+    check(len(proof["signatures"]) >= own.required, "TooFewEndorsements")
+    return first, dict(height=first["height"], digest=digest("header", b"\1" + encoded).hex(),
+                       endorsed_by=list(proof["signatures"]), voters=len(own.voters))
 
 
 def check_inclusion(proof, leaf, count, root):
@@ -1069,59 +1042,63 @@ def verify_ancestry(proof, anchor):
 
 
 def verify_config_change(proof, anchor):
-    """The epoch that a block begins, with its header."""
-    finality, config = proof["finality"], proof["config"]
-    header, known = finality["header"][0], anchor.at(finality["header"][0]["height"])
-    check(header["network"] == anchor.network, "OtherNetwork")
+    """Has the anchor learn a change."""
+    header, _ = verify_final_header(proof["finality"], anchor)
+    config, known = proof["config"], anchor.at(header["height"]).config
     named = header["next_config_root"]
     check(named != header["config_root"] and named == digest("config", b"\1" + encode_config(config)), "NotIncluded")
-    revocations = known.config.get("revocations", NONE_REVOKED)
-    for key in proof["revoked"]:
-        revocations = with_revoked(revocations, key)
-    config["revoked"] = [*known.config.get("revoked", []), *(key.hex() for key in proof["revoked"])]
+    config["revoked"] = [*known.get("revoked", []), *(key.hex() for key in proof["revoked"])]
     try:
-        epoch = Epoch(config, header["height"] + 1)
+        version = ConfigVersion(config, header["height"] + 1)
     except AssertionError as error:
         raise Failure("Inconsistent") from error
+    check(config["epoch"] == known["epoch"], "Inconsistent")
+    revocations = functools.reduce(with_revoked, proof["revoked"], known.get("revocations", NONE_REVOKED))
     check(revocations == config["revocations"], "NotIncluded")
-    chain = [finality["header"], *finality["descendants"]]
-    check_chain(chain)
-    endorsed, follows = chain[-1][0], header["config_root"] == known.root
-    loses_voter = any(known.is_gone(actor, epoch) for actor in known.voters)
-    judge = known.config if (follows or loses_voter) and len(chain) == 1 else {**known.config, "revoked": config["revoked"]}
-    try:
-        actors = endorsers(finality, chain[-1], known, known, judge)
-        check_quorum(known, actors, lambda: epoch if endorsed["next_config_root"] == named else anchor.after(endorsed))
-    except Failure as failure:
-        if follows:
-            raise
-        raise Failure("Configuration") from failure
-    return epoch, header
+    anchor.learn(version)
+    return dict(height=header["height"], config_root=version.root.hex())
+
+
+def verify_two_chains(lower, upper, headers, anchor):
+    holders = [f"{actor}/peer/{version.voters[actor]}" for version in anchor.versions
+               for actor, key in version.keys.items() if key == lower["key"]]
+    check(lower["key"] == upper["key"] and holders, "NoContradiction")
+    low, high = lower["vote"][0], upper["vote"][0]
+    check(high["height"] - low["height"] == len(headers) <= WINDOW, "NoContradiction")
+    ancestor = high["of"]
+    for below, (header, encoded) in enumerate(reversed(headers)):
+        check(digest("header", b"\1" + encoded) == ancestor and header["height"] == high["height"] - below, "Chain")
+        ancestor = header["previous"]
+    check(ancestor != low["of"], "NoContradiction")
+    digests = []
+    for signed in (lower, upper):
+        vote, encoded = signed["vote"]
+        check(vote["network"] == anchor.network, "OtherNetwork")
+        digests.append(digest("endorsement", b"\1" + encoded))
+        check(ed25519(signed["key"], digests[-1], signed["signature"]), "Signature")
+    return dict(guilty=holders[0], statements=[one.hex() for one in digests])
 
 
 def verify_evidence(proof, anchor):
     kind, *pieces = proof
+    if kind == 0:
+        return verify_two_chains(*pieces, anchor)
+    domain, wanted, place = (("proposal", "peer", ("term", "height")), ("batch", "collector", ("incarnation", "sequence")))[kind - 1]
     statements = [statement for (statement, _), _, _ in pieces]
-    place = (("height",), ("term", "height"), ("incarnation", "sequence"))[kind]
     check(len({tuple(statement[field] for field in place) for statement in statements}) == 1, "NoContradiction")
     digests, signers = [], []
     for (statement, encoded), signature, der in pieces:
-        if kind == 0:
-            domain, encoded = "endorsement", encoded[1:]
-        else:
-            domain = ("proposal", "batch")[kind - 1]
         digests.append(digest(domain, b"\1" + encoded))
         check(statement["network"] == anchor.network, "OtherNetwork")
         signer = Certificate(der)
         signer.check_issued_ever(anchor)
-        check(ROLES[signer.member[1]] == ("peer", "peer", "collector")[kind], "NoContradiction")
+        check(ROLES[signer.member[1]] == wanted, "NoContradiction")
         signer.check_signature(signature, digests[-1])
         signers.append(signer.member)
         check(signers[0] == signer.member, "NoContradiction")
     check(digests[0] != digests[1], "NoContradiction")
     for statement in statements:
-        named = {0: signers[:1], 1: [statement.get("leader")], 2: [statement.get("sender", [None])[0]]}[kind]
-        check(named == signers[:1], "NoContradiction")
+        check((statement["leader"] if kind == 1 else statement["sender"][0]) == signers[0], "NoContradiction")
     actor, role, name = signers[0]
     return dict(guilty=f"{actor}/{ROLES[role]}/{name}", statements=[one.hex() for one in digests])
 
@@ -1139,11 +1116,8 @@ def verify(kind, encoding, anchor):
         raise Failure("Encoding") from error
     if kind == "final_header":
         return verify_final_header(proof, anchor)[1]
-    if kind == "config_change":
-        epoch, header = verify_config_change(proof, anchor)
-        return dict(height=header["height"], config_root=epoch.root.hex())
     return {"receipt": verify_receipt, "log_page": verify_log_page, "sender_head": verify_sender_head,
-            "ancestry": verify_ancestry, "evidence": verify_evidence}[kind](proof, anchor)
+            "ancestry": verify_ancestry, "config_change": verify_config_change, "evidence": verify_evidence}[kind](proof, anchor)
 
 
 UNDECIDED = ("Configuration", "TooFewEndorsements")
@@ -1154,7 +1128,7 @@ def check_proofs(proofs, same):
         what = f"{vector['kind']}: {vector['name']}"
         anchor = Anchor(proofs["genesis_files"][vector["genesis"]])
         for change in vector.get("after", ()):
-            anchor.learn(verify_config_change(decode(bytes.fromhex(change), "config_change"), anchor)[0])
+            verify("config_change", bytes.fromhex(change), anchor)
         try:
             found = dict(proves=verify(vector["kind"], bytes.fromhex(vector["encoding"]), anchor))
         except Failure as failure:
@@ -1167,6 +1141,7 @@ def check_proofs(proofs, same):
 def main():
     vectors = json.loads((SPEC / "vectors.json").read_text())
     h = bytes.fromhex
+    signing_key = vectors["keys"].pop("signing")["public"]
     checks = 0
 
     def same(what, found, expected):
@@ -1254,10 +1229,11 @@ def main():
                        ("proposal_header", "proposal"),
                        ("endorsement", "endorsement"), ("config", "config"), ("genesis_header", "header")]:
         object_(name, kind)
-    reader = Reader(h(vectors["signed_vote"]["encoding"]))
-    assert reader.u8() == 1
-    reader.vote()
-    signed("endorsement", reader.signature(), h(vectors["endorsement"]["digest"]))
+    vote = decode(h(vectors["signed_vote"]["encoding"]), "signed_vote")
+    same("the vote that is signed", b"\1" + vote["vote"][1], vectors["endorsement"]["encoding"])
+    same("the key of the vote", vote["key"], signing_key)
+    same("signature on the vote", ed25519(vote["key"], h(vectors["endorsement"]["digest"]), vote["signature"]), True)
+    same("altered vote", ed25519(vote["key"], network, vote["signature"]), False)
 
     entry = vectors["log_entry"]
     same("log entry", digest("log entry", h(entry["provenance"]) + h(entry["value_digest"])), entry["digest"])

@@ -7,7 +7,7 @@ import struct
 from types import SimpleNamespace
 
 import check_vectors as formats
-from check_vectors import Epoch, Reader, decode, digest, list_, state_key, text_
+from check_vectors import ConfigVersion, Reader, decode, digest, list_, state_key, text_
 
 NAME = "governance"
 VALID, BAD_PAYLOAD, DUPLICATE, REJECTED, ROLE = 0, 2, 9, 101, 111
@@ -101,7 +101,7 @@ def actor_of(config, name):
 
 
 def read_place(reader):
-    return dict(name=reader.text(), address=reader.text())
+    return dict(name=reader.text(), address=reader.text(), signing_key=reader.take(32).hex())
 
 
 LABEL = re.compile(r"(?!-)[A-Za-z0-9_-]{1,63}(?<!-)")
@@ -125,7 +125,7 @@ def admit(config, place):
     require(is_address(place["address"]), BAD_CONFIGURATION)
     number = config["next_raft_id"]
     config["next_raft_id"] = number + 1
-    return dict(name=place["name"], raft_id=number, address=place["address"])
+    return dict(place, raft_id=number)
 
 
 def read_new_actor(reader):
@@ -150,9 +150,8 @@ def remove_actor(config, change):
     actor_of(config, change["name"])
     config["actors"] = [known for known in config["actors"] if known["name"] != change["name"]]
     voters = sum(known["suffrage"] == "voter" for known in config["actors"])
-    for policy in ("finality", "lifecycle"):
-        if isinstance(config[policy], dict) and config[policy]["at_least"] > voters:
-            config[policy] = "all"
+    if isinstance(config["lifecycle"], dict) and config["lifecycle"]["at_least"] > voters:
+        config["lifecycle"] = "all"
 
 
 def peer_part(config, change):
@@ -239,18 +238,18 @@ class Proposal:
         require(len(self.note.encode()) <= MAX_NOTE and len(self.definitions()) <= MAX_CONTRACTS, BAD_PAYLOAD)
 
     def apply(self, config, start):
-        """The epoch that begins at `start` when all its changes are made."""
+        """The configuration that begins at `start` when all its changes are made."""
         changed = copy.deepcopy(config)
         for replaces, variant, change in self.changes:
             require(part_digest(variant.part(config, change)) == replaces, SUPERSEDED)
             require(variant is not JOINS or not named(config["actors"], change["name"]), BAD_CONFIGURATION)
             variant.make(changed, change)
         try:
-            epoch = Epoch(changed, start)
+            in_force = ConfigVersion(changed, start)
         except AssertionError as error:
             raise Refused(BAD_CONFIGURATION) from error
-        require(epoch.encoding != formats.encode_config(config), BAD_CONFIGURATION)
-        return epoch
+        require(in_force.encoding != formats.encode_config(config), BAD_CONFIGURATION)
+        return in_force
 
     def is_superseded_in(self, config):
         return any(part_digest(variant.part(config, change)) != replaces for replaces, variant, change in self.changes)
@@ -306,17 +305,17 @@ class Record:
     def is_preparing(self):
         return self.outcome.startswith(b"\5")
 
-    def vote(self, caller, approves, epoch, alone):
+    def vote(self, caller, approves, in_force, alone):
         """Takes an actor's decision, in place of an earlier one; returns the verdict. `alone` says whether an actor may still decide on its
         own peer alone."""
         if approves or not self.is_preparing():
             require(self.outcome in (OPEN, EXPIRED), CLOSED)
             require(caller.height <= self.proposal.expires, PROPOSAL_EXPIRED)
-        require(caller.actor in epoch.voters or caller.actor in self.proposal.consenting(), ROLE)
+        require(caller.actor in in_force.voters or caller.actor in self.proposal.consenting(), ROLE)
         earlier = self.votes.get(caller.actor)
         signed = caller.member_bytes + caller.certificate + caller.transaction + struct.pack("<Q", caller.height)
         self.votes[caller.actor] = signed, approves, caller.certificate
-        verdict = self.verdict(epoch, alone)
+        verdict = self.verdict(in_force, alone)
         if not approves and caller.actor == self.proposer.actor and not self.is_preparing():
             verdict = False
         if verdict and not approves:
@@ -330,20 +329,20 @@ class Record:
             actors = set(actors) - self.proposal.consenting()
         return sum(actor in self.votes and self.votes[actor][1] is approves for actor in actors)
 
-    def verdict(self, epoch, alone):
+    def verdict(self, in_force, alone):
         """True when its policy is met, False when it cannot be any more, None before."""
         owner, consenting = self.proposal.owner(), self.proposal.consenting()
-        if alone and owner in epoch.voters and self.said([owner], True):
+        if alone and owner in in_force.voters and self.said([owner], True):
             return True
         if self.said(consenting, False):
             return False
-        verdict = self.by_policy(epoch)
+        verdict = self.by_policy(in_force)
         return None if verdict and self.said(consenting, True) < len(consenting) else verdict
 
-    def by_policy(self, epoch):
-        leaving, everyone, said = self.proposal.removed_alone(), list(epoch.voters), self.said
+    def by_policy(self, in_force):
+        leaving, everyone, said = self.proposal.removed_alone(), list(in_force.voters), self.said
         others = [actor for actor in everyone if actor not in leaving]
-        of_others, of_all = epoch.required_of(len(others)), 0
+        of_others, of_all = in_force.required_of(len(others)), 0
         if leaving:
             of_others, of_all = min(of_others, len(others)), len(everyone) // 2 + 1
         if said(others, True) >= of_others and said(everyone, True) >= of_all:
@@ -367,7 +366,7 @@ def collector_component(config):
 
 
 def with_replaced_collector(after, before, height, nano):
-    """The epoch after a block of this time that may have given the collectors another component."""
+    """The configuration after a block of this time that may have given the collectors another component."""
     if not after or collector_component(after.config) == collector_component(before.config):
         return after
     config = copy.deepcopy(after.config)
@@ -375,7 +374,7 @@ def with_replaced_collector(after, before, height, nano):
     until = nano + config["limits"]["collector_grace_ms"] * 1_000_000
     kept.append(dict(component=collector_component(before.config), until_nano=until))
     config["replaced_collectors"] = kept[-MAX_REPLACED:]
-    return Epoch(config, height + 1)
+    return ConfigVersion(config, height + 1)
 
 
 # --- Preparations -------------------------------------------------------------------------------------------
@@ -422,8 +421,9 @@ class Caller:
 
 
 def peers(config):
-    """The name and the Raft id of each peer."""
-    return {(f"{actor['name']}/peer/{actor['peer']['name']}", actor["peer"]["raft_id"]) for actor in config["actors"] if actor["peer"]}
+    """The name, the signing key and the Raft id of each peer."""
+    return {(f"{actor['name']}/peer/{peer['name']}", bytes.fromhex(peer["signing_key"]), peer["raft_id"])
+            for actor in config["actors"] if (peer := actor["peer"])}
 
 
 class Governance:
@@ -433,7 +433,7 @@ class Governance:
         self.put, self.certificates = put, certificates
         # Actors that have left, and the digests of the authorities that they had.
         self.former = {}
-        # Names of the peers that were replaced or removed.
+        # The peers that were replaced or removed.
         self.former_peers = set()
         # Engines that peers could execute with, and when actors' last changes of their own peers were approved.
         self.engines, self.own_changes = {}, {}
@@ -448,26 +448,26 @@ class Governance:
         # Digests of the configurations that have been in force.
         self.roots = set()
 
-    def call(self, caller, function, argument, epoch):
+    def call(self, caller, function, argument, in_force):
         """Makes a call; returns its id's text, or raises Refused, and then nothing has changed."""
         if function == "ready":
-            known = named(epoch.config["actors"], caller.actor)
+            known = named(in_force.config["actors"], caller.actor)
             ready = known and known["suffrage"] == "staging" and known["peer"]["name"] == caller.name
             require(ready and caller.role == PEER, ROLE)
-            require(argument == epoch.root, BAD_PAYLOAD)
+            require(argument == in_force.root, BAD_PAYLOAD)
             self.ready.append(caller.actor)
             return caller.actor
         if function == "can_execute":
-            return self.can_execute(caller, argument, epoch)
+            return self.can_execute(caller, argument, in_force)
         require(caller.role == ADMIN, ROLE)
         if function == "propose":
-            require(caller.actor in epoch.voters, ROLE)
-            return self.propose(caller, argument, epoch)
+            require(caller.actor in in_force.voters, ROLE)
+            return self.propose(caller, argument, in_force)
         require(function in ("approve", "reject"), REJECTED)
-        return self.decide(caller, argument, function == "approve", epoch)
+        return self.decide(caller, argument, function == "approve", in_force)
 
-    def can_execute(self, caller, argument, epoch):
-        require(caller.role == PEER and epoch.voters.get(caller.actor) == caller.name, ROLE)
+    def can_execute(self, caller, argument, in_force):
+        require(caller.role == PEER and in_force.voters.get(caller.actor) == caller.name, ROLE)
         try:
             sequence, engines = decode(argument, lambda reader: (reader.u64(), reader.list(
                 lambda: dict(engine=reader.text(), architecture=reader.text(), configuration=reader.hash().hex()))))
@@ -481,16 +481,16 @@ class Governance:
         self.put(state_key(0, b"engine", peer.encode()), argument)
         return caller.actor
 
-    def propose(self, caller, argument, epoch):
+    def propose(self, caller, argument, in_force):
         try:
             proposal, components = decode(argument, lambda reader: (Proposal(reader), reader.list(reader.data_)))
         except (AssertionError, ValueError) as error:
             raise Refused(BAD_PAYLOAD) from error
         proposal.check_form()
         require(proposal.expires >= caller.height, PROPOSAL_EXPIRED)
-        longest = max(epoch.config["limits"]["request_lifetime_blocks"], LEAST_LIFETIME)
+        longest = max(in_force.config["limits"]["request_lifetime_blocks"], LEAST_LIFETIME)
         require(proposal.expires <= caller.height + longest, BAD_PAYLOAD)
-        self.check_own_authorities(proposal, caller, self.apply(proposal, epoch.config, caller.height + 1))
+        self.check_own_authorities(proposal, caller, self.apply(proposal, in_force.config, caller.height + 1))
         require(proposal.id not in self.records, DUPLICATE)
         expired = [key for key in self.open if not self.records[key].is_open(caller.height)]
         still = self.open.difference(expired)
@@ -503,26 +503,27 @@ class Governance:
                 self.components[key] = component
                 self.put(state_key(0, b"component", key), component)
         record = self.records[proposal.id] = Record(proposal, caller)
-        verdict = record.vote(caller, True, epoch, self.may_decide_alone(proposal, caller))
+        verdict = record.vote(caller, True, in_force, self.may_decide_alone(proposal, caller))
         self.open.add(proposal.id)
         self.put_index()
         return self.take_down(record, caller, verdict)
 
     def apply(self, proposal, config, start):
-        """The epoch after a proposal. The name of an actor that has left comes back only with the authorities that it had, and an engine
-        comes into force only when most voting peers could execute with it."""
-        epoch = proposal.apply(config, start)
-        engine = epoch.config["engine"]
+        """The configuration after a proposal. The name of an actor that has left comes back only with the authorities that it had, and an engine
+        comes into force only when a quorum of peers could execute with it."""
+        in_force = proposal.apply(config, start)
+        engine = in_force.config["engine"]
         if engine != config["engine"]:
-            voters = Epoch(config).voters.items()
+            voters = ConfigVersion(config).voters.items()
             able = [actor for actor, peer in voters if engine in self.engines.get(f"{actor}/peer/{peer}", ())]
-            require(len(able) > len(voters) // 2, BAD_CONFIGURATION)
+            require(len(able) >= ConfigVersion(config).required, BAD_CONFIGURATION)
         for change in proposal.of(JOINS):
             authorities = authorities_digest(change["authorities"])
             require(self.former.get(change["name"], authorities) == authorities, BAD_CONFIGURATION)
-        used = self.former_peers | {name for name, _ in peers(config)}
-        require(all(name not in used for name, _ in peers(epoch.config) - peers(config)), BAD_CONFIGURATION)
-        return epoch
+        for name, key, _ in peers(in_force.config) - peers(config):
+            used = self.former_peers | peers(config)
+            require(all(name != other and key != its for other, its, _ in used), BAD_CONFIGURATION)
+        return in_force
 
     def check_components(self, proposal, components):
         """Whether what is deployed is on the ledger or comes with the proposal; what peers admit is theirs to say."""
@@ -534,7 +535,7 @@ class Governance:
         require(wanted <= {*self.components, *brought}, BAD_PAYLOAD)
         return brought
 
-    def decide(self, caller, argument, approves, epoch):
+    def decide(self, caller, argument, approves, in_force):
         try:
             key = decode(argument, Reader.hash)
         except AssertionError as error:
@@ -544,14 +545,14 @@ class Governance:
         require(key not in self.approved, CLOSED)
         own = self.certificates[caller.certificate].key_digest.hex()
         require(approves or not any(own in keys for keys in record.proposal.of(REVOKES)), ROLE)
-        record.votes = {actor: vote for actor, vote in record.votes.items() if self.stands(vote, epoch.config)}
+        record.votes = {actor: vote for actor, vote in record.votes.items() if self.stands(vote, in_force.config)}
         earlier = record.votes.get(caller.actor)
         if approves and record.is_open(caller.height) and earlier and not earlier[1]:
             (rejected_at,) = struct.unpack("<Q", earlier[0][-8:])
-            require(caller.expires >= rejected_at + epoch.config["limits"]["request_lifetime_blocks"] // 2, REJECTED)
-        verdict = record.vote(caller, approves, epoch, self.may_decide_alone(record.proposal, caller))
+            require(caller.expires >= rejected_at + in_force.config["limits"]["request_lifetime_blocks"] // 2, REJECTED)
+        verdict = record.vote(caller, approves, in_force, self.may_decide_alone(record.proposal, caller))
         if approves:
-            self.check_own_authorities(record.proposal, caller, self.apply(record.proposal, epoch.config, caller.height + 1))
+            self.check_own_authorities(record.proposal, caller, self.apply(record.proposal, in_force.config, caller.height + 1))
         self.records[key] = record
         return self.take_down(record, caller, verdict)
 
@@ -614,9 +615,9 @@ class Governance:
                  b"\1" + list_([key + known(key) for key in sorted(self.open)]) + list_(self.closed))
 
     # --- Coming into force ----------------------------------------------------------------------------------
-    def outcomes(self, epoch, height, nano, prepared, known):
+    def outcomes(self, in_force, height, nano, prepared, known):
         """All that may come of what this block has approved, and of the preparation that is under way, the likeliest first:
-        pairs of the epoch of the next height (None where nothing changes) and of what became of each proposal: "active",
+        pairs of the configuration of the next height (None where nothing changes) and of what became of each proposal: "active",
         "preparing" or "failed". A migration may fail, which only its own peers know; each of those that deploy may.
         `prepared` gives the contracts of a proposal that prepare themselves, None where that is not known; `known` says
         whether every step so far is."""
@@ -625,7 +626,7 @@ class Governance:
             proposal, longer = self.records[key].proposal, []
             own = prepared(proposal)
             for before, became in found:
-                config = (before or epoch).config
+                config = (before or in_force).config
                 fails = proposal.may_fail() if not own else False
                 if not own:
                     try:
@@ -641,18 +642,18 @@ class Governance:
                 if fails:
                     longer.append((before, [*became, (key, "failed")]))
             found = longer[:256]
-        found = [outcome for before in found for outcome in self.with_prepared(*before, epoch, height, known)]
-        self.roots.add(epoch.root)
-        return [(self.unrepeated(with_replaced_collector(self.with_votes(after, epoch, height), epoch, height, nano)), became)
+        found = [outcome for before in found for outcome in self.with_prepared(*before, in_force, height, known)]
+        self.roots.add(in_force.root)
+        return [(self.unrepeated(with_replaced_collector(self.with_votes(after, in_force, height), in_force, height, nano)), became)
                 for after, became in found]
 
     def unrepeated(self, after):
-        """The same epoch, with one Raft id skipped if its configuration has been in force before."""
+        """The same configuration, with one Raft id skipped if its configuration has been in force before."""
         if not after or after.root not in self.roots:
             return after
-        return Epoch(after.config | {"next_raft_id": after.config["next_raft_id"] + 1}, after.start)
+        return ConfigVersion(after.config | {"next_raft_id": after.config["next_raft_id"] + 1}, after.start)
 
-    def with_prepared(self, before, became, epoch, height, known):
+    def with_prepared(self, before, became, in_force, height, known):
         """The same, and then with the first preparation done; with any of them, where steps are not known."""
         queue = [preparation.proposal for preparation in self.queue]
         queue += [key for key, what in became if what == "preparing"]
@@ -661,22 +662,22 @@ class Governance:
             if self.records[key].is_rejected():
                 continue
             try:
-                after = self.records[key].proposal.apply((before or epoch).config, height + 1)
+                after = self.records[key].proposal.apply((before or in_force).config, height + 1)
                 found.append((after, [*became, (key, "prepared")]))
             except Refused:
                 continue
         return found
 
-    def with_votes(self, after, epoch, height):
-        """The epoch after a block in which peers have said that they are ready."""
+    def with_votes(self, after, in_force, height):
+        """The configuration after a block in which peers have said that they are ready."""
         for actor in self.ready:
-            config = copy.deepcopy((after or epoch).config)
+            config = copy.deepcopy((after or in_force).config)
             known = named(config["actors"], actor)
-            if known != named(epoch.config["actors"], actor):
+            if known != named(in_force.config["actors"], actor):
                 continue
             known["suffrage"] = "voter"
             try:
-                after = Epoch(config, height + 1)
+                after = ConfigVersion(config, height + 1)
             except AssertionError:
                 continue
         return after
@@ -688,9 +689,10 @@ class Governance:
             if not named(after["actors"], actor["name"]):
                 self.former[actor["name"]] = authorities_digest(actor["authorities"])
                 self.put(state_key(0, b"former", actor["name"].encode()), self.former[actor["name"]])
-        for name, raft_id in peers(config) - peers(after):
-            self.former_peers.add(name)
+        for name, key, raft_id in peers(config) - peers(after):
+            self.former_peers.add((name, key, raft_id))
             self.put(state_key(0, b"former-peer", name.encode()), struct.pack(">Q", raft_id))
+            self.put(state_key(0, b"former-key", key), struct.pack(">Q", raft_id))
         return after
 
     def put_in_force(self, became, config, height, approvers):
@@ -710,7 +712,7 @@ class Governance:
         self.approved, self.ready = [], []
 
     def close_obsolete(self, before, after, height):
-        """Closes the proposals of former voters, and the superseded ones that would fit the next epoch again. Returns their ids."""
+        """Closes the proposals of former voters, and the superseded ones that would fit the next configuration again. Returns their ids."""
         def is_obsolete(record):
             revived = record.proposal.is_superseded_in(before.config) and not record.proposal.is_superseded_in(after.config)
             return record.is_open(height + 1) and (revived or record.proposer.actor not in after.voters)
@@ -766,7 +768,7 @@ def check_vectors(vectors, config, same):
     h = bytes.fromhex
     config = dict(decode(h(vectors["config"]["encoding"]), "config"), revoked=vectors["revoked"])
     same("the configuration, encoded again", digest("config", b"\1" + formats.encode_config(config)),
-         Epoch(config).root.hex())
+         ConfigVersion(config).root.hex())
     whole = decode(h(vectors["proposal"]["encoding"]), Proposal)
     same("a proposal's id", whole.id, vectors["proposal"]["digest"])
     after = whole.apply(config, 1)

@@ -4,7 +4,7 @@ use std::path::Path;
 
 /// The bug, the file, the correct expression, and the wrong one.
 const BUGS: [(&str, &str, &str, &str); 5] = [
-    ("SmallQuorum", "configuration", "self.policy.quorum(self.voters.len())", "self.policy.quorum(self.voters.len()) - 1"),
+    ("SmallQuorum", "configuration", "self.policy.required(self.voters.len())", "self.policy.required(self.voters.len()) - 1"),
     ("NoBarrier", "replica", "tip.next_group() != last_final.next_group()", "false"),
     (
         "SignsByHeight",

@@ -37,7 +37,7 @@ fn hear(peer: &mut Peer, actors: &str, block: BlockId) {
 
 #[test]
 fn quorums_have_these_sizes() {
-    let sizes = |policy: Policy| [1, 2, 3, 4, 5, 7].map(|voters| policy.quorum(voters));
+    let sizes = |policy: Policy| [1, 2, 3, 4, 5, 7].map(|voters| policy.required(voters));
     assert_eq!(sizes(Policy::TwoThirds), [1, 2, 2, 3, 4, 5]);
     assert_eq!(sizes(Policy::Majority), [1, 2, 2, 3, 3, 4]);
     assert_eq!(sizes(Policy::All), [1, 2, 3, 4, 5, 7]);

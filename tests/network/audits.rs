@@ -3,12 +3,8 @@
 mod random_events;
 
 use e2l_event::Event;
-use e2l_identity::Identity;
 use e2l_ledger::proof::FinalHeaderProof;
-use e2l_ledger::{
-    Block, Canonical, Digest, Endorsement, Header, Role, SignedVote, Signer, ValidationCode, Vote,
-    transactions_root,
-};
+use e2l_ledger::{Block, Canonical, Digest, Header, ValidationCode, transactions_root};
 use e2l_store::{Intruder, RawRecord};
 use e2l_tests::{
     Lie, LyingPeer, Members, Network, PATIENCE, component, copy_dir, event, next_component, run_python, said,
@@ -16,6 +12,9 @@ use e2l_tests::{
 };
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
+
+/// Actors that sign what no honest peer has computed.
+const COLLUDING: [&str; 2] = ["developer", "provider"];
 
 /// Runs `e2l audit`; its exit code and all it said.
 fn audit(network: &Network, arguments: &[&str]) -> (Option<i32>, String) {
@@ -276,24 +275,7 @@ fn forge_in_export(members: &Members, export: &Path, height: u64, change: &dyn F
     let mut block = Block::decode(&std::fs::read(file("block")).unwrap()).unwrap();
     change(&mut block);
     block.header.transactions_root = transactions_root(&block.proposal.envelopes, &block.results);
-    let signers = ["developer", "provider"].map(|actor| members.identity(actor, Role::Peer, "peer").unwrap());
-    let vote = |signer: &Arc<Identity>| {
-        let endorsement = Endorsement {
-            network: block.header.network,
-            height,
-            header: block.header.digest(),
-        };
-        SignedVote::sign(Vote::Endorsement(endorsement), &**signer)
-    };
-    let proof = FinalHeaderProof {
-        header: block.header.clone(),
-        descendants: Vec::new(),
-        endorsements: signers.iter().map(vote).collect(),
-        certificates: signers
-            .iter()
-            .map(|signer| signer.certificate().der().to_vec())
-            .collect(),
-    };
+    let proof = members.certify(&block.header, &COLLUDING).unwrap();
     std::fs::write(file("block"), block.encode()).unwrap();
     std::fs::write(file("final"), proof.encode()).unwrap();
 }
@@ -404,7 +386,7 @@ fn flip_in_file(path: &Path, random: &mut fastrand::Rng) {
 
 /// The newest block with another result, as a majority that colludes would endorse it: all hashes and signatures hold.
 fn colluding_majority(members: &Members, height: u64) -> Lie {
-    let signers = ["developer", "provider"].map(|actor| members.identity(actor, Role::Peer, "peer").unwrap());
+    let members = members.clone();
     let forged: Mutex<Option<Header>> = Mutex::default();
     Arc::new(move |bytes| {
         let mut forged = forged.lock().unwrap();
@@ -415,23 +397,10 @@ fn colluding_majority(members: &Members, height: u64) -> Lie {
                 *forged = Some(block.header.clone());
             }
             *bytes = block.encode();
-        } else if let (Ok(mut proof), Some(header)) = (FinalHeaderProof::decode(bytes), &*forged)
+        } else if let (Ok(proof), Some(header)) = (FinalHeaderProof::decode(bytes), &*forged)
             && proof.header.height == height
         {
-            let vote = |signer: &Arc<Identity>| {
-                let vote = Vote::Endorsement(Endorsement {
-                    network: header.network,
-                    height,
-                    header: header.digest(),
-                });
-                SignedVote::sign(vote, &**signer)
-            };
-            proof.header = header.clone();
-            proof.descendants.clear();
-            proof.endorsements = signers.iter().map(vote).collect();
-            let certificates = signers.iter().map(|signer| signer.certificate().der().to_vec());
-            proof.certificates = certificates.collect();
-            *bytes = proof.encode();
+            *bytes = members.certify(header, &COLLUDING).unwrap().encode();
         }
     })
 }
@@ -520,20 +489,19 @@ fn flip(intruder: &Intruder, column: &str) {
     intruder.put(&record).unwrap();
 }
 
-/// An honest proof can run past a change that is not final yet. Headers that do not follow each other are false in any case.
 #[test]
-fn a_proof_that_runs_past_an_unknown_change_is_undecided() {
+fn a_proof_that_runs_past_a_change_or_skips_a_height_is_false() {
     let mut network = Network::start(1);
     network.run("provider", &["proposal", "create", "labels", "team"]);
     network.stop_peer("user");
     let members = Members::of(&network).unwrap();
-    for (step, code, verdict) in [(1, 2, "has not proven"), (2, 1, "FALSE")] {
+    for step in [1, 2] {
         let extend = move |bytes: &mut Vec<u8>| {
             let Ok(mut proof) = FinalHeaderProof::decode(bytes) else {
                 return;
             };
             for _ in 0..2 {
-                let below = proof.endorsed_header().clone();
+                let below = proof.certified_header().clone();
                 proof.descendants.push(Header {
                     height: below.height + step,
                     previous: below.digest(),
@@ -547,7 +515,7 @@ fn a_proof_that_runs_past_an_unknown_change_is_undecided() {
         let _liar = LyingPeer::start(&members, "user", "provider", Arc::new(extend)).unwrap();
         let audited = network.e2l("provider", &["audit", "--of", "user"]);
         assert!(
-            audited.status.code() == Some(code) && said(&audited).contains(verdict),
+            audited.status.code() == Some(1) && said(&audited).contains("FALSE"),
             "{}",
             said(&audited)
         );

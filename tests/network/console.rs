@@ -1,7 +1,5 @@
 //! `e2l console` in a real browser: what it shows it has verified itself.
 
-mod padded_changes;
-
 use crate::usage::Scene;
 use e2l_event::Event;
 use e2l_ledger::proof::{LogPageProof, Pin};

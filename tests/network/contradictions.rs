@@ -4,11 +4,10 @@ use bytes::Bytes;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::{Channel, Target, connect, wire};
 use e2l_identity::Identity;
-use e2l_ledger::{Canonical, Digest, Endorsement, Envelope, Role, SignedVote, Signer, Vote};
+use e2l_ledger::{Canonical, Digest, Envelope, Role, SignedVote, Signer, Vote};
 use e2l_store::Intruder;
 use e2l_tests::{Members, Network, PATIENCE, TestCollector, announce, copy_dir, event, said, wait_until};
 use serde_json::Value;
-use std::sync::Arc;
 
 /// Waits until every one of these peers has found this, and nothing else: peers pass evidence on.
 fn all_find(network: &Network, actors: &[&str], guilty: &[(String, String)]) {
@@ -117,7 +116,7 @@ async fn a_peer_that_endorses_two_headers_is_convicted_and_stops_nobody() {
     let told = network.wait_for_leader();
     let mut stub = speak_as(&members, &identity, &told).await;
     for header in 1..=20 {
-        announce(&mut stub, endorses(&members, &identity, 2, header))
+        announce(&mut stub, endorses(&members, liar, 2, header))
             .await
             .unwrap();
     }
@@ -170,23 +169,18 @@ fn kill_a_follower(network: &mut Network) -> (&'static str, Vec<&'static str>) {
     (liar, others)
 }
 
-/// An announcement of one vote.
-fn says(identity: &Arc<Identity>, vote: Vote) -> wire::AnnounceRequest {
-    wire::AnnounceRequest {
-        votes: vec![Bytes::from(SignedVote::sign(vote, &**identity).encode())],
-        certificate: identity.certificate().der().to_vec().into(),
-        ..Default::default()
-    }
-}
-
-/// An announcement of one endorsement of a made-up header.
-fn endorses(members: &Members, identity: &Arc<Identity>, height: u64, header: u8) -> wire::AnnounceRequest {
-    let vote = Vote::Endorsement(Endorsement {
+/// An announcement of an actor's endorsement of a made-up header.
+fn endorses(members: &Members, actor: &str, height: u64, header: u8) -> wire::AnnounceRequest {
+    let vote = Vote {
         network: members.digest(),
         height,
         header: Digest([header; 32]),
-    });
-    says(identity, vote)
+    };
+    let signed = SignedVote::sign(vote, &members.signing_key(actor).unwrap());
+    wire::AnnounceRequest {
+        votes: vec![Bytes::from(signed.encode())],
+        ..Default::default()
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

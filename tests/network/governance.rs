@@ -6,7 +6,6 @@ mod deployment;
 mod engines;
 mod limits;
 mod policies;
-mod provable;
 mod random_decisions;
 mod refusals;
 mod revocation;
@@ -14,5 +13,3 @@ mod steps;
 mod thieves;
 mod unexecuted;
 mod upgrades;
-
-pub use policies::propose_removal;

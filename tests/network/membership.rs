@@ -5,18 +5,11 @@ mod lost_data;
 mod moves;
 mod newcomers;
 
-use crate::governance::propose_removal;
-use anyhow::Context;
-use e2l_client::wire::AnnounceRequest;
-use e2l_client::wire::peering_client::PeeringClient;
-use e2l_client::{Target, connect_lazy};
-use e2l_ledger::{Canonical, Role, SignedVote, Signer};
 use e2l_tests::{
-    Members, Network, Newcomer, PATIENCE, SteadyLoad, announce, event, eventually, free_addresses, record,
-    said, wait_until,
+    Members, Network, Newcomer, PATIENCE, SteadyLoad, event, free_addresses, record, said, wait_until,
 };
 use serde_json::Value;
-use std::process::{Child, Output};
+use std::process::Output;
 
 /// What the collector invents, and how fast.
 const EVENTS: u64 = 12_000;
@@ -92,7 +85,7 @@ async fn a_fourth_actor_joins_and_a_dead_one_is_removed_while_events_flow() {
     wait_until_it_votes(&network, "provider", "auditor");
     load.progress(3).await.unwrap();
 
-    // Three of four are a majority of those who endorse and of those who order; two would not be.
+    // Three of four are a quorum; two would not be.
     network.kill_peer("user");
     let id = proposed(&network, "provider", &["peer", "remove", "user"]);
     approved(&network, &["developer"], &id);
@@ -246,22 +239,15 @@ fn a_lost_peer_is_replaced_by_its_actor_alone() {
     });
     network.kill_peer("developer");
     let address = other(&network, "provider", "developer").unwrap()["address"].clone();
-    network.replace_peer_files("developer", "peer-2");
-    let mut replace = [
-        "peer",
-        "replace",
-        "--name",
-        "peer-2",
-        "--address",
-        address.as_str().unwrap(),
-    ];
-    let output = network.e2l("developer", &replace);
+    let address = address.as_str().unwrap();
+    let output = network.replace_peer("developer", "peer-2", address);
     assert!(said(&output).contains("active from height"), "{}", said(&output));
-    for used in ["peer-2", "peer"] {
-        replace[3] = used;
-        let again = network.e2l("developer", &replace);
+    // Neither a name nor a signing key is used twice.
+    for name in ["peer-2", "peer", "peer-3"] {
+        let again = network.replace_peer("developer", name, address);
         assert_eq!(again.status.code(), Some(2), "{}", said(&again));
     }
+    network.replace_peer_files("developer", "peer-2");
     assert!(
         collector.wait().unwrap().success(),
         "{}",
@@ -342,92 +328,26 @@ fn an_actor_loses_its_vote_while_one_of_four_is_down() {
     record(&network, 1, "eventdb", event("after-the-change", "start"));
 }
 
-/// All must endorse. The user's peer is gone, and then a fourth actor's peer gets its vote in a block that cannot be final.
-fn with_an_unfinal_admission() -> (Network, Newcomer) {
+#[test]
+fn a_new_voter_gets_its_seat_when_the_block_that_admits_it_is_final() {
     let mut network = Network::laid_out(&free_addresses(), 1, &["--finality", "all"]);
     network.start_peers();
     let mut fourth = Newcomer::of(&network, "fourth", &[]);
     network.decide(&["peer", "join", &fourth.file()]);
     network.kill_peer("user");
-    let admitted = applied(&network);
+    let applied = |network: &Network| status(network, "provider")["applied_height"].as_u64();
+    let joined = applied(&network);
     fourth.start_peer();
     wait_until("it has said that it is ready", PATIENCE, || {
-        (applied(&network) > admitted).then_some(())
+        (applied(&network) > joined).then_some(())
     });
-    (network, fourth)
-}
+    assert_eq!(other(&network, "provider", "fourth"), None);
 
-fn applied(network: &Network) -> u64 {
-    status(network, "provider")["applied_height"].as_u64().unwrap()
-}
-
-/// Starts a command that cannot end before its block is final, and waits until that block is executed.
-fn ordered<T>(network: &Network, start: impl FnOnce() -> T) -> T {
-    let before = applied(network);
-    let started = start();
-    wait_until("the request is ordered", PATIENCE, || {
-        (applied(network) > before).then_some(())
-    });
-    started
-}
-
-/// The removal of the user is final when the fourth peer has caught up.
-fn finish_removal(network: &Network, fourth: &Newcomer, (mut proposing, id): (Child, String)) {
-    let approve = ["proposal", "approve", &id];
-    let mut approving = network.e2l_command("developer", &approve).spawn().unwrap();
-    assert_eq!(proposal(&fourth.e2l(&approve)), id);
-    proposing.wait().unwrap();
-    approving.wait().unwrap();
-    record(network, 1, "eventdb", event("after-the-change", "start"));
-}
-
-#[test]
-fn a_new_voter_is_not_needed_before_the_block_that_admits_it_is_final() {
-    // The fourth peer cannot fetch that block. Two of four could order nothing more.
-    let (network, fourth) = with_an_unfinal_admission();
-    let removal = ordered(&network, || propose_removal(&network, "provider", "user"));
-    finish_removal(&network, &fourth, removal);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "long"]
-async fn a_new_voter_takes_its_seat_although_the_proof_of_it_runs_past_an_unfinal_change() {
-    let (network, fourth) = with_an_unfinal_admission();
-    let members = Members::of(&network).unwrap();
-    let move_peer = || {
-        network
-            .e2l_command("user", &["peer", "move", "--force", "127.0.0.1:9"])
-            .spawn()
-    };
-    let mut moving = ordered(&network, move_peer).unwrap();
-    let removal = ordered(&network, || propose_removal(&network, "provider", "user"));
-    endorse_newest_block(&members, "user", applied(&network)).await;
-    finish_removal(&network, &fourth, removal);
-    moving.wait().unwrap();
-}
-
-/// Signs in the name of an actor's peer what each other peer has endorsed at this height, and nothing below.
-async fn endorse_newest_block(members: &Members, actor: &str, height: u64) {
-    let identity = members.identity(actor, Role::Peer, "peer").unwrap();
-    let others = members.config().voters().filter(|(other, _)| other.name != actor);
-    for (_, peer) in others {
-        let target = Target::new(&peer.address, members.tls(&identity).unwrap()).unwrap();
-        let mut stub = PeeringClient::new(connect_lazy(&target));
-        let endorsement = eventually("it has endorsed the block", PATIENCE, || {
-            let mut stub = stub.clone();
-            async move {
-                let told = announce(&mut stub, AnnounceRequest::default()).await?.votes;
-                let mut votes = told.iter().map(|vote| SignedVote::decode(vote).unwrap().vote);
-                let found = votes.find(|vote| vote.height() == height);
-                found.context("not yet")
-            }
-        });
-        let vote = SignedVote::sign(endorsement.await.unwrap(), &*identity);
-        let request = AnnounceRequest {
-            votes: vec![vote.encode().into()],
-            certificate: identity.certificate().der().to_vec().into(),
-            ..AnnounceRequest::default()
-        };
-        announce(&mut stub, request).await.unwrap();
-    }
+    network.start_peer("user");
+    record(&network, 1, "eventdb", event("after-the-change", "start"));
+    let endorsers = &network.json("provider", &["events", "--limit", "1"])[0]["endorsed_by"];
+    assert_eq!(
+        *endorsers,
+        serde_json::json!(["developer", "fourth", "provider", "user"])
+    );
 }

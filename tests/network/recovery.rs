@@ -139,6 +139,10 @@ impl Stage {
                 },
             );
         }
+        // Blocks are mended one by one.
+        if incident == Some("block") {
+            self.a_pass_ends();
+        }
         self.submit(2);
         let view = self.network.wait_for_agreement(self.events);
         if incident.is_none() {
@@ -315,7 +319,7 @@ fn a_peer_whose_ledger_was_damaged_or_replaced_is_whole_again() {
         let newest = newest(&intruder);
         delete_all(&intruder, "votes", |record| record.key.starts_with(&newest.key));
     });
-    stage.survives("every vote has a wrong signature", "ledger", |stage| {
+    stage.survives("every vote has a wrong signature", "block", |stage| {
         let intruder = stage.intruder();
         for mut record in intruder.records("votes").unwrap() {
             let last = record.value.len() - 1;

@@ -213,8 +213,9 @@ fn a_liar_and_a_peer_with_outdated_limits_stop_no_collector() {
     }
     network.configure_synthetic(1, 500.0, 15_000);
     let mut collector = network.collector(1, &["--source", "synthetic"]);
-    let header = network.collector_home(1).join("spool/final-header-1");
-    wait_until("it submits", PATIENCE, || header.exists().then_some(()));
+    wait_until("it submits", PATIENCE, || {
+        network.view("provider").filter(|view| view.transactions > 1000)
+    });
     for actor in ["provider", "developer"] {
         network.stop_peer(actor);
     }

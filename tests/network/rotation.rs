@@ -3,7 +3,6 @@
 
 use e2l_client::{Introduction, LedgerClient, PeerAddress};
 use e2l_identity::{ExpectedPeer, Identity, client_config, introduction_config, read_certificate};
-use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, Canonical, Certificate, Digest, Envelope};
 use e2l_tests::{
     AgentAuthority, CollectorProcess, Members, Network, PATIENCE, SteadyLoad, WorkloadAgent, eventually,
@@ -85,7 +84,7 @@ fn nanos() -> u128 {
     now.duration_since(std::time::UNIX_EPOCH).unwrap().as_nanos()
 }
 
-/// Waits until a final block shows that its leader, its endorsers or its batches use each of these certificates.
+/// Waits until a final block shows that its leader or its batches use each of these certificates.
 async fn all_in_use(members: &Members, asked: &str, mut wanted: BTreeSet<Digest>) {
     let reader = members.reader(asked).unwrap();
     let mut height = reader.status().await.unwrap().final_height.max(1);
@@ -96,10 +95,6 @@ async fn all_in_use(members: &Members, asked: &str, mut wanted: BTreeSet<Digest>
         })
         .await
         .unwrap();
-        let finality = FinalHeaderProof::decode(&block.finality).unwrap();
-        for der in &finality.certificates {
-            wanted.remove(&Certificate::parse(der).unwrap().digest());
-        }
         let block = Block::decode(&block.block).unwrap();
         for envelope in &block.proposal.envelopes {
             if let Envelope::Batch(batch) = &**envelope {
@@ -184,15 +179,15 @@ async fn every_certificate_of_an_actor_and_of_the_leader_is_replaced_under_load_
     let before = members.reader(steady).unwrap().status().await.unwrap();
 
     let mut old = renew(&network, "provider", None);
-    let mut renewed = certificates(&network, "provider");
     if leader != "provider" {
         old.extend(renew(&network, &leader, None));
-        renewed.extend(certificates(&network, &leader));
     }
     load.progress(5).await.unwrap();
-    let signing = |path: &PathBuf| path.ends_with("peer.pem") || path.ends_with("collector.pem");
-    let signers = renewed.iter().filter(|path| signing(path));
-    all_in_use(&members, steady, signers.map(|path| digest_of(path)).collect()).await;
+    let signers = [
+        members.home(&leader, "peer").join("peer.pem"),
+        network.collector_home(1).join("collector.pem"),
+    ];
+    all_in_use(&members, steady, signers.map(|path| digest_of(&path)).into()).await;
 
     // Nothing rests on the old ones any more.
     let mut revoke = vec!["cert", "revoke", "--note", "replaced"];
@@ -200,14 +195,11 @@ async fn every_certificate_of_an_actor_and_of_the_leader_is_replaced_under_load_
     decide(&network, "developer", &revoke);
     load.progress(20).await.unwrap();
     let after = members.reader(steady).unwrap().status().await.unwrap();
-    // If the third peer started after the election, only keys that are now revoked have voted. The leader must then stand again.
-    if !network.peer_log(&leader).contains("do not count any more") {
-        assert_eq!(
-            (&after.leader, after.raft_term),
-            (&before.leader, before.raft_term),
-            "the leader was lost"
-        );
-    }
+    assert_eq!(
+        (&after.leader, after.raft_term),
+        (&before.leader, before.raft_term),
+        "the leader was lost"
+    );
     load.stop().await.unwrap();
     finish(&network, &members, collector).await;
 }
@@ -248,10 +240,8 @@ async fn authorities_are_replaced_under_load_and_newcomers_with_the_genesis_alon
         load.progress(5).await.unwrap();
     }
     members.learn("user").await.unwrap();
-    let signers = ["provider", "developer"].map(|actor| certificates(&network, actor)[0].clone());
     let collecting = network.collector_home(1).join("collector.pem");
-    let signers = signers.iter().chain([&collecting]);
-    all_in_use(&members, "user", signers.map(|path| digest_of(path)).collect()).await;
+    all_in_use(&members, "user", [digest_of(&collecting)].into()).await;
     load.stop().await.unwrap();
 
     // Now nobody is left whom the genesis trusts.
@@ -302,8 +292,7 @@ async fn a_peer_that_was_away_while_the_others_replaced_their_authorities_comes_
     collector.stop(&network);
     members.settled(&Network::actors(), 1).await.unwrap();
     is_complete(&network.events("provider"), "collector-1");
-    // It proves also the blocks that it missed, about which it has heard only votes that were signed again, with
-    // certificates that were not trusted then.
+    // It also proves the blocks that it has missed.
     wait_until("its ledger can be audited", PROVEN, || {
         let audit = network.e2l("user", &["audit", "--of", "user"]);
         audit.status.success().then_some(())
@@ -520,4 +509,24 @@ fn a_new_collector_takes_a_new_certificate_while_it_waits_for_the_peers() {
     network.run("provider", &["cert", "renew", text(&certificate)]);
     let ended = wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
     assert!(ended.success(), "{}", network.collector_log(1));
+}
+
+#[test]
+#[ignore = "long"]
+fn a_peer_learns_that_its_new_authority_is_approved_while_another_peer_is_down() {
+    let mut network = Network::start(1);
+    network.stop_peer("developer");
+    let home = network.root().join("actors/developer");
+    let files = ["ca/ca.pem", "ca-2", "ca-2/ca.pem", "peer/peer.pem"].map(|name| home.join(name));
+    let [old, authority, new, peer] = files.each_ref().map(|path| text(path));
+    network.run("developer", &["cert", "authority", "--out", authority]);
+    decide(
+        &network,
+        "developer",
+        &["proposal", "create", "authorities", "developer", old, new],
+    );
+    network.run("developer", &["cert", "renew", peer, "--authority", authority]);
+    network.stop_peer("user");
+    network.start_peer("developer");
+    network.run("provider", &["proposal", "create", "labels", "after"]);
 }

@@ -126,8 +126,7 @@ fn proofs_hold_without_any_peer_and_no_altered_one_does() {
     let mut file: serde_json::Value = serde_json::from_str(&text).unwrap();
     let proof = hex::decode(file["proofs"][0].as_str().unwrap()).unwrap();
     let mut proof = Receipt::decode(&proof).unwrap();
-    proof.finality.endorsements.truncate(1);
-    proof.finality.certificates.truncate(1);
+    proof.finality.signatures = proof.finality.signatures.into_iter().take(1).collect();
     file["proofs"][0] = hex::encode(proof.encode()).into();
     std::fs::write(&forged, file.to_string()).unwrap();
     let (code, said) = verify(&network, &forged);

@@ -55,21 +55,30 @@ pub fn write(path: &Path, anchor: &Anchor, proof: &FinalHeaderProof) -> CliResul
 #[cfg(test)]
 mod tests {
     use super::*;
+    use e2l_ledger::Canonical;
+    use e2l_ledger::proof::ConfigChange;
+    use serde_json::Value;
 
     #[test]
     fn a_checkpoint_is_not_replaced_by_one_that_lacks_a_change() {
-        let genesis = include_str!("../tests/proof_files/changed/genesis.json");
-        let genesis = Anchor::new(&serde_json::from_str(genesis).unwrap()).unwrap();
-        let file: ProofFile =
-            serde_json::from_str(include_str!("../tests/proof_files/changed/checkpoint.json")).unwrap();
-        let (anchor, proof) = (file.verify(&genesis).unwrap(), file.only().unwrap());
+        let vectors: Value = serde_json::from_str(include_str!("../../../docs/spec/vectors.json")).unwrap();
+        let genesis = vectors["proofs"]["genesis_files"]["three-actors"].clone();
+        let genesis = Anchor::new(&serde_json::from_value(genesis).unwrap()).unwrap();
+        let mut all = vectors["proofs"]["vectors"].as_array().unwrap().iter();
+        let vector = all.find(|vector| vector["name"] == "after a change").unwrap();
+        let bytes = |text: &Value| hex::decode(text.as_str().unwrap()).unwrap();
+        let proof = FinalHeaderProof::decode(&bytes(&vector["encoding"])).unwrap();
+        let change = ConfigChange::decode(&bytes(&vector["after"][0])).unwrap();
+        let anchor = genesis.afresh();
+        anchor.learn(&change).unwrap();
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("checkpoint.json");
         write(&path, &anchor, &proof).unwrap();
 
-        anchor.limit_proofs(0);
+        let without_proofs = genesis.afresh();
+        without_proofs.restore(anchor.known_changes()).unwrap();
         assert_eq!(
-            write(&path, &anchor, &proof).unwrap_err().exit(),
+            write(&path, &without_proofs, &proof).unwrap_err().exit(),
             crate::Exit::NotProven
         );
         assert!(read(&path, &genesis).unwrap().is_some());

@@ -9,8 +9,8 @@ use crate::network_dir::{NEW_ACTOR_FILE, NetworkDir, NetworkFile, write_toml};
 use crate::profile::{JoinedPeer, Profile};
 use e2l_client::PeerAddress;
 use e2l_identity::{
-    ActorPlan, ChaincodePlan, IdentityError, JoinPlan, NetworkPlan, create_network, mark_new_peer,
-    prepare_actor, unix_now,
+    ActorPlan, ChaincodePlan, IdentityError, JoinPlan, NetworkPlan, SIGNING_KEY_FILE, create_network,
+    mark_new_peer, prepare_actor, unix_now,
 };
 use e2l_ledger::governance::NewActor;
 use e2l_ledger::{ChaincodeDefinition, Domain, GenesisFile, Limits, Policy, Role};
@@ -33,7 +33,7 @@ pub struct NetworkOptions {
     pub addresses: Vec<String>,
     /// Collectors by actor.
     pub collectors: BTreeMap<String, u32>,
-    /// Endorsements that make a block final.
+    /// How many voters must sign a header to make it final.
     pub finality: Policy,
     /// Approvals that change the network.
     pub lifecycle: Policy,
@@ -53,6 +53,7 @@ struct PeerFile<'a> {
     genesis: &'a str,
     certificate: &'a str,
     key: &'a str,
+    signing_key: &'a str,
     chaincode_dir: &'a str,
     data_dir: &'a str,
     listen: &'a str,
@@ -202,6 +203,7 @@ fn write_configurations(network: &NetworkDir, actor: &str, address: &str, is_dem
         genesis: "genesis.json",
         certificate: "peer.pem",
         key: "peer.key",
+        signing_key: SIGNING_KEY_FILE,
         chaincode_dir: "chaincode",
         data_dir: DATA_DIR,
         listen: address,

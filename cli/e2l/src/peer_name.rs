@@ -12,9 +12,9 @@ use e2l_ledger::Member;
 pub(crate) fn check_peer_name(session: &Session, new: &Member) -> CliResult<()> {
     if session
         .anchor()
-        .epochs()
+        .versions()
         .iter()
-        .any(|epoch| epoch.config.peer_of(new).is_some())
+        .any(|version| version.config.peer_of(new).is_some())
     {
         return Err(CliError::usage(
             format!("{} already has or had a peer named `{}`", new.actor, new.name),

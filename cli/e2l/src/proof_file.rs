@@ -14,7 +14,6 @@ use e2l_ledger::{COLLECTOR, Canonical, DecodeError, Digest, LogEntry, LogHead};
 use e2l_reader::{Endorsers, EventRecord, Place, lateness};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
 use std::path::Path;
 
 /// What a file proves.
@@ -175,11 +174,9 @@ impl ProofFile {
         }
     }
 
-    /// The same, with the changes of the configuration that it rests on, as far as they were proven to whoever has this
-    /// anchor. Changes in between are left out where the rest proves itself.
+    /// The same, with all changes of the configuration up to its height, as far as they were proven to whoever has this anchor.
     pub fn resting_on(self, anchor: &Anchor) -> Self {
-        let heights = self.heights(anchor).unwrap_or_default();
-        let changes = anchor.changes_for(&heights);
+        let changes = anchor.changes_up_to(self.height(anchor).unwrap_or_default());
         Self {
             configurations: changes
                 .iter()
@@ -205,16 +202,16 @@ impl ProofFile {
         })
     }
 
-    /// Heights whose configurations it takes to verify it.
-    fn heights(&self, anchor: &Anchor) -> Result<BTreeSet<u64>, FileError> {
+    /// The height up to which a verifier must know the configurations.
+    fn height(&self, anchor: &Anchor) -> Result<u64, FileError> {
         Ok(match self.kind {
-            ProofKind::Receipt => self.only::<Receipt>()?.finality.heights().collect(),
-            ProofKind::Evidence => self.only::<Evidence>()?.heights(anchor),
-            ProofKind::Checkpoint => self.only::<FinalHeaderProof>()?.heights().collect(),
-            // Pages of a log.
-            _ => {
+            ProofKind::Receipt => self.only::<Receipt>()?.finality.header.height,
+            ProofKind::Evidence => self.only::<Evidence>()?.height(anchor),
+            ProofKind::Checkpoint => self.only::<FinalHeaderProof>()?.header.height,
+            ProofKind::History | ProofKind::Recordings => {
                 let pages: Vec<LogPageProof> = self.all()?;
-                pages.iter().flat_map(|page| page.finality.heights()).collect()
+                let heights = pages.iter().map(|page| page.finality.header.height);
+                heights.max().unwrap_or_default()
             }
         })
     }

@@ -5,7 +5,7 @@ use crate::session::Session;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::{ClientError, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
-use e2l_ledger::{Call, Canonical, Digest, Envelope, NetworkConfig, SignedRequest, StateKey};
+use e2l_ledger::{Call, Canonical, Digest, Envelope, SignedRequest};
 use std::time::Duration;
 
 /// How often, and how far apart, a receipt is asked for.
@@ -47,25 +47,11 @@ pub async fn postdated_request(session: &Session, call: Call, blocks: u64) -> Cl
     }
 }
 
-/// The configuration that a peer has executed last. It may not be final, and nothing proves it.
-///
-/// # Errors
-/// No peer answers.
-pub async fn unproven_config(session: &Session) -> CliResult<Option<NetworkConfig>> {
-    let (newest, _) = session.client().newest_state_value(&StateKey::config()).await?;
-    Ok(newest.and_then(|bytes| NetworkConfig::decode(&bytes).ok()))
-}
-
-/// The last height of a new request. Peers apply a lower lifetime before it is final. A peer that lies here can only shorten the request's life.
+/// The last height of a new request.
 async fn expiry(session: &Session) -> CliResult<u64> {
     let config = session.current_config().await?;
-    // Thousands of blocks may wait for finality. A request that counts from the final height could then be expired already.
     let height = session.status().await?.applied_height;
-    let proven = config.limits.request_expiry(height);
-    Ok(match unproven_config(session).await {
-        Ok(Some(newest)) if newest.check().is_ok() => proven.min(newest.limits.request_expiry(height)),
-        _ => proven,
-    })
+    Ok(config.limits.request_expiry(height))
 }
 
 /// What became of a transaction that a peer has called final. Another peer that is asked may be a moment behind.

@@ -18,9 +18,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Most bytes of proofs of configuration changes that a command keeps for a file. A lying peer can pad each valid proof to 64 MiB.
-const CHANGE_PROOF_BYTES: usize = 1 << 30;
-
 /// Who asks, whom, and how the answer is shown. Cheap to clone.
 #[derive(Clone)]
 pub struct Session {
@@ -56,8 +53,6 @@ impl Session {
         let rank = |peer: &PeerAddress| material.prefer.iter().position(|actor| *actor == peer.actor);
         peers.sort_by_key(|peer| rank(peer).unwrap_or(usize::MAX));
         let anchor = Arc::new(read_anchor(&material.genesis_path, &material.genesis)?);
-        // See `keep_change_proofs`.
-        anchor.limit_proofs(0);
         let tls = client_config(&identity, anchor.clone(), ExpectedPeer::Any)
             .map_err(|error| CliError::usage(error, "check the identity's files and the genesis"))?;
         let introduction = introduction_config(&identity, &config.network)
@@ -197,18 +192,9 @@ impl Session {
         &self.anchor
     }
 
-    /// Makes [`anchor`](Self::anchor) keep the proofs of configuration changes, which proof files need. Call it before the first read.
-    ///
-    /// By default each proof is freed once it is verified, so that a lying peer cannot fill the memory.
-    pub fn keep_change_proofs(&self) {
-        self.anchor.limit_proofs(CHANGE_PROOF_BYTES);
-    }
-
-    /// A new anchor that knows only the genesis and the pins. It keeps the proofs of the changes that it learns.
+    /// A new anchor that knows only the genesis and the pins.
     pub fn fresh_anchor(&self) -> Arc<Anchor> {
-        let anchor = self.anchor.afresh();
-        anchor.limit_proofs(CHANGE_PROOF_BYTES);
-        Arc::new(anchor)
+        Arc::new(self.anchor.afresh())
     }
 
     /// The configuration now, after asking for changes of it.

@@ -173,22 +173,26 @@ fn wrong_arguments_are_usage() {
 fn a_new_networks_policies_are_those_that_are_named() {
     let directory = tempfile::tempdir().unwrap();
     let init = ["network", "init", "n", "--actors", "a,b,c", "--without-chaincode"];
-    let cases: [(&[&str], &str, &str); 3] = [
-        (&[], r#""majority""#, r#""all""#),
+    let one_down = "voters: 3, quorum: 2, liars needed to fork: 1, peers that may be down: 1\n";
+    let cases: [(&[&str], &str, &str, &str); 3] = [
+        (&[], r#""two_thirds""#, r#""all""#, one_down),
         (
             &["--finality", "all", "--lifecycle", "majority"],
             r#""all""#,
             r#""majority""#,
+            "voters: 3, quorum: 3, liars needed to fork: 3, peers that may be down: 0\n",
         ),
         (
-            &["--finality", "3", "--lifecycle", "1"],
-            r#"{"at_least":3}"#,
+            &["--finality", "majority", "--lifecycle", "1"],
+            r#""majority""#,
             r#"{"at_least":1}"#,
+            one_down,
         ),
     ];
-    for (given, finality, lifecycle) in cases {
+    for (given, finality, lifecycle, tolerance) in cases {
         let made = run(directory.path(), &[&init[..], given].concat());
         assert!(made.status.success(), "{given:?}: {}", err(&made));
+        assert!(err(&made).contains(tolerance), "{given:?}: {}", err(&made));
         let network = directory.path().join("n");
         let genesis = std::fs::read_to_string(network.join("genesis.json")).unwrap();
         let genesis: serde_json::Value = serde_json::from_str(&genesis).unwrap();
@@ -209,19 +213,19 @@ fn a_new_networks_policies_are_those_that_are_named() {
 fn a_policy_that_cannot_be_met_is_refused_before_anything_is_written() {
     let directory = tempfile::tempdir().unwrap();
     let init = ["network", "init", "n", "--actors", "a,b,c", "--without-chaincode"];
-    for option in ["--finality", "--lifecycle"] {
-        for (policy, says) in [
-            ("0", "a number of actors from 1 on"),
-            ("-1", option),
-            ("most", "all, majority"),
-            ("4294967296", "a number of actors"),
-            ("4", "wants 4 actors, and --actors names 3"),
-        ] {
-            let named = format!("{option}={policy}");
-            let refused = run(directory.path(), &[&init[..], &[named.as_str()]].concat());
-            fails(&refused, 2, &[option, says]);
-            assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0, "{named}");
-        }
+    for (option, policy, says) in [
+        ("--lifecycle", "0", "a number of actors from 1 on"),
+        ("--lifecycle", "-1", "a number of actors from 1 on"),
+        ("--lifecycle", "most", "all, two-thirds, majority"),
+        ("--lifecycle", "4294967296", "a number of actors"),
+        ("--lifecycle", "4", "wants 4 actors, and --actors names 3"),
+        ("--finality", "most", "two-thirds, majority or all"),
+        ("--finality", "2", "With a fixed number"),
+    ] {
+        let named = format!("{option}={policy}");
+        let refused = run(directory.path(), &[&init[..], &[named.as_str()]].concat());
+        fails(&refused, 2, &[option, says]);
+        assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0, "{named}");
     }
 }
 

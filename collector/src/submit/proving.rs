@@ -2,11 +2,10 @@
 //! not executed.
 
 use super::outcome::Failure;
-use crate::clock::now_nano;
 use crate::spool::Prepared;
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{Header, Member, SenderHead};
+use e2l_ledger::{Member, SenderHead};
 use e2l_reader::Unproven;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -21,8 +20,6 @@ const EVERY: Duration = Duration::from_secs(1);
 const AGAIN: Duration = Duration::from_millis(100);
 /// How long a peer may owe the proof of what it has called final.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// How far a remembered header may be ahead of this host's clock: ten minutes, in nanoseconds.
-const MAX_AHEAD: i64 = 600_000_000_000;
 
 /// Why nothing is proven.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -173,7 +170,7 @@ impl Proving {
             sleep_until(self.due).await;
             if self.asked.is_none() {
                 let (verifier, sender) = (self.verifier(client), self.sender.clone());
-                self.asked = Some(proven_head(verifier, self.anchor.clone(), sender).boxed());
+                self.asked = Some(proven_head(verifier, sender).boxed());
                 self.last_asked = Instant::now();
             }
             let Some(asked) = &mut self.asked else { continue };
@@ -202,28 +199,13 @@ impl Proving {
     }
 }
 
-/// Asks for the sender's head, and tells `anchor` how far the ledger has come.
-async fn proven_head(verifier: Verifier, anchor: Arc<Anchor>, sender: Member) -> Result<SenderHead, Owing> {
-    let (head, block) = verifier
-        .sender_head_at(&sender)
-        .await
-        .map_err(|error| match error {
-            VerifyError::Client(error) => Owing::Unable(error.to_string()),
-            VerifyError::Unproven(error @ Unproven::Outdated { .. }) => Owing::Unable(error.to_string()),
-            error => Owing::Lie(error.to_string()),
-        })?;
-    if let Some(block) = block {
-        advance(&anchor, &block.header, now_nano());
-    }
-    Ok(head)
-}
-
-/// Notes a proven header. Heads that are proven for a lower block are refused from then on.
-fn advance(anchor: &Anchor, header: &Header, now_nano: i64) {
-    // A former quorum could prove a block with any time. With a time in the future, all true certificates would count as expired.
-    if header.height >= anchor.newest_from() && header.time_nano <= now_nano.saturating_add(MAX_AHEAD) {
-        anchor.know_final(header);
-    }
+/// Asks for the sender's head.
+async fn proven_head(verifier: Verifier, sender: Member) -> Result<SenderHead, Owing> {
+    verifier.sender_head(&sender).await.map_err(|error| match error {
+        VerifyError::Client(error) => Owing::Unable(error.to_string()),
+        VerifyError::Unproven(error @ Unproven::Outdated { .. }) => Owing::Unable(error.to_string()),
+        error => Owing::Lie(error.to_string()),
+    })
 }
 
 /// What a head says of batches that were called final.
@@ -285,32 +267,7 @@ fn cover(batches: &mut VecDeque<Called>, failed: u64, head: &SenderHead) -> Resu
 #[cfg(test)]
 mod tests {
     use super::*;
-    use e2l_ledger::{Digest, GenesisFile, ValidationCode};
-
-    #[test]
-    fn an_older_header_and_a_time_in_the_future_are_not_kept() {
-        let vectors: serde_json::Value =
-            serde_json::from_str(include_str!("../../../docs/spec/vectors.json")).unwrap();
-        let file: GenesisFile =
-            serde_json::from_value(vectors["proofs"]["genesis_files"]["three-actors"].clone()).unwrap();
-        let anchor = Anchor::new(&file).unwrap();
-        let show = |height, time_nano| {
-            advance(
-                &anchor,
-                &Header {
-                    height,
-                    time_nano,
-                    ..file.genesis.header()
-                },
-                0,
-            );
-            anchor.latest_final().unwrap().height
-        };
-        assert_eq!(
-            [show(5, 0), show(4, -1), show(900, MAX_AHEAD + 1), show(6, 1)],
-            [5, 5, 5, 6]
-        );
-    }
+    use e2l_ledger::{Digest, ValidationCode};
 
     /// A batch of two events, of which the first so many failed.
     fn called(sequence: u8, failed: u32) -> Called {

@@ -165,13 +165,8 @@ pub trait Application: Send + Sync + 'static {
         None
     }
 
-    /// Raft ids of the peers that order the block after the newest one.
+    /// Raft ids of the peers that order the block after the newest final one.
     fn voters(&self) -> BTreeSet<u64>;
-
-    /// Raft ids of the peers that do not vote, and are sent the log all the same.
-    fn learners(&self) -> BTreeSet<u64> {
-        BTreeSet::new()
-    }
 
     /// Whether a node votes in the newest configuration that is known here, executed or not. Asked with every message.
     fn is_voter(&self, node: u64) -> bool;

@@ -54,6 +54,8 @@ impl Instance {
     pub async fn start(node: &Lasting, members: Members) -> Result<Self, ConsensusError> {
         let not_started = |error: &dyn std::fmt::Display| ConsensusError::Start(error.to_string());
         begin(&node.log)?;
+        // openraft starts from what is applied. The guard must let a leader tell it the rest again.
+        node.log.save_committed(&encode(&None::<LogId<u64>>)?)?;
         let machine = StateMachine::new(node.application.clone(), node.log.clone())?;
         drop_outdated_log(&node.log, machine.applied())?;
         let store = LogStore::new(node.log.clone())?;

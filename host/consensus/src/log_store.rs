@@ -149,24 +149,10 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         io!(Logs, Write, self.log.save_committed(&bytes))
     }
 
+    /// openraft would execute the committed entries before it starts. But execution can wait for the other peers' signatures, and they
+    /// cannot call a peer that has not started. So a leader says again what is committed.
     async fn read_committed(&mut self) -> Result<Option<LogId<u64>>> {
-        let Some(bytes) = io!(Logs, Read, self.log.committed())? else {
-            return Ok(None);
-        };
-        let Some(noted): Option<LogId<u64>> = io!(Logs, Read, decode(&bytes))? else {
-            return Ok(None);
-        };
-        // A note only saves time. One of an entry that is not there would keep this node from starting.
-        let held = io!(
-            Logs,
-            Read,
-            self.log.entries(noted.index..noted.index.saturating_add(1))
-        )?;
-        let Some((_, bytes)) = held.first() else {
-            return Ok(None);
-        };
-        let held: Entry<TypeConfig> = io!(Logs, Read, decode(bytes))?;
-        Ok(Some(noted).filter(|noted| *noted == held.log_id))
+        Ok(None)
     }
 
     async fn append<I>(&mut self, entries: I, callback: LogFlushed<TypeConfig>) -> Result<()>

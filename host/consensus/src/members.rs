@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Members {
     pub voters: BTreeSet<u64>,
-    learners: BTreeSet<u64>,
 }
 
 impl Members {
@@ -16,13 +15,12 @@ impl Members {
     pub fn of(application: &dyn Application) -> Self {
         Self {
             voters: application.voters(),
-            learners: application.learners(),
         }
     }
 
     /// The members as if entry 0 had named them.
     pub fn stored(&self) -> StoredMembership<u64, EmptyNode> {
-        let membership = Membership::new(vec![self.voters.clone()], self.learners.clone());
+        let membership = Membership::new(vec![self.voters.clone()], None);
         StoredMembership::new(Some(LogId::default()), membership)
     }
 }

@@ -355,3 +355,18 @@ async fn a_node_that_has_voted_in_a_later_term_than_a_new_leaders_takes_part_aga
     }
     group.agreed(1).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_that_stops_between_a_commit_and_its_execution_needs_no_further_proposal() {
+    let mut group = Group::found().await;
+    group.propose("proposal 0").await;
+    group.agreed(1).await;
+    let follower = group.leader().await % 3 + 1;
+    let go_back = group.ledger(follower).savepoint();
+    group.propose("proposal 1").await;
+    group.agreed(2).await;
+    group.stop(follower).await;
+    go_back();
+    group.start(follower).await;
+    group.agreed(2).await;
+}

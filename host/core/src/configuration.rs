@@ -1,33 +1,11 @@
 //! Who votes, and how many signatures make a quorum.
 
-use e2l_ledger::Digest;
+use e2l_ledger::{Digest, Policy};
 use std::collections::BTreeMap;
 
-/// A voter's signing key, named by the digest of its public key.
+/// A voter's signing key, named by the 32 bytes of its public key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key(pub Digest);
-
-/// How many voters must sign a block.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Policy {
-    /// More than half.
-    Majority,
-    /// At least two thirds.
-    TwoThirds,
-    /// Every voter.
-    All,
-}
-
-impl Policy {
-    /// The size of a quorum among so many voters. It is always more than half of them.
-    pub fn quorum(self, voters: usize) -> usize {
-        match self {
-            Self::Majority => voters / 2 + 1,
-            Self::TwoThirds => (2 * voters).div_ceil(3),
-            Self::All => voters,
-        }
-    }
-}
 
 /// The part of a network's configuration that decides finality.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -36,14 +14,14 @@ pub struct Configuration {
     pub epoch: u64,
     /// Each voting actor's key, by the actor's name. There is at least one, and no key occurs twice.
     pub voters: BTreeMap<String, Key>,
-    /// How many of them make a block final.
+    /// How many of them make a block final. It must be more than half of them.
     pub policy: Policy,
 }
 
 impl Configuration {
     /// How many signatures make a block final.
     pub fn quorum(&self) -> usize {
-        self.policy.quorum(self.voters.len())
+        self.policy.required(self.voters.len())
     }
 
     /// Whether this is a voter's key.

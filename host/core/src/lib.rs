@@ -39,10 +39,9 @@ mod tally;
 
 pub use certificate::{FinalityProof, InvalidProof, QuorumCertificate};
 pub use chain::{BlockId, Chain, Group, Header};
-pub use configuration::{Configuration, Key, Policy};
+pub use configuration::{Configuration, Key};
+pub use e2l_ledger::Policy;
+pub use e2l_ledger::proof::WINDOW;
 pub use replica::{Action, Halt, Refusal, Replica, Source, Stored, Verdict};
 pub use resume::{Report, ResumeError, choose_base};
 pub use signer::SignerFile;
-
-/// The most blocks that a peer executes above its newest quorum certificate. It bounds the length of every proof.
-pub const WINDOW: u64 = 64;

@@ -316,9 +316,19 @@ impl Replica {
     }
 
     fn next_certificate(&self, chain: &impl Chain) -> Option<QuorumCertificate> {
-        let proven = self.target.as_ref().map(|proof| &proof.certificate);
-        let proven = proven.filter(|certificate| chain.contains(certificate.header.id));
-        proven.cloned().or_else(|| self.tally.certificate(chain))
+        // Only the executed header says which configuration its block brings.
+        let proven = self
+            .target
+            .as_ref()
+            .and_then(|FinalityProof { certificate, .. }| {
+                let (block, signers) = (certificate.header.id, &certificate.signers);
+                let header = chain.header(block.height).filter(|own| own.id == block)?;
+                Some(QuorumCertificate {
+                    header,
+                    signers: signers.clone(),
+                })
+            });
+        proven.or_else(|| self.tally.certificate(chain))
     }
 
     /// A voter creates a group's storage, notes the group in its signer file, and only then votes. It never joins an earlier group again.

@@ -6,8 +6,9 @@
 //! A final block has a quorum's signatures, and a resume has those of two thirds of the actors. So some signer reports every final
 //! block. Without a fork, the base is therefore at or above it.
 
+use crate::Policy;
 use crate::chain::{BlockId, Header};
-use crate::configuration::{Configuration, Policy};
+use crate::configuration::Configuration;
 use std::collections::BTreeMap;
 
 /// What one signer of a resume says about its peer.
@@ -145,7 +146,7 @@ fn check_signers(
         .keys()
         .filter(|actor| reports.contains_key(*actor))
         .count();
-    let required = Policy::TwoThirds.quorum(configuration.voters.len());
+    let required = Policy::TwoThirds.required(configuration.voters.len());
     if signers < required {
         return Err(ResumeError::TooFewSigners {
             height: base.id.height,

@@ -1,9 +1,9 @@
-//! Remembers the actors and peers that have left, so that nobody else takes their names.
+//! Remembers the actors and peers that have left, so that nobody else takes their names or signing keys.
 
 use crate::error::ExecutionError;
 use crate::overlay::Overlay;
 use e2l_ledger::governance::{GovernanceProposal, authorities_digest};
-use e2l_ledger::{Member, NetworkConfig, StateKey};
+use e2l_ledger::{Member, NetworkConfig, PeerConfig, PublicKey, StateKey};
 
 /// Records who is in `before` and not in `next`. Writes within the overlay's current call.
 pub(crate) fn note(overlay: &mut Overlay, before: &NetworkConfig, next: &NetworkConfig) {
@@ -15,15 +15,18 @@ pub(crate) fn note(overlay: &mut Overlay, before: &NetworkConfig, next: &Network
         let authorities = authorities_digest(&actor.authorities).as_bytes().to_vec();
         overlay.set(StateKey::former_actor(&actor.name), Some(authorities));
     }
-    for (peer, raft_id) in peers_only_in(before, next) {
-        overlay.set(StateKey::former_peer(&peer), Some(raft_id.to_be_bytes().to_vec()));
+    for (member, peer) in peers_only_in(before, next) {
+        let raft_id = peer.raft_id.to_be_bytes().to_vec();
+        overlay.set(StateKey::former_peer(&member), Some(raft_id.clone()));
+        overlay.set(StateKey::former_signing_key(&peer.signing_key), Some(raft_id));
     }
 }
 
-/// Why a proposal that leads from `before` to `next` may not use one of its names.
+/// Why a proposal that leads from `before` to `next` may not use one of its names or signing keys.
 ///
 /// - An actor may return only with the authorities that it had. Otherwise somebody else could continue its histories.
 /// - A peer's name never returns. A peer finds its Raft id by its name, so the new peer would take the former one's.
+/// - A signing key never returns. A new peer does not know what the key has signed, so it could sign a second chain.
 pub(crate) fn name_conflict(
     overlay: &Overlay,
     proposal: &GovernanceProposal,
@@ -42,15 +45,30 @@ pub(crate) fn name_conflict(
     }
     // Two replacements in one proposal can lead back to the present name.
     let is_used = |peer: &Member| before.peer_of(peer).is_some() || overlay.has(&StateKey::former_peer(peer));
-    let reused = peers_only_in(next, before).find(|(peer, _)| is_used(peer));
-    Ok(reused.map(|(peer, _)| format!("an earlier peer was named {peer}: choose another name")))
+    if let Some((member, _)) = peers_only_in(next, before).find(|(member, _)| is_used(member)) {
+        return Ok(Some(format!(
+            "an earlier peer was named {member}: choose another name"
+        )));
+    }
+    let is_known = |key: &PublicKey| {
+        let mut peers = before.actors.iter().filter_map(|actor| actor.peer.as_ref());
+        peers.any(|peer| peer.signing_key == *key) || overlay.has(&StateKey::former_signing_key(key))
+    };
+    let reused = peers_only_in(next, before).find(|(_, peer)| is_known(&peer.signing_key));
+    Ok(
+        reused
+            .map(|(member, _)| format!("an earlier peer had the signing key of {member}: create a new key")),
+    )
 }
 
-/// The peers of `config` whose Raft ids `other` lacks, with those ids.
-fn peers_only_in(config: &NetworkConfig, other: &NetworkConfig) -> impl Iterator<Item = (Member, u64)> {
+/// The peers of `config` whose Raft ids `other` lacks.
+fn peers_only_in<'a>(
+    config: &'a NetworkConfig,
+    other: &NetworkConfig,
+) -> impl Iterator<Item = (Member, &'a PeerConfig)> {
     config.actors.iter().filter_map(|actor| {
         let peer = actor.peer.as_ref()?;
         let is_missing = other.actor_of_raft_id(peer.raft_id).is_none();
-        is_missing.then(|| (Member::peer(&actor.name, &peer.name), peer.raft_id))
+        is_missing.then(|| (Member::peer(&actor.name, &peer.name), peer))
     })
 }

@@ -10,8 +10,8 @@ use e2l_ledger::governance::{
     ProposalIndex, ProposalRecord, ProposalStatus, Proposing, Verdict, function, may_decide,
 };
 use e2l_ledger::{
-    Call, Canonical, Certificate, Digest, Domain, EngineProfile, Envelope, InForce, Member, Policy,
-    Provenance, Refused, Role, StateKey, ValidationCode,
+    Call, Canonical, Certificate, Digest, Domain, EngineProfile, Envelope, InForce, Member, Provenance,
+    Refused, Role, StateKey, ValidationCode,
 };
 use e2l_runtime::{AdmissionError, check_contract};
 use std::collections::BTreeSet;
@@ -459,7 +459,7 @@ impl Governance<'_> {
 }
 
 /// What is in force with a proposal's changes. Two rules depend on the state. A new engine comes into force only if enough peers can execute
-/// with it. New actors and peers must not [reuse names](name_conflict).
+/// with it. New actors and peers must not [reuse names or signing keys](name_conflict).
 pub(crate) fn apply(overlay: &Overlay, before: &InForce, proposal: &GovernanceProposal) -> Judged<InForce> {
     let next = judge!(proposal.apply(before).map_err(cannot_apply));
     if next.engine != before.engine {
@@ -471,7 +471,7 @@ pub(crate) fn apply(overlay: &Overlay, before: &InForce, proposal: &GovernancePr
     }
 }
 
-/// Whether most of the voting peers have said that they could execute with an engine. The others would stop, and with too few peers left
+/// Whether a quorum of the voting peers has said that they could execute with an engine. The others would stop, and with too few peers left
 /// the actors could not even change it back.
 fn check_engine(overlay: &Overlay, config: &InForce, engine: &EngineProfile) -> Judged<()> {
     let (mut voters, mut able) = (0, Vec::new());
@@ -482,7 +482,7 @@ fn check_engine(overlay: &Overlay, config: &InForce, engine: &EngineProfile) -> 
             able.push(actor.name.as_str());
         }
     }
-    if Policy::Majority.is_met(able.len(), voters) {
+    if able.len() >= config.quorum() {
         return Ok(Ok(()));
     }
     let who = match able.is_empty() {
@@ -494,7 +494,7 @@ fn check_engine(overlay: &Overlay, config: &InForce, engine: &EngineProfile) -> 
         format!(
             "of {voters} voting peers {} must be able to execute with {engine}, and these are: {who}. Name the release that has it under \
              `releases` in the peers' configuration",
-            Policy::Majority.required(voters)
+            config.quorum()
         ),
     )
 }

@@ -396,7 +396,6 @@ fn a_state_that_does_not_hash_to_the_header_is_refused() {
             logs: done.writes.logs,
             packed: Vec::new(),
             raft_applied: b"applied",
-            endorsement: None,
         };
         peer.store.write_block(&write).unwrap();
         let runtime = Arc::new(e2l_runtime::Runtime::new().unwrap());
@@ -437,7 +436,6 @@ fn a_state_that_lacks_a_key_has_too_few() {
             logs: done.writes.logs,
             packed: Vec::new(),
             raft_applied: b"applied",
-            endorsement: None,
         };
         peer.store.write_block(&write).unwrap();
         let view = peer.store.view();

@@ -83,7 +83,7 @@ pub enum Cause {
     Damage,
     /// A repair has failed.
     RepairFailed,
-    /// The final or the sealed height cannot be written.
+    /// A vote or the final height cannot be written.
     WriteFailed,
     /// The ledger must be restored.
     CorruptLedger,
@@ -91,18 +91,12 @@ pub enum Cause {
     Halted,
     /// This peer must catch up before it votes.
     Rejoining,
-    /// This peer's key has signed a height above its ledger.
-    SignedAhead,
-    /// This peer's key has signed another block than its ledger has.
-    SignedOtherwise,
-    /// This peer's certificate is revoked, or ends before the next block.
-    UntrustedKey,
+    /// This peer's key has signed a block that its ledger lacks.
+    CannotSign,
     /// No installed release has the network's engine.
     MissingEngine,
     /// Work waits, or nobody leads.
     Standstill,
-    /// A change of the configuration waits for its proof.
-    UnprovenChange,
     /// The actor's peer does not answer.
     PeerAway(String),
     /// A peer's address cannot be called.
@@ -130,13 +124,8 @@ impl Cause {
         match self {
             Self::Conflict(_) | Self::Evidence(_) => Kind::Contradiction,
             Self::Damage | Self::RepairFailed | Self::WriteFailed | Self::CorruptLedger => Kind::Storage,
-            Self::Halted
-            | Self::Rejoining
-            | Self::SignedAhead
-            | Self::SignedOtherwise
-            | Self::UntrustedKey
-            | Self::MissingEngine => Kind::NotVoting,
-            Self::Standstill | Self::UnprovenChange => Kind::Standstill,
+            Self::Halted | Self::Rejoining | Self::CannotSign | Self::MissingEngine => Kind::NotVoting,
+            Self::Standstill => Kind::Standstill,
             Self::PeerAway(_) | Self::UnusableAddress | Self::NotReached | Self::LeftOut => Kind::Unreachable,
             Self::ClockDrift | Self::LedgerAhead | Self::Backdated(_) => Kind::Clock,
             Self::CertificateExpires => Kind::Certificate,

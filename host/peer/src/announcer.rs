@@ -1,13 +1,15 @@
 //! Tells another peer this peer's votes and evidence, and hears its votes: one task per link.
 
+use crate::agreement::KEPT;
 use crate::link::{Announcements, Link};
 use crate::node::Node;
 use crate::outlook::outlook;
-use crate::vote_log::KEPT;
+use crate::proofs::final_header;
 use crate::votes_in::take_votes;
 use bytes::Bytes;
 use e2l_client::wire::{AnnounceReply, AnnounceRequest};
 use e2l_consensus::Leadership;
+use e2l_ledger::Canonical;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -23,8 +25,8 @@ const FIRST_VOTES: usize = 16;
 
 /// Runs until the process ends.
 pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Receiver<Leadership>) {
-    let mut newest = node.votes.watch();
-    // The number of the last vote that was sent, and how many pieces of evidence were.
+    let outbox = node.agreement.outbox();
+    // The height of the last vote that was sent, and how many pieces of evidence were.
     let (mut sent_votes, mut sent_evidence) = (0, 0);
     let (mut line, mut most_votes) = (None, FIRST_VOTES);
     let mut connection = link.connection();
@@ -34,17 +36,14 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
             connection.mark_unchanged();
             line = None;
         }
-        let news = node.votes.since(sent_votes, most_votes);
+        let (heights, mut votes): (Vec<_>, Vec<_>) = outbox.above(sent_votes, most_votes).into_iter().unzip();
+        votes.extend(awaited_certificate(&node, &link));
         let evidence = node.evidence.get(sent_evidence);
         let has_evidence = evidence.is_some();
         let request = AnnounceRequest {
-            certificate: match news.votes.is_empty() {
-                true => Bytes::new(),
-                false => news.certificate,
-            },
-            votes: news.votes,
+            votes,
             applied_height: node.newest().header.height,
-            final_height: node.finalized().map_or(0, |finalized| finalized.at.header.height),
+            final_height: node.agreement.final_height(),
             evidence: Vec::from_iter(evidence),
             outlook: Some(outlook(&node, &leadership.borrow())),
         };
@@ -53,24 +52,40 @@ pub async fn announce(node: Arc<Node>, link: Arc<Link>, leadership: watch::Recei
             Ok(reply) => {
                 node.clocks
                     .on_answer(&link.actor, reply.clock_nano, asked, Instant::now());
-                sent_votes = news.last;
+                sent_votes = heights.last().copied().unwrap_or(sent_votes);
                 most_votes = KEPT.min(2 * most_votes);
                 sent_evidence += usize::from(has_evidence);
                 hear(&node, &link, &reply);
                 // New votes and further evidence go out at once.
-                if node.votes.since(sent_votes, 1).votes.is_empty() && !has_evidence {
-                    let _ = tokio::time::timeout(IDLE, newest.changed()).await;
+                if !has_evidence {
+                    let _ = tokio::time::timeout(IDLE, outbox.wait_above(sent_votes)).await;
                 }
             }
             Err(status) => {
                 tracing::debug!(peer = %link.actor, status = %status.message(), "no link");
-                node.on_link(&link.actor, false);
-
+                node.heard_peers.on_link(&link.actor, None);
                 (line, most_votes) = (None, FIRST_VOTES);
                 tokio::time::sleep(RETRY).await;
             }
         }
     }
+}
+
+/// The votes of a change's quorum certificate, if the other peer has executed that block and waits at the barrier.
+///
+/// It could fetch them only from the old voters, at their old addresses. The change may have taken those away.
+fn awaited_certificate(node: &Node, link: &Link) -> Vec<Bytes> {
+    let (applied, last_final) = node.heard_peers.heights(&link.actor);
+    let waits = last_final < applied
+        && applied <= node.agreement.final_height()
+        && node.anchor.version_at(applied + 1).from == applied + 1;
+    let proof = waits.then(|| final_header(node, applied).ok()).flatten();
+    let votes = proof.map(|proof| proof.votes(&node.anchor.config_at(applied)));
+    votes
+        .into_iter()
+        .flatten()
+        .map(|(_, vote)| vote.encode().into())
+        .collect()
 }
 
 async fn say(
@@ -90,10 +105,10 @@ async fn say(
 fn hear(node: &Node, link: &Link, reply: &AnnounceReply) {
     // An honest answer has one vote at most. Verifying more would occupy a thread that all links share.
     let votes = reply.votes.get(..1).unwrap_or_default();
-    if let Err(why) = take_votes(node, &link.actor, &reply.certificate, votes) {
+    if let Err(why) = take_votes(node, votes) {
         tracing::warn!(peer = %link.actor, %why, "votes in an answer are not acceptable");
     }
     node.heard_peers.on_outlook(&link.actor, reply.outlook);
-    node.on_claim(&link.actor, reply.applied_height);
-    node.on_link(&link.actor, true);
+    let heights = (reply.applied_height, reply.final_height);
+    node.heard_peers.on_link(&link.actor, Some(heights));
 }

@@ -7,13 +7,11 @@ use crate::catch_up::{catch_up, ordered_at};
 use crate::chain::{ChainError, check_calls, leader_certificate};
 use crate::chain_thread::ChainThread;
 use crate::evidence::check_proposals;
-use crate::finality::Finality;
 use crate::links::Links;
+use crate::lookahead::check_lookahead;
 use crate::node::{Executed, Node};
 use crate::proposal_budget::{Charge, Progress, ProposalBudgets, charged_bytes};
 use crate::proposal_cache::Kept;
-use crate::rotation::wait_for_new_key;
-use crate::unfinal::{FullPile, check_pile, peers_of_actor};
 use e2l_consensus::{
     Application, ApplicationError, Committed, Incoming, OrderedAt, Refusal, Retry, SnapshotPoint,
 };
@@ -59,27 +57,25 @@ fn early(why: String) -> Objection {
     Objection { why, retry }
 }
 
-/// Whether a proposal is for the height after the newest block. Only then can all its rules be checked.
-fn comes_next(header: &ProposalHeader, newest: u64) -> bool {
-    header.height == newest.saturating_add(1)
+/// Whether a proposal is for the height after the newest block, whose configuration is in force. Only then can all its rules be checked.
+fn comes_next(node: &Node, header: &ProposalHeader, newest: u64) -> bool {
+    header.height == newest.saturating_add(1) && !node.is_at_barrier()
 }
 
-/// Executes committed entries. It may never return once the peer is stopping.
+/// Executes committed entries, each when the window and the barrier allow it. It never returns if the peer halts or stops before.
 ///
 /// # Errors
 /// The store or the engine failed.
 async fn execute(node: &Node, chain: &ChainThread, mut entries: Vec<Committed>) -> Result<(), ChainError> {
     loop {
+        let mut progress = node.agreement.watch();
         let executed = chain.run(move |chain| chain.apply(entries));
-        let Some(postponed) = executed.await.map_err(|_| ChainError::Stopped)?? else {
+        entries = executed.await.map_err(|_| ChainError::Stopped)??;
+        if entries.is_empty() {
             return Ok(());
-        };
-        if node.stopping.has_begun() {
-            // The rest is executed after the next start.
-            return std::future::pending().await;
         }
-        wait_for_new_key(node, postponed.time_nano).await;
-        entries = postponed.entries;
+        // The sender is a part of `node`, so the channel stays open.
+        let _ = progress.changed().await;
     }
 }
 
@@ -98,7 +94,6 @@ pub struct LedgerApplication {
     links: Arc<Links>,
     latest_time: Mutex<LatestTime>,
     budgets: ProposalBudgets,
-    full_pile: FullPile,
 }
 
 impl LedgerApplication {
@@ -114,27 +109,14 @@ impl LedgerApplication {
             }),
 
             budgets: ProposalBudgets::default(),
-            full_pile: FullPile::default(),
         }
-    }
-
-    /// Raft ids of the peers that vote about the first height that is not final.
-    fn unfinal_voters(&self) -> BTreeSet<u64> {
-        let height = self.node.with_finality(Finality::final_height).saturating_add(1);
-        voters(&self.node.anchor.config_at(height))
     }
 
     /// One proposal that a leader wants to append.
     fn judge(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
         // This comes first, because it is cheap. A follower that lags is sent many proposals that must wait.
         let packed = PackedProposal::decode(entry.payload).map_err(|error| error.to_string())?;
-        check_pile(&self.node, leader, &packed).map_err(|why| Objection {
-            why,
-            retry: match self.full_pile.is_recent(&self.node) {
-                true => Retry::Soon,
-                false => Retry::WhenApplied,
-            },
-        })?;
+        check_lookahead(&packed, self.node.newest().header.height).map_err(early)?;
         check_not_backdated(&self.node, leader, &packed)?;
         loop {
             let config = self.node.config();
@@ -173,10 +155,7 @@ impl LedgerApplication {
             applied: entry.applied,
         };
         // All peers of one actor share a budget, or each replacement would bring a new one.
-        let first_peer = peers_of_actor(&self.node, leader)
-            .first()
-            .copied()
-            .unwrap_or(leader);
+        let first_peer = first_peer_of_actor(&self.node, leader).unwrap_or(leader);
         if self
             .budgets
             .has_room(first_peer, charge, progress, Instant::now())
@@ -257,7 +236,7 @@ impl LedgerApplication {
     fn check_not_idle(&self, proposal: &SignedProposal) -> Result<(), String> {
         let newest = self.node.newest();
         if !proposal.envelopes.is_empty()
-            || !comes_next(&proposal.header, newest.header.height)
+            || !comes_next(&self.node, &proposal.header, newest.header.height)
             || is_preparing(&newest.view).map_err(|error| error.to_string())?
         {
             return Ok(());
@@ -271,7 +250,7 @@ impl LedgerApplication {
         let header = &proposal.header;
         let used = self.node.quota_use(&header.leader);
         let used = used.map_err(|error| error.to_string())?;
-        if !comes_next(header, self.node.newest().header.height)
+        if !comes_next(&self.node, header, self.node.newest().header.height)
             || used.may_propose(config.limits.actor_daily_bytes, header.time_nano)
         {
             return Ok(());
@@ -284,7 +263,7 @@ impl LedgerApplication {
     /// refuses what the others accept is never told that those blocks are committed. Blocks that it has executed, before
     /// Raft came to them, may have changed it: no block comes of such a proposal.
     fn unless_out_of_turn(&self, leader: u64, packed: &PackedProposal, why: String) -> Result<(), Objection> {
-        if comes_next(&packed.header, self.node.newest().header.height) {
+        if comes_next(&self.node, &packed.header, self.node.newest().header.height) {
             return Err(why.into());
         }
         let statement = packed.clone().into_statement();
@@ -345,7 +324,7 @@ impl Application for LedgerApplication {
             return Some(point_of(&finalized.at)).filter(|point| point.height > 0);
         }
         // After a start no final state is known until the newest block is final. A follower may have to endorse that block, and may need this pointer first.
-        let height = self.node.with_finality(Finality::final_height);
+        let height = self.node.agreement.final_height();
         let proposal = self.node.newest().view.proposal_statement(height).ok()??;
         Some(SnapshotPoint {
             height,
@@ -404,30 +383,13 @@ impl Application for LedgerApplication {
 
     fn executed_index(&self, node: u64) -> Option<u64> {
         let (link, newest) = (self.links.get(node)?, self.node.newest());
-        let claimed = self.node.with_finality(|finality| finality.claimed(&link.actor));
+        let claimed = self.node.heard_peers.heights(&link.actor).0;
         let proposal = newest.view.proposal_statement(claimed.min(newest.header.height));
         Some(proposal.ok()??.header.raft_index)
     }
 
     fn voters(&self) -> BTreeSet<u64> {
-        let (before, decided) = (self.unfinal_voters(), voters(&self.node.config()));
-        // A voter that leaves may be the only one that has executed the change. The others then need it to elect a leader.
-        if self
-            .node
-            .me
-            .raft_id()
-            .is_some_and(|me| before.contains(&me) && !decided.contains(&me))
-        {
-            return before;
-        }
-        // A new voter gets its first blocks by fetching final ones. It cannot take part before the block that admits it is final.
-        let seated = &decided & &before;
-        if seated.is_empty() { decided } else { seated }
-    }
-
-    fn learners(&self) -> BTreeSet<u64> {
-        // The block that takes a peer's vote may need that peer's endorsement.
-        &self.unfinal_voters() - &self.voters()
+        voters(&self.node.config())
     }
 
     fn is_voter(&self, node: u64) -> bool {
@@ -469,15 +431,24 @@ pub(crate) fn check_signed(node: &Node, proposal: &SignedProposal) -> Result<Cer
 
 /// Whether a certificate is that of a peer in some configuration that is known here.
 fn is_of_peer(node: &Node, certificate: &Certificate) -> bool {
-    let mut epochs = node.anchor.epochs();
-    epochs.retain(|epoch| epoch.config.peer_of(certificate.member()).is_some());
-    epochs.dedup_by(|epoch, before| epoch.trusts_like(before));
-    epochs
+    let mut versions = node.anchor.versions();
+    versions.retain(|version| version.config.peer_of(certificate.member()).is_some());
+    versions.dedup_by(|version, before| version.trusts_like(before));
+    versions
         .iter()
-        .any(|epoch| certificate.check_issued(&epoch.config).is_ok())
+        .any(|version| certificate.check_issued(&version.config).is_ok())
 }
 
 /// Raft ids of a configuration's voters.
 fn voters(config: &NetworkConfig) -> BTreeSet<u64> {
     config.voters().map(|(_, peer)| peer.raft_id).collect()
+}
+
+/// Raft id of the first voting peer that the actor of this one has had. An actor can replace its peer by itself.
+fn first_peer_of_actor(node: &Node, raft_id: u64) -> Option<u64> {
+    let versions = node.anchor.versions();
+    let peers = || versions.iter().flat_map(|version| version.config.voters());
+    let (actor, _) = peers().find(|(_, peer)| peer.raft_id == raft_id)?;
+    let (_, first) = peers().find(|(other, _)| other.name == actor.name)?;
+    Some(first.raft_id)
 }

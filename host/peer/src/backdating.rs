@@ -98,7 +98,7 @@ fn is_void_for_good(node: &Node, header: &ProposalHeader, signer: &Certificate) 
 fn is_executed_elsewhere(node: &Node, header: &ProposalHeader) -> bool {
     let config = node.config();
     let mut others = other_voters(node, &config).filter(|actor| *actor != header.leader.actor);
-    others.any(|actor| node.with_finality(|finality| finality.claimed(actor)) >= header.height)
+    others.any(|actor| node.heard_peers.heights(actor).0 >= header.height)
 }
 
 fn describe(header: &ProposalHeader, behind_nano: i64) -> String {

@@ -28,10 +28,10 @@ pub enum TimeError {
 /// followers must accept that proposal too, or a leader could leave them unable to agree.
 pub fn allowed_drift_ms(node: &Node, height: u64) -> u64 {
     let lowest = height.saturating_sub(FARTHEST);
-    let epochs = std::iter::successors(Some(node.anchor.epoch_at(height)), |epoch| {
-        (epoch.from > lowest).then(|| node.anchor.epoch_at(epoch.from - 1))
+    let versions = std::iter::successors(Some(node.anchor.version_at(height)), |version| {
+        (version.from > lowest).then(|| node.anchor.version_at(version.from - 1))
     });
-    epochs.fold(0, |most, epoch| most.max(epoch.config.limits.clock_drift_ms))
+    versions.fold(0, |most, version| most.max(version.config.limits.clock_drift_ms))
 }
 
 /// Checks that the leader with this Raft id does not date a proposal too far ahead. That leader may be this peer.

@@ -1,27 +1,25 @@
 //! Brings a peer that is far behind up to a height, by fetching final blocks from others and executing them.
 
+use crate::certificates::fetch_certificates;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
-use crate::evidence::check_vote;
 use crate::fetched::{checked_block, fetch_block};
 use crate::links::{BLOCK_TIMEOUT, Fetch, Link, Links};
 use crate::node::Node;
-use crate::off_workers::off_workers;
-use crate::vote_copies::stored_copy_stays;
+use crate::votes_in::take_certificate;
 use e2l_client::wire::GetBlockReply;
 use e2l_consensus::OrderedAt;
 use e2l_ledger::proof::{Anchor, FinalHeaderProof};
-use e2l_ledger::{Block, Certificate, Digest, ProposalHeader};
-use e2l_store::StoreError;
+use e2l_ledger::{Block, Digest, ProposalHeader};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tonic::Streaming;
 
 /// Blocks asked for at once.
 pub(crate) const PAGE: u32 = 256;
-/// During a long fetch, endorsements are counted after this many blocks.
-const FINALIZE_EVERY: u64 = 1024;
 
+/// During a long fetch, the progress is logged after this many blocks.
+const LOG_EVERY: u64 = 1024;
 /// Longest wait for one peer's blocks in all. Then it is the next peer's turn, so that one that sends slowly cannot hold this peer up.
 const TURN: Duration = Duration::from_secs(20);
 
@@ -103,7 +101,7 @@ async fn next_block(
         let Some(reply) = link.next_block(blocks, BLOCK_TIMEOUT).await? else {
             return Ok(Next::End);
         };
-        let (block, proof) = checked_block(node, link, &reply).await?;
+        let (block, proof) = checked_block(node, &reply).await?;
         Ok(Next::OfPage(block, proof))
     };
     let of_others = async {
@@ -132,8 +130,10 @@ pub(crate) async fn fetch_up_to(
     let (height, _fetching) = (target.unwrap_or(u64::MAX), links.begin_fetch());
     let mut patience = TURN;
     while node.newest().header.height < height {
-        let from = node.newest().header.height + 1;
         let asked = Instant::now();
+        // The window and the barrier hold for fetched blocks too.
+        fetch_certificates(node, link).await?;
+        let from = node.newest().header.height + 1;
         let mut blocks = match link.fetch(Fetch::Blocks, from, PAGE).await {
             Ok(blocks) => blocks,
             Err(status) => return Ok(Err(status.message().to_owned())),
@@ -149,7 +149,7 @@ pub(crate) async fn fetch_up_to(
                     return Ok(Err(format!("it sent block {} out of order", block.header.height)));
                 }
                 Ok(Next::OfPage(block, _)) if conflicts(node, &block) => {
-                    node.on_conflict(&link.actor, block.header.height - 1);
+                    node.agreement.on_conflict(&link.actor, block.header.height - 1);
                     return Ok(Err(format!(
                         "its block {} continues another chain",
                         block.header.height
@@ -163,13 +163,16 @@ pub(crate) async fn fetch_up_to(
             if block.header.height > height {
                 break;
             }
-            keep_endorsements(node, &proof)?;
+            take_certificate(node, &proof)?;
             taken += 1;
-            match chain.import(block).await {
+            let fetched = block.header.height;
+            match chain.import(block, proof).await {
                 Err(ChainError::Foreign { height, why }) => return Ok(Err(format!("block {height}: {why}"))),
                 imported => imported?,
             }
-            finalize_fetched(node, proof.header.height).await;
+            if fetched.is_multiple_of(LOG_EVERY) {
+                tracing::info!(height = fetched, "fetching blocks");
+            }
             if is_overtaken {
                 return Ok(Err("others send blocks sooner".to_owned()));
             }
@@ -192,40 +195,4 @@ pub(crate) async fn fetch_up_to(
 fn conflicts(node: &Node, block: &Block) -> bool {
     let parent = node.header_at(block.header.height - 1);
     parent.is_some_and(|parent| parent != block.header.previous)
-}
-
-/// At intervals, makes the fetched blocks final and logs the progress.
-async fn finalize_fetched(node: &Node, height: u64) {
-    if height.is_multiple_of(FINALIZE_EVERY) {
-        let snapshots = node.store.memory().ok().map(|memory| memory.snapshots);
-        off_workers(async { node.count_stored_endorsements() }).await;
-        let final_height = node.with_finality(|finality| finality.final_height());
-        tracing::info!(height, final_height, snapshots, "fetching blocks");
-    }
-}
-
-/// Stores the endorsements of a proof, so that this peer can prove the block to others. The caller has verified them.
-/// One that contradicts what its signer told this peer is evidence.
-///
-/// # Errors
-/// The store cannot be written.
-pub(crate) fn keep_endorsements(node: &Node, proof: &FinalHeaderProof) -> Result<(), StoreError> {
-    let _keeping = node.keeping_votes.lock();
-    let endorsed = proof.endorsed_header();
-    let mut votes = Vec::with_capacity(proof.endorsements.len());
-    for (vote, der) in proof.endorsements.iter().zip(&proof.certificates) {
-        // The proof was verified, so its certificates can be read.
-        if let Ok(certificate) = Certificate::parse(der) {
-            let actor = &certificate.member().actor;
-            // It is kept however many false votes its signer has sent before.
-            let is_new = check_vote(node, (actor, vote), &certificate, &votes)?;
-            if is_new || !stored_copy_stays(node, (actor, vote), &certificate, endorsed.time_nano)? {
-                node.endorsers.keep(&certificate)?;
-                votes.push((actor.clone(), vote.clone()));
-            }
-        }
-    }
-    node.store.save_votes(&votes)?;
-    node.change_proofs.forget_across(endorsed.height);
-    Ok(())
 }

@@ -7,19 +7,17 @@ use crate::backdating::report_backdated;
 use crate::catch_up::ordered_at;
 use crate::evidence::check_ledger_batch;
 use crate::node::{Executed, HeadError, Node};
-use crate::rotation::needs_new_key;
-use crate::signed_ahead::{forget_retired_votes, report_signed_ahead};
 use crate::signed_tip::sign_receipt;
 use e2l_consensus::{Committed, OrderedAt};
 use e2l_execution::{
     ChainTip, Execution, ExecutionError, Executor, VoidProposal, check_chain, check_proposal, is_preparing,
 };
-use e2l_ledger::proof::MapProof;
+use e2l_ledger::proof::{FinalHeaderProof, MapProof};
 use e2l_ledger::{
-    Block, Canonical, Certificate, Digest, Domain, Endorsement, Envelope, Header, InForce, InspectedProposal,
-    PackedProposal, PackedProposalError, ProposalHeader, SignedProposal, SignedVote, StateKey, Vote,
+    Block, Canonical, Certificate, Digest, Domain, Envelope, Header, InForce, InspectedProposal,
+    PackedProposal, PackedProposalError, SignedProposal, StateKey,
 };
-use e2l_store::{ActorVote, BlockWrite, StoreError, View};
+use e2l_store::{BlockWrite, StoreError, View};
 use std::sync::Arc;
 
 /// Why the chain cannot go on. All but [`ChainError::Foreign`] stop the peer.
@@ -79,14 +77,6 @@ pub(crate) fn check_calls(inspected: &InspectedProposal) -> Result<(), Void> {
     }
 }
 
-/// Committed entries that are not applied, because the first is a valid proposal that this peer may not execute now.
-pub struct Postponed {
-    /// Time of that proposal, in nanoseconds since the Unix epoch.
-    pub time_nano: i64,
-    /// The entries.
-    pub entries: Vec<Committed>,
-}
-
 /// The chain.
 pub struct Chain {
     node: Arc<Node>,
@@ -101,14 +91,15 @@ pub struct Chain {
 }
 
 impl Chain {
-    /// Goes on from the newest executed height.
+    /// Goes on from the newest executed height, which a crash may have left unsigned.
     ///
     /// # Errors
-    /// The store cannot be read.
+    /// The store cannot be read, or the signer file cannot be written.
     pub fn new(node: Arc<Node>, executor: Executor) -> Result<Self, StoreError> {
+        node.sign()?;
         let tip = node.store.tip()?;
         Ok(Self {
-            config: node.config(),
+            config: node.agreement.executed_config(),
             node,
             executor,
             tip: tip.header,
@@ -118,22 +109,24 @@ impl Chain {
         })
     }
 
-    /// Executes committed entries in order. Stops before the first valid proposal that this peer may not execute now.
+    /// Executes committed entries in order. Returns those from the first proposal on that must wait, for finality or for the next start.
     ///
     /// # Errors
     /// The store or the engine failed; the peer must stop.
-    pub fn apply(&mut self, entries: Vec<Committed>) -> Result<Option<Postponed>, ChainError> {
-        let (mut entries, mut saved, mut postponed) = (entries.into_iter(), true, None);
+    pub fn apply(&mut self, entries: Vec<Committed>) -> Result<Vec<Committed>, ChainError> {
+        let (mut entries, mut saved, mut postponed) = (entries.into_iter(), true, Vec::new());
         while let Some(entry) = entries.next() {
-            let valid = self.valid_proposal(&entry)?;
-            let header = valid.as_ref().map(|valid| &valid.proposal.header);
-            if let Some(header) = header.filter(|header| !self.may_execute(header)) {
-                postponed = Some(Postponed {
-                    time_nano: header.time_nano,
-                    entries: [entry].into_iter().chain(entries).collect(),
-                });
+            let is_open = self.node.agreement.may_execute() && !self.node.stopping.has_begun();
+            if !is_open
+                && entry
+                    .proposal
+                    .as_ref()
+                    .is_some_and(|bytes| !self.is_executed(bytes))
+            {
+                postponed = [entry].into_iter().chain(entries).collect();
                 break;
             }
+            let valid = self.valid_proposal(&entry)?;
             self.marker = entry.marker;
             // The marker is written with a block.
             saved = valid.is_some();
@@ -145,12 +138,6 @@ impl Chain {
             self.node.store.save_raft_applied(&self.marker)?;
         }
         Ok(postponed)
-    }
-
-    /// Whether a proposal is executed now. A voter waits while its key could not endorse the block.
-    fn may_execute(&self, header: &ProposalHeader) -> bool {
-        let lacks_key = self.node.me.votes_under(&self.config) && needs_new_key(&self.node, header.time_nano);
-        !lacks_key && !self.node.stopping.has_begun()
     }
 
     /// The proposal of an entry, if the next block can come of it.
@@ -239,19 +226,6 @@ impl Chain {
         Ok(checked.inspect_err(|error| self.node.stopping.demand(error.to_string()))?)
     }
 
-    /// Raises an alarm if this peer has endorsed another header at this height. [`report_signed_ahead`] covers later heights.
-    fn signs_not(&self, height: u64, (last, digest): (u64, Digest)) {
-        if last == height {
-            self.node.alarms.raise_once(
-                Cause::SignedOtherwise,
-                format!(
-                    "this peer's endorsement of height {height} was of {digest}, and its ledger has something else there \
-                     now: it signs nothing at this height; compare its ledger with the others' (`e2l audit`)"
-                ),
-            );
-        }
-    }
-
     fn execute(&mut self, inspected: InspectedProposal) -> Result<(), ChainError> {
         self.check_can_execute()?;
         report_backdated(&self.node, &inspected.proposal);
@@ -260,7 +234,7 @@ impl Chain {
         self.write(execution)
     }
 
-    /// Makes a block durable together with this peer's endorsement, and tells the others.
+    /// Makes a block durable, and then signs it.
     fn write(&mut self, execution: Execution) -> Result<(), ChainError> {
         let Execution {
             block,
@@ -268,100 +242,49 @@ impl Chain {
             packed,
             next_config,
         } = execution;
-        let (height, header) = (block.header.height, block.header.digest());
-        if let Some(next) = &next_config {
-            forget_retired_votes(&self.node, height, (&self.config, next))?;
-        }
-        report_signed_ahead(&self.node, height, &self.config)?;
-        let vote = self.endorse(height, header)?;
-        if vote.is_none() {
-            // The next start would take an unsigned tip for damage.
-            sign_receipt(&self.node, &block.header)?;
-        }
+        sign_receipt(&self.node, &block.header)?;
         self.node.store.write_block(&BlockWrite {
             block: &block,
             state: writes.state,
             logs: writes.logs,
             packed,
             raft_applied: &self.marker,
-            endorsement: vote.as_ref(),
         })?;
-        if let Some((_, vote)) = &vote {
-            self.node.votes.push(vote);
-        }
         self.tip = block.header.clone();
-        if let Some(config) = next_config {
-            self.node.on_config(height + 1, config);
-            self.config = self.node.config();
-            self.node.engine.on_config(&self.config);
-        }
         let executed = Executed {
             header: block.header.clone(),
             view: Arc::new(self.node.store.view()),
             ordered: ordered_at(&self.node.anchor, &block.proposal.header),
             transactions: self.node.newest().transactions + u64::from(block.header.transactions),
         };
-        for rival in self.node.on_executed(&block, executed, vote.is_some()) {
+        for rival in self.node.on_executed(&block, executed, next_config) {
             if let Envelope::Batch(batch) = &*rival.envelope
                 && let Err(error) = check_ledger_batch(&self.node, &block, batch, &rival.certificate)
             {
                 tracing::error!(%error, "evidence cannot be kept");
             }
         }
-        Ok(())
+        if block.header.next_config_root != block.header.config_root {
+            self.config = self.node.agreement.executed_config();
+            self.node.engine.on_config(&self.config);
+        }
+        Ok(self.node.sign()?)
     }
 
-    /// Signs the header, unless this peer has signed another one at this height or above, or has halted.
-    fn endorse(&self, height: u64, header: Digest) -> Result<Option<ActorVote>, ChainError> {
-        if !self.node.me.votes_under(&self.config) || self.node.is_halted() {
-            return Ok(None);
-        }
-        let signed = self.node.store.signed();
-        let in_the_way =
-            |(last, digest): &(u64, Digest)| *last > height || (*last == height && *digest != header);
-        if let Some(signed) = signed.filter(in_the_way) {
-            self.signs_not(height, signed);
-            return Ok(None);
-        }
-        let vote = Vote::Endorsement(Endorsement {
-            network: self.node.network,
-            height,
-            header,
-        });
-        let vote = SignedVote::sign(vote, &*self.node.me.signer());
-        Ok(Some((self.node.me.member().actor.clone(), vote)))
-    }
-
-    /// Endorses the newest block, and with it all below. A peer signs nothing while it joins. Without this, the blocks that it has fetched
-    /// would stay unsealed until the next event.
-    ///
-    /// # Errors
-    /// The store failed.
-    pub fn endorse_tip(&self) -> Result<(), ChainError> {
-        let (height, header) = (self.tip.height, self.tip.digest());
-        if height == 0 || !self.node.me.votes_under(&self.node.anchor.config_at(height)) {
-            return Ok(());
-        }
-        if let Some(vote) = self.endorse(height, header)? {
-            self.node.store.reserve_endorsement(height, &header)?;
-            self.node.store.save_votes(std::slice::from_ref(&vote))?;
-            self.node.votes.push(&vote.1);
-            self.node.on_endorsed(height);
-        }
-        Ok(())
-    }
-
-    /// Executes a block that another peer has sent. The caller has verified that it is final.
+    /// Executes a block that another peer has sent. The caller has verified and stored its proof.
     ///
     /// # Errors
     /// It does not follow, or execution gives another header; store and engine failures.
-    pub fn import(&mut self, block: Block) -> Result<(), ChainError> {
+    pub fn import(&mut self, block: Block, proof: &FinalHeaderProof) -> Result<(), ChainError> {
         let height = block.header.height;
         if height <= self.tip.height {
             return Ok(());
         }
-        self.check_can_execute()?;
         let foreign = |why: String| ChainError::Foreign { height, why };
+        let admitted = self.node.agreement.admit(proof);
+        self.node.advance();
+        admitted.map_err(|refusal| foreign(format!("it may not be executed now ({refusal:?})")))?;
+        self.check_can_execute()?;
         match self.check(&block.proposal) {
             Ok(()) => {}
             Err(Judged::Void(why)) => return Err(foreign(why.to_string())),
@@ -390,7 +313,6 @@ impl Chain {
             self.is_spoiled = true;
             return Err(ChainError::Stopped);
         }
-        self.node.heights.on_proven(height);
         self.write(execution)
     }
 

@@ -3,6 +3,7 @@
 use crate::chain::{Chain, ChainError};
 use e2l_client::Thread;
 use e2l_ledger::Block;
+use e2l_ledger::proof::FinalHeaderProof;
 use std::sync::{Arc, mpsc};
 use tokio::sync::{Semaphore, oneshot};
 
@@ -72,11 +73,11 @@ impl ChainThread {
     ///
     /// # Errors
     /// [`ChainError::Stopped`], or as [`Chain::import`].
-    pub async fn import(&self, block: Block) -> Result<(), ChainError> {
+    pub async fn import(&self, block: Block, proof: FinalHeaderProof) -> Result<(), ChainError> {
         let place = self.import.clone().acquire_owned().await;
         let imported = self.run(move |chain| {
             let _until_executed = place;
-            chain.import(block)
+            chain.import(block, &proof)
         });
         imported.await.map_err(|_| ChainError::Stopped)?
     }

@@ -25,10 +25,10 @@ pub struct CollectorCode {
 /// # Errors
 /// It cannot be read, or not be proven yet.
 pub async fn collector_code(node: &Arc<Node>, chain: &ChainThread) -> Result<CollectorCode, Unsound> {
-    let epochs = node.anchor.epochs();
-    let newest = epochs.last();
-    let definition = newest.and_then(|epoch| epoch.config.chaincode(COLLECTOR).cloned());
-    let approval = match last_collector_change(&epochs) {
+    let versions = node.anchor.versions();
+    let newest = versions.last();
+    let definition = newest.and_then(|version| version.config.chaincode(COLLECTOR).cloned());
+    let approval = match last_collector_change(&versions) {
         Some((_, since)) => approval(node, chain, since.from, since.config.collector_component()).await?,
         None => None,
     };

@@ -4,13 +4,12 @@ use crate::alarms::Cause;
 use crate::chain::leader_certificate;
 use crate::evidence_book::Piece;
 use crate::node::Node;
-use crate::obsolete_votes::discard_obsolete;
-use crate::retired_keys::is_retired;
+use crate::pinned_blocks::pinned_height;
 use bytes::Bytes;
 use e2l_ledger::proof::{Evidence, Signed};
 use e2l_ledger::{
-    BatchHeader, Block, Canonical, Certificate, Envelope, ProposalHeader, SignedBatch, SignedProposal,
-    SignedVote, Vote,
+    BatchHeader, Block, Canonical, Certificate, Envelope, Member, ProposalHeader, SignedBatch,
+    SignedProposal, Vote,
 };
 use e2l_store::{ActorVote, StoreError};
 
@@ -20,56 +19,41 @@ const MAX_STATEMENTS: usize = 2;
 pub const MAX_PASSED_ON: usize = 16;
 
 /// Compares a vote with its signer's earlier ones, stored or in `heard`, and keeps a contradiction as evidence. Returns whether the
-/// vote is to be stored: it is new, and it fits this peer's chain or is among the first two.
+/// vote is to be stored: it is new, and it fits this peer's chain, or is among the first two.
 /// The caller holds [`Node::keeping_votes`] until it is stored.
 ///
 /// # Errors
 /// The store cannot be read or written.
-pub fn check_vote(
-    node: &Node,
-    (actor, vote): (&str, &SignedVote),
-    certificate: &Certificate,
-    heard: &[ActorVote],
-) -> Result<bool, StoreError> {
-    let digest = vote.vote.digest();
+pub fn check_vote(node: &Node, (actor, vote): &ActorVote, heard: &[ActorVote]) -> Result<bool, StoreError> {
+    let Vote { height, header, .. } = vote.vote;
     // Honest peers vote upwards: there is nothing to read for what is above all that is kept.
-    let newest = node.store.newest_vote_height(actor);
-    let mut stored = match newest {
-        Some(newest) if newest >= vote.vote.height() => node.store.votes(vote.vote.height())?,
+    let stored = match node.store.newest_vote_height(actor) {
+        Some(newest) if newest >= height => node.store.votes(height)?,
         _ => Vec::new(),
     };
-    discard_obsolete(node, (actor, vote), &mut stored)?;
-    let alike = stored
-        .iter()
-        .chain(heard)
-        .filter(|(other_actor, other)| other_actor == actor && other.vote.height() == vote.vote.height());
-    let alike: Vec<&SignedVote> = alike.map(|(_, other)| other).collect();
-    if alike.iter().any(|other| other.vote.digest() == digest) {
+    let known = stored.iter().chain(heard).map(|(_, other)| other);
+    let rivals = Vec::from_iter(known.filter(|other| other.key == vote.key && other.vote.height == height));
+    if rivals.iter().any(|other| other.vote == vote.vote) {
         return Ok(false);
     }
-    // The others may come from a stolen key. They must not take the place of the true vote.
-    if alike.len() >= MAX_STATEMENTS {
-        return Ok(node.fits_chain(&vote.vote));
+    // The others may come from a thief of the key. They must not take the place of the true vote.
+    if rivals.len() >= MAX_STATEMENTS {
+        return Ok(node.header_at(height) == Some(header));
     }
-    // Verifying evidence takes a millisecond, so it is skipped where the evidence would not be kept.
-    if let Some(other) = alike
-        .first()
-        .filter(|_| node.evidence.has_room(certificate.member()))
-        && let Some(earlier) = node.endorsers.get(&other.signature.certificate)?
+    // Verifying evidence is costly, so it is skipped where the evidence would not be kept.
+    let config = node.anchor.config_at(height);
+    let peer = config.actor(actor).and_then(|known| known.peer.as_ref());
+    if let Some(rival) = rivals.first()
+        && peer.is_some_and(|peer| node.evidence.has_room(&Member::peer(actor, &peer.name)))
     {
-        let evidence = Evidence::Votes(signed_vote(other, &earlier), signed_vote(vote, certificate));
+        let evidence = Evidence::Votes {
+            lower: (*rival).clone(),
+            upper: vote.clone(),
+            headers: Vec::new(),
+        };
         convict(node, &evidence)?;
     }
     Ok(true)
-}
-
-/// A vote in the form in which it is passed on.
-fn signed_vote(vote: &SignedVote, certificate: &Certificate) -> Signed<Vote> {
-    Signed {
-        statement: vote.vote.clone(),
-        signature: vote.signature.clone(),
-        certificate: certificate.der().to_vec(),
-    }
 }
 
 /// Two batches of one collector with one number: keeps both as evidence.
@@ -168,17 +152,39 @@ pub fn receive(node: &Node, pieces: &[Bytes]) -> Result<(), StoreError> {
     decoded.try_for_each(|evidence| convict(node, &evidence))
 }
 
-/// The certificates of the two statements in evidence against a peer.
-fn peer_signers(evidence: &Evidence) -> impl Iterator<Item = Certificate> {
-    let certificates = match evidence {
-        Evidence::Votes(one, other) => Some([&one.certificate, &other.certificate]),
-        Evidence::Proposals(one, other) => Some([&one.certificate, &other.certificate]),
-        Evidence::Batches(..) => None,
-    };
-    certificates
-        .into_iter()
-        .flatten()
-        .filter_map(|der| Certificate::parse(der).ok())
+/// Whether a key of this evidence against a peer was out of use at the newest sealed or pinned block. Nobody guards such a key any
+/// more, so it must not convict its former holder.
+fn has_retired_key(node: &Node, evidence: &Evidence, guilty: &Member) -> bool {
+    let pinned = pinned_height(node).min(node.newest().header.height);
+    let settled = node.agreement.sealed_height().max(pinned);
+    let mut configs = node.anchor.versions();
+    configs.drain(..configs.partition_point(|version| version.from <= settled + 1) - 1);
+    // An actor cannot take back what it has signed by leaving.
+    if configs
+        .first()
+        .is_some_and(|first| first.config.actor(&guilty.actor).is_none())
+    {
+        return false;
+    }
+    match evidence {
+        Evidence::Votes { .. } => configs
+            .iter()
+            .all(|version| version.config.peer_of(guilty).is_none()),
+        Evidence::Proposals(one, other) => {
+            // Expiry is judged by a block's time, so that a wrong clock hides nothing.
+            let header = node.newest().view.header(settled).ok().flatten();
+            let time_nano = header.map_or(i64::MIN, |header| header.time_nano);
+            let mut signers = [one, other]
+                .into_iter()
+                .flat_map(|signed| Certificate::parse(&signed.certificate));
+            signers.any(|signer| {
+                configs
+                    .iter()
+                    .all(|version| signer.check_since(&version.config, time_nano).is_err())
+            })
+        }
+        Evidence::Batches(..) => false,
+    }
 }
 
 /// Keeps evidence that anybody can verify with the genesis, unless a peer's retired key has signed it.
@@ -189,8 +195,7 @@ pub fn convict(node: &Node, evidence: &Evidence) -> Result<(), StoreError> {
     let Some(piece) = Piece::of(evidence, &node.anchor) else {
         return Ok(());
     };
-    // Nobody guards a retired key, so it must not convict its former holder.
-    if peer_signers(evidence).any(|signer| is_retired(node, &signer)) {
+    if has_retired_key(node, evidence, &piece.guilty) {
         return Ok(());
     }
     let actor = piece.guilty.actor.clone();

@@ -1,6 +1,5 @@
 //! Fetches single blocks and proofs from other peers, and checks what they send.
 
-use crate::below_change::{proof_by_change, proof_by_freed_change};
 use crate::first_good::first_good;
 use crate::links::{BLOCK_TIMEOUT, Fetch, Link, Links};
 use crate::lookahead::check_certificates;
@@ -9,10 +8,8 @@ use crate::off_workers::off_workers;
 use crate::signer_history::check_signer_was_known;
 use crate::soundness::leader_fault;
 use e2l_client::wire::GetBlockReply;
-use e2l_ledger::proof::{FinalHeaderProof, ProofError};
+use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, Canonical, Digest};
-use e2l_reader::learn_changes_from;
-use std::error::Error;
 use std::sync::Arc;
 
 /// Fetches a block with its proof. The first valid answer is used. `except` is not asked.
@@ -47,7 +44,7 @@ pub(crate) async fn block_of(
     height: u64,
 ) -> Result<(Block, FinalHeaderProof), String> {
     let reply = fetch_one(link, Fetch::Blocks, height).await?;
-    let (block, proof) = checked_block(node, link, &reply).await?;
+    let (block, proof) = checked_block(node, &reply).await?;
     if block.header.height != height {
         return Err(format!("it sent block {}", block.header.height));
     }
@@ -61,34 +58,17 @@ pub(crate) async fn block_of(
     Ok((block, proof))
 }
 
-/// Fetches a block that the other peer need not be able to prove. `header` is the digest of its header, which the caller knows to be final.
-///
-/// # Errors
-/// The peer does not send that block.
-pub(crate) async fn fetch_known_block(link: &Link, height: u64, header: Digest) -> Result<Block, String> {
-    let reply = fetch_one(link, Fetch::UnprovenBlocks, height).await?;
-    off_workers(async { endorsed_block(&reply.block, header) }).await
-}
-
 /// A peer's verified proof that a height is final. The block is left out, because any member can make it large.
 ///
 /// # Errors
 /// The peer sends no valid proof of that height.
 pub(crate) async fn fetch_proof(node: &Node, link: &Link, height: u64) -> Result<FinalHeaderProof, String> {
     let reply = fetch_one(link, Fetch::Proofs, height).await?;
-    let proof = checked_proof(node, link, &reply).await?;
+    let proof = checked_proof(node, &reply).await?;
     if proof.header.height != height {
         return Err(format!("it sent the proof of block {}", proof.header.height));
     }
     Ok(proof)
-}
-
-/// Whether a peer answers that it has no proof of a height. A failed call is no such answer.
-pub(crate) async fn has_no_proof(link: &Link, height: u64) -> bool {
-    let Ok(mut replies) = link.fetch(Fetch::Proofs, height, 1).await else {
-        return false;
-    };
-    matches!(link.next_block(&mut replies, BLOCK_TIMEOUT).await, Ok(None))
 }
 
 async fn fetch_one(link: &Link, what: Fetch, height: u64) -> Result<GetBlockReply, String> {
@@ -98,53 +78,17 @@ async fn fetch_one(link: &Link, what: Fetch, height: u64) -> Result<GetBlockRepl
     reply.ok_or_else(|| "it has no such block".to_owned())
 }
 
-/// Learns every change of the configuration that a peer can prove.
-pub(crate) async fn learn_all_changes(node: &Node, link: &Link) -> Result<(), String> {
-    let ask = |after| async move {
-        Ok::<_, Box<dyn Error + Send + Sync>>(link.config_changes(after).await?.changes)
-    };
-    let learned = learn_changes_from(&node.anchor, ask).await;
-    learned.map_err(|error| error.to_string())?;
-    Ok(())
-}
-
-/// Verifies the proof in a reply. If the proof depends on unknown changes of the configuration, they are learned from the same peer.
+/// Verifies the proof in a reply. This peer must know the configuration of its height.
 ///
 /// # Errors
-/// The proof or the changes are not valid.
-pub(crate) async fn checked_proof(
-    node: &Node,
-    link: &Link,
-    reply: &GetBlockReply,
-) -> Result<FinalHeaderProof, String> {
+/// The proof is not valid.
+pub(crate) async fn checked_proof(node: &Node, reply: &GetBlockReply) -> Result<FinalHeaderProof, String> {
     off_workers(async {
         let proof = FinalHeaderProof::decode(&reply.finality).map_err(|error| error.to_string())?;
-        let (known, mut checked) = (node.anchor.count(), verify(node, &proof));
-        if let Err(ProofError::Configuration {
-            changed_later: true, ..
-        }) = checked
-        {
-            learn_all_changes(node, link).await?;
-        }
-        if checked.is_err() && node.anchor.count() > known {
-            checked = verify(node, &proof);
-        }
-        if let Err(error) = checked {
-            checked = proof_by_freed_change(&node.anchor, link, &proof)
-                .await
-                .ok_or(error);
-        }
-        checked.map_err(|error| error.to_string())
+        proof.verify(&node.anchor).map_err(|error| error.to_string())?;
+        Ok(proof)
     })
     .await
-}
-
-/// Returns the proof if it is valid, or else a proof of the same header that ends in a known change.
-fn verify(node: &Node, proof: &FinalHeaderProof) -> Result<FinalHeaderProof, ProofError> {
-    match proof.verify(&node.anchor) {
-        Ok(_) => Ok(proof.clone()),
-        Err(error) => proof_by_change(&node.anchor, proof).ok_or(error),
-    }
 }
 
 /// The block in a reply, with its verified proof.
@@ -153,10 +97,9 @@ fn verify(node: &Node, proof: &FinalHeaderProof) -> Result<FinalHeaderProof, Pro
 /// The proof is invalid, or the block does not match it.
 pub(crate) async fn checked_block(
     node: &Node,
-    link: &Link,
     reply: &GetBlockReply,
 ) -> Result<(Block, FinalHeaderProof), String> {
-    let proof = checked_proof(node, link, reply).await?;
+    let proof = checked_proof(node, reply).await?;
     let block = off_workers(async { endorsed_block(&reply.block, proof.header.digest()) }).await?;
     Ok((block, proof))
 }

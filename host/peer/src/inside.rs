@@ -224,11 +224,7 @@ impl Mender {
     /// Votes with this peer's own signature, as the other peers have heard them.
     pub fn own_votes(&self) -> Vec<Vote> {
         let answers = self.runtime.block_on(ask_all(&self.node, &self.links));
-        answers
-            .into_iter()
-            .flat_map(|answer| answer.own_votes)
-            .map(|(vote, _)| vote)
-            .collect()
+        answers.into_iter().filter_map(|answer| answer.own_vote).collect()
     }
 
     /// Ends everything that holds the ledger open.

@@ -5,15 +5,18 @@ use crate::catch_up::fetch_up_to;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
 use crate::links::Links;
+use crate::membership::{hand_on_removal, keep_company};
 use crate::node::Node;
 use crate::own_request::own_request;
 use crate::standing::{ask_all, majority_of_others};
 use anyhow::{Result, bail};
+use e2l_consensus::Leadership;
 use e2l_ledger::governance::function;
 use futures::future::join_all;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tokio::sync::watch;
 
 /// Pause before the others are asked again for new blocks.
 const PAUSE: Duration = Duration::from_millis(150);
@@ -30,13 +33,13 @@ const NEAR: u64 = 32;
 ///
 /// # Errors
 /// A final block has removed this peer; its own store or engine fails.
-pub async fn join(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Result<u64> {
+pub async fn join(node: &Arc<Node>, links: &Arc<Links>, chain: &ChainThread) -> Result<u64> {
     let mut said: Option<Instant> = None;
     loop {
         if let Some(raft_id) = node.seat() {
             return Ok(raft_id);
         }
-        refuse_if_removed(node)?;
+        refuse_if_removed(node, links).await?;
         if said.is_none_or(|at| at.elapsed() >= REMINDER) {
             said = Some(Instant::now());
             tracing::warn!(
@@ -61,15 +64,23 @@ pub fn no_peer_since(node: &Node, from: u64) -> String {
     )
 }
 
-fn refuse_if_removed(node: &Node) -> Result<()> {
-    let epochs = node.anchor.epochs();
-    let left = epochs
+async fn refuse_if_removed(node: &Arc<Node>, links: &Arc<Links>) -> Result<()> {
+    let versions = node.anchor.versions();
+    let left = versions
         .iter()
         .rev()
-        .take_while(|epoch| node.me.raft_id_in(&epoch.config).is_none());
-    let from = left.last().map_or(0, |epoch| epoch.from);
+        .take_while(|version| node.me.raft_id_in(&version.config).is_none());
+    let from = left.last().map_or(0, |version| version.from);
     if from == 0 {
         return Ok(());
+    }
+    if node.newest().header.height + 1 == from {
+        // This peer may have stopped with the only copy of its last signature.
+        let (_sender, leadership) = watch::channel(Leadership::default());
+        tokio::select! {
+            () = keep_company(node.clone(), links.clone(), leadership) => {}
+            () = hand_on_removal(node, links, from - 1) => {}
+        }
     }
     bail!(no_peer_since(node, from));
 }

@@ -7,9 +7,9 @@
 //! | `node` | what the parts share |
 //! | `admission`, `pool`, `forwarder`, `proposer` | an envelope's way to the leader's proposal |
 //! | `application`, `chain`, `chain_thread`, `catch_up` | a proposal's way to a block |
-//! | `unfinal`, `proposal_budget` | bounds on what a leader can leave behind |
-//! | `finality`, `vote_log`, `votes_in`, `announcer` | a block's way to finality |
-//! | `fork`, `evidence`, `evidence_book` | conflicting blocks and signatures |
+//! | `lookahead`, `proposal_budget` | bounds on what a leader can leave behind |
+//! | `agreement`, `votes_in`, `announcer`, `certificates` | a block's way to finality |
+//! | `evidence`, `evidence_book` | conflicting signatures |
 //! | `api`, `waiters`, `chain_query` | what callers see |
 //! | `links`, `membership`, `join` | connections to other peers, who votes, and those that do not |
 //! | `soundness`, `proofs`, `read_check`, `scrubber`, `repair`, `incident_log` | nothing unproven is served, and what is damaged is mended |
@@ -21,18 +21,18 @@
 #![warn(clippy::print_stderr, clippy::print_stdout)]
 
 mod admission;
+mod agreement;
 mod alarms;
 mod announcer;
 mod api;
 mod application;
 mod backdating;
-mod below_change;
 mod block_time;
 mod catch_up;
+mod certificates;
 mod chain;
 mod chain_query;
 mod chain_thread;
-mod change_proofs;
 mod clocks;
 mod collector_code;
 mod collectors;
@@ -46,9 +46,7 @@ mod evidence;
 mod evidence_book;
 mod fault;
 mod fetched;
-mod finality;
 mod first_good;
-mod fork;
 mod forwarder;
 mod header_tree;
 mod incident;
@@ -62,16 +60,13 @@ mod link;
 mod links;
 mod log_references;
 mod log_roots;
-mod long_proofs;
 mod lookahead;
 mod lookout;
 mod lost_data;
 mod membership;
 mod metrics;
-mod missed_proofs;
 mod moved_peers;
 mod node;
-mod obsolete_votes;
 mod off_workers;
 pub mod offline;
 mod open_ledger;
@@ -91,11 +86,8 @@ mod read_check;
 mod releases;
 mod repair;
 mod restore;
-mod retired_keys;
 mod rotation;
 mod scrubber;
-mod short_proofs;
-mod signed_ahead;
 mod signed_tip;
 mod signer_history;
 mod silence;
@@ -105,10 +97,6 @@ mod stale;
 mod standing;
 mod take_part;
 mod told_standing;
-mod unfinal;
-mod unfinal_changes;
-mod vote_copies;
-mod vote_log;
 mod votes_in;
 mod waiters;
 

@@ -6,9 +6,8 @@ use e2l_client::wire::ledger_client::LedgerClient;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::wire::submit_reply::Outcome;
 use e2l_client::wire::{
-    AnnounceReply, AnnounceRequest, ConfigChangesReply, ConfigChangesRequest, FetchBlocksRequest,
-    FetchLogReply, FetchLogRequest, ForwardReply, ForwardRequest, GetBlockReply, RaftReply, RaftRequest,
-    StandingReply, StandingRequest, SubmitRequest,
+    AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, ForwardReply,
+    ForwardRequest, GetBlockReply, RaftReply, RaftRequest, StandingReply, StandingRequest, SubmitRequest,
 };
 use e2l_client::{Channel, MAX_MESSAGE_BYTES, Target, Threads, connect_lazy};
 use e2l_ledger::{ActorConfig, PeerConfig, StateKey};
@@ -55,8 +54,6 @@ pub enum Fetch {
     Blocks,
     /// Only the proofs of final blocks.
     Proofs,
-    /// Executed blocks, final or not, without proofs.
-    UnprovenBlocks,
 }
 
 /// Two connections to one peer. On a slow line a block or a contract takes seconds: elections, heartbeats and votes must not
@@ -251,7 +248,6 @@ impl Link {
         let request = FetchBlocksRequest {
             from_height,
             limit,
-            unproven: what == Fetch::UnprovenBlocks,
             proofs_only: what == Fetch::Proofs,
         };
         // The answer waits behind what the other side has already sent of an abandoned one.
@@ -307,15 +303,6 @@ impl Link {
             }
             wait = period;
         }
-    }
-
-    /// Asks for the changes of the configuration that are in force from heights above `after`.
-    ///
-    /// # Errors
-    /// No link, or the other side refuses.
-    pub async fn config_changes(&self, after: u64) -> Result<ConfigChangesReply, Status> {
-        let request = ConfigChangesRequest { after };
-        self.long_answer(self.ledger().config_changes(request)).await
     }
 
     /// Submits an envelope, and waits until the peer calls it final or refuses it.
@@ -391,10 +378,7 @@ impl Announcements {
         sharing: usize,
     ) -> Result<AnnounceReply, Status> {
         let signed = request.evidence.iter().chain(&request.votes);
-        let limit = patience(
-            signed.chain([&request.certificate]).map(Bytes::len).sum(),
-            sharing,
-        );
+        let limit = patience(signed.map(Bytes::len).sum(), sharing);
         let answer = async {
             // Why nothing can be sent stands in the answer.
             let _ = self.requests.send(request).await;

@@ -58,15 +58,15 @@ impl Links {
         Arc::new(links)
     }
 
-    /// Links to the peers that vote, and to those whose votes are still needed, no others. Those that stay where they are
+    /// Links to the peers that vote. Those that stay where they are
     /// are kept. One whose address cannot be used is as good as away: an alarm says so, and everything else goes on.
     pub fn follow_configuration(&self) {
         let (mut links, mut unusable) = (BTreeMap::new(), BTreeMap::new());
         let old = self.peers.read().clone();
         let moves = self.unexecuted_moves();
-        let configs = self.node.deciding();
+        let config = self.node.config();
         let proven = self.node.anchor.newest();
-        let voters = || configs.iter().flat_map(|config| config.voters());
+        let voters = || config.voters();
         // While `moved` applies, also link to voters that joined after this peer's newest block. The earlier voters may all have left.
         let later = proven
             .voters()
@@ -95,7 +95,7 @@ impl Links {
                 }
             }
         }
-        // Of a peer that has moved the newest address counts, and the one before as long as that is all there is.
+        // A named peer is tried twice.
         unusable.retain(|raft_id, _| !links.contains_key(raft_id));
         if unusable.is_empty() {
             self.node.alarms.clear(&Cause::UnusableAddress);
@@ -169,8 +169,8 @@ impl Links {
 
     /// The peers that the operator has named, and whose actors vote in no known configuration.
     pub fn unknown_peers(&self) -> Vec<&MovedPeer> {
-        let (mut named, epochs) = (self.unexecuted_moves(), self.node.anchor.epochs());
-        for (actor, _) in epochs.iter().flat_map(|epoch| epoch.config.voters()) {
+        let (mut named, versions) = (self.unexecuted_moves(), self.node.anchor.versions());
+        for (actor, _) in versions.iter().flat_map(|version| version.config.voters()) {
             named.remove(&actor.name);
         }
         named.into_values().collect()
@@ -267,7 +267,7 @@ impl Transport for Links {
             };
             match link.raft(request, timeout).await {
                 Ok(reply) => {
-                    self.node.standing.hear(target, &reply.standing, None);
+                    self.node.standing.hear(target, &reply.standing);
                     Ok(reply.body)
                 }
                 Err(status) if status.code() == tonic::Code::FailedPrecondition => {

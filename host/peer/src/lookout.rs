@@ -51,13 +51,13 @@ fn sight(node: &Node, raft: &RaftNode, now: Instant) -> Sight {
     let orders = raft.participation() == Participation::Voting && node.me.votes_under(&config);
     let leaderless = orders.then(|| leaderless(node, raft, &away, now)).flatten();
     Sight {
-        final_height: node.with_finality(|finality| finality.final_height()),
+        final_height: node.agreement.final_height(),
         block_timeout: Duration::from_millis(config.limits.block_timeout_ms),
         work: node.has_work(),
         work_of_others,
         leaderless,
         away,
-        awaited: node.with_finality(|finality| finality.awaited()),
+        awaited: node.agreement.awaited(),
     }
 }
 
@@ -104,7 +104,7 @@ fn update_alarms(node: &Node, links: &Links, now: Instant) {
     match situation
         .trouble(now)
         .or_else(rumour)
-        .filter(|_| !node.is_halted())
+        .filter(|_| !node.agreement.is_halted())
     {
         Some(trouble) => node.alarms.raise(Cause::Standstill, trouble),
         None => node.alarms.clear(&Cause::Standstill),

@@ -1,10 +1,9 @@
-//! A peer that has lost its ledger signs nothing until most other voters have confirmed its ledger.
+//! A peer that has lost its ledger orders nothing until most other voters have confirmed its ledger.
 //!
 //! A liar could otherwise show it only a part of the history, and the two would be a majority for a second chain
 //! (docs/decisions/0020-safety-by-counting.md).
 
 mod marks;
-mod proven_change;
 
 pub use marks::Marks;
 
@@ -13,8 +12,7 @@ use crate::join::fetch_new;
 use crate::links::Links;
 use crate::node::Node;
 use crate::options::PeerOptions;
-use crate::retired_keys::drop_retired;
-use crate::standing::{Standing, ask_all, lower_to_proven};
+use crate::standing::{Standing, ask_all};
 use crate::take_part::note_loss;
 use anyhow::{Result, bail};
 use e2l_consensus::{LogStanding, begin_rejoining};
@@ -26,7 +24,7 @@ use std::time::Duration;
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Fetches final blocks until enough other voters say that they have no more. Returns at once if this peer has lost nothing.
-/// Call it before this peer takes its Raft id, so that it signs nothing meanwhile. If it has signed before, `log` becomes a rejoining one.
+/// Call it before this peer takes its Raft id, so that it signs only final blocks meanwhile. If it has signed before, `log` becomes a rejoining one.
 ///
 /// # Errors
 /// There are too few other voters, and the operator has not set `moved`. This peer's files or engine fail.
@@ -51,7 +49,7 @@ pub async fn confirm_ledger(
     };
     let has_kept_log = only_lost_ledger && log.reach.is_some();
     while only_lost_ledger || marks.needs_confirmation()? {
-        let Some(mut answers) = ask_and_fetch(node, links, chain).await? else {
+        let Some(answers) = ask_and_fetch(node, links, chain).await? else {
             continue;
         };
         // A sole founder restores its ledger from its own Raft log.
@@ -62,9 +60,6 @@ pub async fn confirm_ledger(
         let witnesses = Witnesses::of(node, &answers);
         let height = node.newest().header.height;
         if must_wait(&witnesses, height, needed_height(node, options), &if_new) {
-            if witnesses.are_enough() {
-                proven_change::fetch_up_to_change(node, links, chain).await?;
-            }
             tokio::time::sleep(PAUSE).await;
             continue;
         }
@@ -75,7 +70,6 @@ pub async fn confirm_ledger(
             );
         }
         if !has_kept_log {
-            drop_retired(node, links, &mut answers).await;
             learn_own_votes(node, &answers, options, log)?;
         }
         return marks.note_confirmed();
@@ -102,10 +96,10 @@ fn must_wait(witnesses: &Witnesses, height: u64, needed_height: u64, advice: &st
     !witnesses.are_enough() || height < needed_height
 }
 
-/// Whether the ledger has this peer's last endorsed block again. The record of that block comes from damaged files, and may be an old one.
-/// So the ledger must also reach the last proposal of the Raft log.
+/// Whether the ledger has this peer's last endorsed block again. That block may be an old one, so the ledger must also
+/// reach the last proposal of the Raft log.
 fn has_all_again(node: &Node, log: &LogStanding) -> Result<bool> {
-    let (newest, has_signed_block) = (node.newest(), node.last_endorsed_block().is_some());
+    let (newest, has_signed_block) = (node.newest(), matches!(node.agreement.signed(), Some((_, true))));
     let proposal = newest.view.proposal_statement(newest.header.height)?;
     let reaches_log = proposal.is_some_and(|proposal| proposal.header.raft_index >= log.last_proposal);
     Ok(has_signed_block && reaches_log && newest.header.height >= log.height.max(log.executed))
@@ -125,14 +119,12 @@ async fn ask_and_fetch(
 ) -> Result<Option<Vec<Standing>>> {
     let config = node.config();
     links.follow_configuration();
-    let mut answers = ask_all(node, links).await;
+    let answers = ask_all(node, links).await;
     let height = node.newest().header.height;
     let failures = fetch_new(node, links, chain).await?;
     if node.newest().header.height == height {
         warn_of_unusable_blocks(&answers, &failures, height);
     }
-    lower_to_proven(node, links, &mut answers).await;
-    node.count_stored_endorsements();
     Ok((*config == *node.config()).then_some(answers))
 }
 
@@ -150,7 +142,7 @@ fn warn_of_unusable_blocks(answers: &[Standing], failures: &BTreeMap<String, Str
     }
 }
 
-/// Remembers the votes of this peer that others show. If it has cast one under its present Raft id, it must rejoin.
+/// Remembers the votes of this peer that others show. If there is one, it must rejoin.
 fn learn_own_votes(
     node: &Node,
     answers: &[Standing],
@@ -158,21 +150,21 @@ fn learn_own_votes(
     log: &mut LogStanding,
 ) -> Result<()> {
     for answer in answers {
-        for (vote, certificate) in &answer.own_votes {
-            let raft_id = node.me.raft_id_in(&node.anchor.config_at(vote.height()));
-            if raft_id == node.seat() && !log.rejoining {
-                begin_rejoining(&options.data_dir.join("raft"))?;
-                log.rejoining = true;
-                if node.config().is_voting_peer(node.me.member()) {
-                    let (actor, height) = (&answer.actor, vote.height());
-                    note_loss(
-                        node,
-                        &format!("the peer of {actor} has this peer's signature for height {height}"),
-                    )?;
-                }
+        let Some(vote) = &answer.own_vote else {
+            continue;
+        };
+        if !log.rejoining {
+            begin_rejoining(&options.data_dir.join("raft"))?;
+            log.rejoining = true;
+            if node.config().is_voting_peer(node.me.member()) {
+                let (actor, height) = (&answer.actor, vote.height);
+                note_loss(
+                    node,
+                    &format!("the peer of {actor} has this peer's signature for height {height}"),
+                )?;
             }
-            node.store.remember_signed(vote, certificate.der())?;
         }
+        node.agreement.remember_signed(vote)?;
     }
     Ok(())
 }

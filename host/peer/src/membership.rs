@@ -2,15 +2,13 @@
 
 use crate::alarms::Cause;
 use crate::announcer::announce;
+use crate::certificates::{follow_finality, watch_for_fork};
 use crate::chain_thread::ChainThread;
-use crate::finality::Finality;
-use crate::fork::watch_for_fork;
 use crate::join::{fetch_new, no_peer_since, observe};
 use crate::links::{Link, Links};
 use crate::lost_data::Marks;
 use crate::node::Node;
 use crate::take_part::{recover_without_vote, take_part};
-use crate::unfinal::learn_finality;
 use e2l_consensus::{Leadership, RaftNode};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -19,7 +17,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
-/// How often a peer checks whether it knows a leader, and whether a change is final.
+/// How often a peer checks whether it knows a leader.
 const TICK: Duration = Duration::from_millis(250);
 /// Longest time for which the old voters go on after a block that has changed them. They tell each other that it is committed.
 const HAND_OVER: Duration = Duration::from_secs(2);
@@ -43,7 +41,7 @@ impl Company {
         let tasks = [
             node.run(announce(node.clone(), link.clone(), leadership)),
             node.run(watch_for_fork(node.clone(), link.clone())),
-            node.run(learn_finality(node.clone(), link.clone())),
+            node.run(follow_finality(node.clone(), link.clone())),
             node.run(link.clone().keep_renewed()),
         ];
         Self {
@@ -69,14 +67,13 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
     loop {
         config.mark_unchanged();
         finalized.mark_unchanged();
-        let changing = node.deciding().len() > 1;
         links.follow_configuration();
         let wanted = links.all();
         let talks_to = |link: &Arc<Link>| wanted.iter().any(|wanted| Arc::ptr_eq(wanted, link));
         company.retain(|_, known| {
             let stays = talks_to(&known.link);
             if !stays {
-                node.on_link(&known.link.actor, false);
+                node.heard_peers.on_link(&known.link.actor, None);
                 node.alarms.clear(&Cause::Conflict(known.link.actor.clone()));
             }
             stays
@@ -89,7 +86,7 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
         let changed = async {
             tokio::select! {
                 changed = config.changed() => changed,
-                changed = finalized.changed(), if changing || links.follows_operator() => changed,
+                changed = finalized.changed(), if links.follows_operator() => changed,
                 () = tokio::time::sleep(RELINK), if wanted.len() < links.count() || links.follows_operator() => Ok(()),
             }
         };
@@ -103,7 +100,7 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
 pub async fn follow_voters(node: Arc<Node>, raft: Arc<RaftNode>) {
     loop {
         until(&node, || !raft.has_ledgers_voters()).await;
-        hand_over(&node, &raft).await;
+        hand_over(&raft).await;
         raft.adopt_voters().await;
         if raft.fatal().borrow().is_some() {
             return;
@@ -112,26 +109,17 @@ pub async fn follow_voters(node: Arc<Node>, raft: Arc<RaftNode>) {
     }
 }
 
-/// Waits until a leader's proposals are applied and the change is final, for at most [`HAND_OVER`].
-async fn hand_over(node: &Node, raft: &RaftNode) {
+/// Waits until a leader's proposals are applied, for at most [`HAND_OVER`].
+async fn hand_over(raft: &RaftNode) {
     let settled = async {
         while raft.leadership().borrow().is_leader() && raft.reach().applied < raft.reach().last {
             tokio::time::sleep(HAND_OVER / 200).await;
         }
-        node.until_final(last_change(node)).await;
     };
     let _ = tokio::time::timeout(HAND_OVER, settled).await;
 }
 
-/// Height of the last block that has changed the configuration. It is known a moment before that block becomes the newest.
-fn last_change(node: &Node) -> u64 {
-    node.anchor.newest_from().saturating_sub(1)
-}
-
 /// Votes while the configuration says so, and observes otherwise. Runs until the process ends.
-///
-/// A voter that leaves may be the only peer that has executed the change. So it takes part in Raft until that block is final, also
-/// after a restart.
 ///
 /// # Errors
 /// The log or the ledger cannot be read or written.
@@ -170,62 +158,54 @@ pub async fn serve_in_role(
     }
 }
 
-/// Waits until a condition holds that depends on the configuration, and on whether its last change is final.
+/// Waits until a condition holds that depends on the configuration in force, or on whether this peer has halted.
 async fn until(node: &Node, holds: impl Fn() -> bool) {
-    let (mut config, mut finalized) = (node.configs.watch_next(), node.watch_finalized());
-    loop {
-        let is_changing = node.with_finality(Finality::final_height) < last_change(node);
-        if holds() {
-            return;
-        }
-        // The senders are parts of `node`, so the channels stay open.
-        tokio::select! {
-            _ = config.changed() => {}
-            _ = finalized.changed(), if is_changing => {}
-            // After a start nobody is told of a final height below the newest block.
-            () = tokio::time::sleep(TICK), if is_changing => {}
-        }
+    let mut progress = node.agreement.watch();
+    while !holds() {
+        // The sender is a part of `node`, so the channel stays open.
+        let _ = progress.changed().await;
     }
 }
 
 /// Stops a peer that was removed or replaced, once the others do not need it any more.
 pub async fn leave_when_removed(node: Arc<Node>, links: Arc<Links>) {
-    let mut config = node.configs.watch_next();
-    let removed = config.wait_for(|config| node.me.raft_id_in(config) != node.me.raft_id());
-    if removed.await.is_err() {
-        return;
+    // The others hang up when the removal is final for them, so this peer may never learn that it is.
+    while node.me.raft_id_in(&node.agreement.executed_config()) == node.me.raft_id() {
+        tokio::time::sleep(TICK).await;
     }
-    let removal = last_change(&node);
-    if node.me.votes_under(&node.anchor.config_at(removal)) {
-        tracing::warn!(
-            height = removal,
-            "this peer was removed or replaced: it runs on until the other voters have that block"
-        );
-        let _ = tokio::time::timeout(FAREWELL, node.until_final(removal)).await;
-        let mut needed = Instant::now();
-        while needed.elapsed() < LINGER {
-            tokio::time::sleep(TICK).await;
-            if is_needed(&node, &links, removal) {
-                needed = Instant::now();
-            }
-        }
-    }
+    let removal = node.agreement.executed_config_from() - 1;
+    hand_on_removal(&node, &links, removal).await;
     node.stopping.demand(no_peer_since(&node, removal + 1));
 }
 
-/// Whether another voter may still need this peer's endorsement of its removal, or that block itself.
+/// Waits until the other voters do not need this peer's signature on the block that removes it. Its announcers must run meanwhile.
+pub async fn hand_on_removal(node: &Node, links: &Links, removal: u64) {
+    if !node.anchor.config_at(removal).is_voting_peer(node.me.member()) {
+        return;
+    }
+    tracing::warn!(
+        height = removal,
+        "this peer was removed or replaced: it runs on until that block is final for the other voters"
+    );
+    let _ = tokio::time::timeout(FAREWELL, node.until_final(removal)).await;
+    let mut needed = Instant::now();
+    while needed.elapsed() < LINGER {
+        tokio::time::sleep(TICK).await;
+        if is_needed(node, links) {
+            needed = Instant::now();
+        }
+    }
+}
+
+/// Whether another voter may still need this removed peer.
 ///
-/// Voters answer this peer until the removal is final for them. An unreachable voter may need the block later.
-/// This peer waits for that voter until two other voters have the block. A single holder could be a liar who withholds it.
-fn is_needed(node: &Node, links: &Links, removal: u64) -> bool {
-    let mut holders = node.with_finality(|finality| finality.endorsed_by(removal));
-    holders.retain(|actor| *actor != node.me.member().actor);
-    let may_return =
-        |link: &Link| holders.len() < 2 && !holders.contains(&link.actor) && link.target().is_unreachable();
-    links
-        .all()
-        .iter()
-        .any(|link| node.heard_peers.is_linked(&link.actor) || may_return(link))
+/// A voter answers it until the removal is final there, and refuses it afterwards. It waits for an unreachable voter until two others
+/// refuse it: a single one could be a liar who withholds the block.
+fn is_needed(node: &Node, links: &Links) -> bool {
+    let links = links.all();
+    let unreachable = links.iter().filter(|link| link.target().is_unreachable()).count();
+    let is_answered = links.iter().any(|link| node.heard_peers.is_linked(&link.actor));
+    is_answered || (unreachable > 0 && links.len() - unreachable < 2)
 }
 
 /// Fetches the final blocks that Raft does not bring to a voter. Runs until the process ends.
@@ -235,7 +215,7 @@ pub async fn keep_up(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, ch
             () = until_leaderless(&raft) => {}
             () = until_left_behind(&node, &links) => {}
         }
-        if node.me.votes_under(&node.config())
+        if node.is_voter()
             && let Err(error) = fetch_new(&node, &links, &chain).await
         {
             tracing::error!(%error, "what became final without this peer cannot be executed");
@@ -259,8 +239,7 @@ async fn until_leaderless(raft: &RaftNode) {
 async fn until_left_behind(node: &Node, links: &Links) {
     loop {
         let height = node.newest().header.height;
-        let is_ahead =
-            |link: &Arc<Link>| node.with_finality(|finality| finality.claimed(&link.actor)) > height;
+        let is_ahead = |link: &Arc<Link>| node.heard_peers.heights(&link.actor).0 > height;
         let is_behind = links.all().iter().any(is_ahead);
         links.pause_before_another_copy().await;
         if is_behind && node.newest().header.height == height && !links.is_fetching() {

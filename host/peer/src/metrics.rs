@@ -41,7 +41,7 @@ impl Monitored for Watched {
         if votes && self.raft.participation() != Participation::Voting {
             return Err("this peer does not take part in ordering yet".to_owned());
         }
-        if self.node.is_halted() {
+        if self.node.agreement.is_halted() {
             return Err("this peer finalizes nothing more: see its alarms with `e2l peer status`".to_owned());
         }
         let trouble = self.node.situation.lock().trouble(Instant::now());

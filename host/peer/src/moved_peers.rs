@@ -10,7 +10,7 @@ use crate::links::Links;
 use crate::node::Node;
 use crate::off_workers::off_workers;
 use crate::options::MovedPeer;
-use crate::standing::{ask_all, lower_to_proven};
+use crate::standing::ask_all;
 use e2l_client::{Target, introduce};
 use e2l_consensus::LogStanding;
 use e2l_identity::IntroductionConfig;
@@ -49,9 +49,8 @@ pub async fn catch_up_with_moved(
         );
         tokio::time::sleep(PAUSE).await;
         links.follow_configuration();
-        let mut answers = ask_all(node, links).await;
+        let answers = ask_all(node, links).await;
         fetch_new(node, links, chain).await?;
-        lower_to_proven(node, links, &mut answers).await;
         let height = node.newest().header.height;
         awaited = links.named_actors();
         awaited.retain(|actor| {
@@ -70,7 +69,7 @@ async fn learn_from(node: Arc<Node>, links: Arc<Links>, tls: IntroductionConfig,
         let learning =
             async { introduce(&Target::new(&peer.address, tls.current())?, &tls, &node.anchor).await };
         let learned = off_workers(learning).await;
-        node.on_proven_config();
+        node.configs.on_proven();
         if !links.unknown_peers().contains(&&peer) {
             return;
         }

@@ -3,38 +3,31 @@
 mod callers;
 mod configs;
 mod damage_reports;
-mod endorsers;
 mod finality;
 mod heard_peers;
 mod heights;
 mod me;
-mod outgoing;
 mod start;
 mod stopping;
 
+use crate::agreement::Agreement;
 use crate::alarms::{Alarms, Cause};
-use crate::change_proofs::ChangeProofs;
 use crate::clocks::Clocks;
 use crate::decision_pace::DecisionPace;
 use crate::engine::Engine;
 use crate::evidence_book::EvidenceBook;
-use crate::finality::{Era, Finality};
 use crate::header_tree::HeaderTree;
 use crate::log_roots::LogRoots;
-use crate::long_proofs::LongProofs;
-use crate::missed_proofs::MissedProofs;
 use crate::pool::{Pool, decode_head};
 use crate::proposal_cache::ProposalCache;
 use crate::scrubber::ScrubProgress;
 use crate::silence::SilentCollectors;
 use crate::situation::Situation;
 use crate::told_standing::ToldStanding;
-use crate::vote_log::VoteLog;
 use crate::votes_in::now_nano;
 use crate::waiters::Waiters;
 use bytes::Bytes;
 use callers::Callers;
-use configs::Configs;
 use damage_reports::DamageReports;
 use e2l_execution::SignatureCache;
 use e2l_identity::{Identity, Trust};
@@ -43,7 +36,6 @@ use e2l_ledger::{
     Canonical, Certificate, DecodeError, Digest, InForce, Member, QuotaUse, SenderHead, Signer, StateKey,
 };
 use e2l_store::{LedgerStore, StoreError};
-use endorsers::Endorsers;
 use heard_peers::HeardPeers;
 use heights::Heights;
 use me::Me;
@@ -52,7 +44,7 @@ use std::sync::Arc;
 use stopping::Stopping;
 use tokio::sync::watch;
 
-pub(crate) use configs::know_configs;
+pub(crate) use configs::{Configs, know_configs};
 pub use heights::{Executed, Finalized};
 
 /// The shared parts of a peer.
@@ -60,9 +52,9 @@ pub struct Node {
     /// Hash of the genesis.
     pub network: Digest,
     /// What proofs of other peers are checked against.
-    pub anchor: Anchor,
+    pub anchor: Arc<Anchor>,
     /// The configurations that this peer goes by now.
-    pub configs: Configs,
+    pub configs: Arc<Configs>,
     /// Who this peer is.
     pub me: Me,
     /// What it executes contracts with.
@@ -79,8 +71,6 @@ pub struct Node {
     pub decision_pace: DecisionPace,
     /// Callers that wait.
     pub waiters: Waiters,
-    /// This peer's own votes, for the others.
-    pub votes: VoteLog,
     /// When the others were last heard.
     pub heard_peers: HeardPeers,
     /// What the others' clocks show.
@@ -89,12 +79,6 @@ pub struct Node {
     pub callers: Callers,
     /// How far this peer and the others are in ordering, as they have told each other.
     pub standing: ToldStanding,
-    /// Certificates of peers that have voted.
-    pub endorsers: Endorsers,
-    /// Heights that became final by votes that prove too little.
-    pub missed_proofs: MissedProofs,
-    /// Where the proofs of changes end.
-    pub change_proofs: ChangeProofs,
     /// See [`Node::leave_out`].
     pub left_out: std::sync::OnceLock<std::collections::BTreeSet<String>>,
     /// Held while a vote is compared with what is kept of its signer, and until it is kept itself.
@@ -105,15 +89,14 @@ pub struct Node {
     pub headers: HeaderTree,
     /// Roots over parts of logs.
     pub log_roots: LogRoots,
-    /// Proofs of finality that span many blocks.
-    pub long_proofs: LongProofs,
     /// How far the scrubber is.
     pub scrub: ScrubProgress,
     /// What the repairer is told.
     pub damage: DamageReports,
     /// What was executed here, and what of it is final.
     pub heights: Heights,
-    finality: Mutex<Finality>,
+    /// What this peer has signed, and which blocks are final.
+    pub agreement: Agreement,
     /// Whether the ledger moves, who is away, and who leads.
     pub situation: Mutex<Situation>,
     /// Collectors that do not keep their promise of heartbeats.
@@ -129,14 +112,10 @@ impl Trust for Node {
     fn config(&self) -> Arc<InForce> {
         self.configs.trusted()
     }
-
-    fn awaits_endorsement(&self, certificate: &Certificate) -> bool {
-        self.outgoing_config(certificate).is_some()
-    }
 }
 
 impl Node {
-    /// The configuration of the next height.
+    /// The configuration in force: that of the height after the final one.
     pub fn config(&self) -> Arc<InForce> {
         self.configs.next()
     }
@@ -146,22 +125,8 @@ impl Node {
         self.config().voters().count().saturating_sub(1).max(1)
     }
 
-    /// Others have proven a change of the configuration, perhaps one that this peer has still to execute.
-    pub fn on_proven_config(&self) {
-        self.configs.on_proven(self.anchor.newest());
-    }
-
-    /// A block that was executed has changed the configuration, from this height on.
-    pub fn on_config(&self, from: u64, config: InForce) {
-        tracing::info!(from, root = %config.root(), "the network's configuration changes");
-        self.anchor.know(from, config.clone());
-        self.finality.lock().begin(Era::of(from, &config));
-        self.configs.on_executed(config);
-        self.on_proven_config();
-    }
-
-    /// Signs with another key from now on, if it is this peer's and the configuration in force trusts its certificate;
-    /// says whether it is another. Proofs of what it endorses need the certificate, so that is kept first.
+    /// Uses another X.509 key from now on, if it is this peer's and the configuration in force trusts its certificate;
+    /// says whether it is another. Its signing key stays.
     ///
     /// # Errors
     /// Why it does not fit.
@@ -174,45 +139,14 @@ impl Node {
         let Some(successor) = judged.map_err(|error| error.to_string())? else {
             return Ok(false);
         };
-        if !is_refused {
-            self.check_deciding(successor.certificate())?;
-        }
-        match self.endorsers.remember(successor.certificate()) {
-            Ok(true) => {}
-            Ok(false) => {
-                return Err(
-                    "this peer has used too many certificates lately: another one is taken in a minute"
-                        .to_owned(),
-                );
-            }
-            Err(error) => return Err(error.to_string()),
-        }
         self.me.identity.publish(successor);
-        self.votes.sign_with(self.me.signer());
         Ok(true)
-    }
-
-    /// Refuses a certificate whose authority is brought by a change that is not final, as long as the one in use is trusted. Endorsements
-    /// with the new one could not prove that change.
-    fn check_deciding(&self, new: &Certificate) -> Result<(), String> {
-        let (configs, in_use) = (self.deciding(), self.me.signer());
-        let holds = |certificate: &Certificate| {
-            configs
-                .iter()
-                .all(|config| certificate.check(config, now_nano()).is_ok())
-        };
-        match holds(new) || !holds(in_use.certificate()) {
-            true => Ok(()),
-            false => Err(
-                "the change that brings its authority is not final yet: it is taken afterwards".to_owned(),
-            ),
-        }
     }
 
     /// What this peer tells the others of how far it is in ordering: a signed [`RaftStanding`](e2l_ledger::RaftStanding).
     pub fn raft_standing(&self) -> Bytes {
         let raft_id = self.me.raft_id().unwrap_or_default();
-        self.standing.own(self.network, raft_id, &*self.me.signer())
+        self.standing.own(self.network, raft_id, self.agreement.key())
     }
 
     /// The newest height executed here.
@@ -272,7 +206,7 @@ impl Node {
     /// Whether something waits here to become final: an envelope in the pool, or a block.
     pub fn has_work(&self) -> bool {
         let (envelopes, _) = self.pool.load();
-        envelopes > 0 || self.newest().header.height > self.with_finality(Finality::final_height)
+        envelopes > 0 || self.newest().header.height > self.agreement.final_height()
     }
 
     /// The ledger can only be mended by a restore: the peer stops, and restores it when it is started again.

@@ -12,11 +12,11 @@ use e2l_client::wire;
 use e2l_consensus::{LogStanding, begin_rejoining, marker_index};
 use e2l_execution::{Components, ExecutionError, Executor};
 use e2l_identity::CurrentIdentity;
-use e2l_ledger::Genesis;
 use e2l_ledger::proof::Pin;
+use e2l_ledger::{Genesis, SigningKey};
 use e2l_runtime::Runtime;
 use e2l_store::{
-    LedgerStore, RaftLog, StoreError, accept_lost_writes, condemned, is_database, set_aside,
+    LedgerStore, RaftLog, SignerStore, StoreError, accept_lost_writes, condemned, is_database, set_aside,
     wait_until_closed, what_is_aside,
 };
 use std::path::{Path, PathBuf};
@@ -39,6 +39,8 @@ pub struct Opening<'a> {
     pub pins: Vec<Pin>,
     /// Who this peer is.
     pub identity: Arc<CurrentIdentity>,
+    /// The key with which it signs blocks.
+    pub signing_key: SigningKey,
     /// The engine.
     pub runtime: Arc<Runtime>,
     /// The chaincodes' components.
@@ -128,9 +130,16 @@ impl Opening<'_> {
         // If the ledger cannot go on, a later start must still notice that the Raft log has lost votes.
         accept_lost_writes(&raft)?;
         RaftLog::open(&raft)?.note_executed(0, 0)?;
+        let mut signer_store = self.signer_store()?;
+        if signer_store
+            .signed()
+            .is_some_and(|(height, _)| height > store.view().height())
+        {
+            signer_store.save(None)?;
+        }
         record_accepted_loss(&store)?;
         tracing::warn!(
-            "the operator has accepted that this peer has lost its newest data: renew the keys of all peers and admins now, and revoke the old ones (docs/how-to/recovery.md)"
+            "the operator has accepted that this peer has lost its newest data: its key may sign two chains. Afterwards replace every peer, renew the admins' keys, and revoke the old ones (docs/how-to/recovery.md)"
         );
         Ok(())
     }
@@ -157,15 +166,19 @@ impl Opening<'_> {
         Ok(format!("{why} (set aside in {})", kept.display()))
     }
 
-    /// A ledger that was begun anew takes over what this peer has signed and found before.
+    /// A ledger that was begun anew takes over what this peer has found before.
     fn carry_over(&self, store: &LedgerStore) -> Result<(), StoreError> {
         for dir in what_is_aside(&aside(self.options))? {
             if dir.to_string_lossy().ends_with(LEDGER_ASIDE) {
                 let records = store.carry_over(&dir)?;
-                tracing::info!(from = %dir.display(), records, "what was signed and found before is taken over");
+                tracing::info!(from = %dir.display(), records, "what was found before is taken over");
             }
         }
         Ok(())
+    }
+
+    fn signer_store(&self) -> Result<SignerStore, StoreError> {
+        SignerStore::open(&self.options.data_dir, self.signing_key.public_key())
     }
 
     fn has_run_before(&self) -> Result<bool, StoreError> {
@@ -191,6 +204,7 @@ impl Opening<'_> {
             self.genesis,
             &self.pins,
             self.identity.clone(),
+            (self.signing_key.clone(), self.signer_store()?),
             store,
             (pool, engine),
         )?;
@@ -213,11 +227,11 @@ impl OpenLedger {
     /// is no damage.
     fn prepared(mut self) -> Result<Self> {
         // Another release is about to take over. This one may be unable to compile the contracts.
-        if self.node.engine.check(&self.node.config()).is_err() {
+        let config = self.node.agreement.executed_config();
+        if config.engine != *self.node.engine.profile() {
             return Ok(self);
         }
-        self.executor
-            .prepare(&self.node.config(), &self.node.newest().view)?;
+        self.executor.prepare(&config, &self.node.newest().view)?;
         Ok(self)
     }
 
@@ -277,6 +291,12 @@ impl OpenLedger {
         // An only voter has nobody to restore from. It executes its Raft log again.
         if !self.has_one_voter() {
             self.restore_if_below(log.executed)?;
+        } else if let Some((signed, false)) = self.node.agreement.signed()
+            && log.purged.unwrap_or(0) <= applied
+            && signed.height <= log.executed + 1
+        {
+            // That gives the blocks which it has signed. It must sign them on the way, because nobody else has their certificates.
+            self.node.agreement.forget_signed()?;
         }
         Ok(log)
     }

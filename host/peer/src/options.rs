@@ -25,9 +25,11 @@ pub struct PeerOptions {
     /// Instead of both: a SPIFFE Workload API.
     #[serde(default)]
     pub identity: Option<WorkloadOptions>,
+    /// The key with which this peer signs blocks; mode 0600. It never changes.
+    pub signing_key: PathBuf,
     /// Components of chaincodes, each `<digest>.wasm`.
     pub chaincode_dir: PathBuf,
-    /// Ledger and Raft log.
+    /// Ledger, Raft log and signer file.
     pub data_dir: PathBuf,
     /// Other releases of `e2l-peer` that are installed beside this one. One of them takes over where the network has agreed on an engine that
     /// it has, and this one does not.
@@ -215,6 +217,7 @@ impl PeerOptions {
         let base = path.parent().unwrap_or(Path::new("."));
         for field in [
             &mut options.genesis,
+            &mut options.signing_key,
             &mut options.chaincode_dir,
             &mut options.data_dir,
         ] {

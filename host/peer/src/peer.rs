@@ -13,7 +13,6 @@ use crate::lookout::look_out;
 use crate::lost_data::{Marks, confirm_ledger};
 use crate::membership::{follow_voters, keep_company, keep_up, leave_when_removed, serve_in_role};
 use crate::metrics::Watched;
-use crate::missed_proofs::prove_missed;
 use crate::moved_peers::catch_up_with_moved;
 use crate::node::Node;
 use crate::open_ledger::{OpenLedger, Opening};
@@ -26,16 +25,15 @@ use crate::repair::Repairer;
 use crate::restore::restore;
 use crate::rotation::{get_introduced, rotate, tell_expiry};
 use crate::scrubber::scrub;
-use crate::short_proofs::shorten_proofs;
 use crate::silence::watch_silence;
 use crate::stale::drop_expired;
-use crate::unfinal_changes::finalize_changes;
 use crate::votes_in::now_nano;
 use anyhow::{Context, Result, bail};
 use e2l_client::{TlsIncoming, ledger_server, peering_server, serve, serve_metrics};
 use e2l_consensus::{Participation, RaftNode, RaftOptions};
 use e2l_identity::{
-    CurrentIdentity, ExpectedPeer, Wanted, client_config, introduction_config, read_pins, server_config,
+    CurrentIdentity, ExpectedPeer, Wanted, client_config, introduction_config, read_pins, read_signing_key,
+    server_config,
 };
 use e2l_ledger::{Genesis, GenesisFile, Role, Signer};
 use std::future::Future;
@@ -48,8 +46,6 @@ use tonic::service::Routes;
 
 /// How long calls under way may take when the peer stops.
 const GRACE: Duration = Duration::from_secs(2);
-/// How often a peer saves its sealed height, and looks for the proof of a change.
-const FINALITY_TICK: Duration = Duration::from_millis(100);
 
 /// What an operator has decided, and no peer decides by itself.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -97,6 +93,7 @@ impl Peer {
             genesis: &genesis,
             pins: read_pins(&options.genesis, &genesis.digest())?,
             identity: identity.clone(),
+            signing_key: read_signing_key(&options.signing_key)?,
             runtime: Arc::new(options.engine.runtime()?),
             components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),
         };
@@ -106,6 +103,7 @@ impl Peer {
         marks.note_if_empty()?;
         let accepts_loss = marks.if_loss_is_accepted(|| opening.accept_loss())?;
         let mut ledger = opening.open()?;
+        check_signing_key(&ledger.node, options)?;
         check_pins(&ledger.node)?;
         let mut log = ledger.compare_log(options, decisions.rejoin)?;
         // Another release may take over here. It must still find the operator's files.
@@ -139,7 +137,7 @@ impl Peer {
         node.run(get_introduced(node.clone(), links.clone(), introduction.clone()));
         // A restore or a join can outlast the certificate.
         node.run(rotate(node.clone(), links.clone(), source));
-        // Without its Raft id, this peer signs nothing.
+        // Without its Raft id, this peer orders nothing.
         if let Some(raft_id) = node.seat()
             && !is_unconfirmed
         {
@@ -152,12 +150,9 @@ impl Peer {
             restore(&node, &links, &chain, &log, why).await?;
         }
         let my_raft_id = join(&node, &links, &chain).await?;
-        if node.me.raft_id().is_none() {
-            node.me.take_part_as(my_raft_id);
-            chain.run(|chain| chain.endorse_tip()).await??;
-        }
+        check_signing_key(&node, options)?;
+        node.me.take_part_as(my_raft_id);
         links.follow_configuration();
-        spawn_finality_work(&node, &links);
         let raft_dir = options.data_dir.join("raft");
         let application = LedgerApplication::new(node.clone(), chain.clone(), links.clone());
         let raft = RaftNode::start(
@@ -301,6 +296,7 @@ pub fn open_ledger(options: &PeerOptions) -> Result<OpenLedger> {
         genesis: &genesis,
         pins: read_pins(&options.genesis, &genesis.digest())?,
         identity: CurrentIdentity::new(options.identity_in_files()?),
+        signing_key: read_signing_key(&options.signing_key)?,
         runtime: Arc::new(options.engine.runtime()?),
         components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),
     };
@@ -315,24 +311,9 @@ fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
     node.run(drop_expired(node.clone(), raft.leadership()));
     node.run(tell_expiry(node.clone()));
     node.run(watch_silence(node.clone()));
-    node.run(prove_missed(node.clone(), links.clone()));
-    node.run(shorten_proofs(node.clone(), links.clone()));
     node.run(watch_reach(node.clone(), raft.clone()));
     node.run(propose(node.clone(), raft.clone(), raft.leadership()));
     node.run(forward(node.clone(), links.clone(), raft.leadership()));
-}
-
-/// Starts the tasks that make executed blocks final. They must run before Raft starts: its replay can wait for a change to become final.
-fn spawn_finality_work(node: &Arc<Node>, links: &Arc<Links>) {
-    node.run(finalize_changes(node.clone(), links.clone()));
-    let ticking = node.clone();
-    node.run(async move {
-        let mut ticks = tokio::time::interval(FINALITY_TICK);
-        loop {
-            ticks.tick().await;
-            ticking.tick();
-        }
-    });
 }
 
 pub(crate) fn read_genesis(options: &PeerOptions) -> Result<Genesis> {
@@ -343,6 +324,21 @@ pub(crate) fn read_genesis(options: &PeerOptions) -> Result<Genesis> {
     file.check()
         .with_context(|| format!("{} cannot be trusted", path.display()))?;
     Ok(file.genesis)
+}
+
+/// Checks that the configuration has this peer's signing key, if it has this peer.
+fn check_signing_key(node: &Node, options: &PeerOptions) -> Result<()> {
+    let (config, key) = (node.config(), node.agreement.key().public_key());
+    match config.peer_of(node.me.member()) {
+        Some((_, peer)) if peer.signing_key != key => bail!(
+            "{} is not the signing key of {}, which is {}: put the right file there. If that is lost, replace the peer with \
+             `e2l peer replace`",
+            options.signing_key.display(),
+            node.me.member(),
+            peer.signing_key
+        ),
+        _ => Ok(()),
+    }
 }
 
 /// The others decide whether they trust this peer: it may not know yet of the configuration that does.

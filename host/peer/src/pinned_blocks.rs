@@ -43,7 +43,6 @@ pub async fn fetch_pinned(node: &Arc<Node>, links: &Links, chain: &ChainThread) 
     while node.newest().header.height < pinned_height {
         let height = node.newest().header.height;
         let failures = fetch_new(node, links, chain).await?;
-        node.count_stored_endorsements();
         links.follow_configuration();
         if node.newest().header.height == height {
             tracing::warn!(

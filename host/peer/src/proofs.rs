@@ -6,14 +6,16 @@ use crate::header_tree::digests;
 use crate::node::{Executed, HeadError, Node, missing};
 use crate::soundness::{Unsound, sound_block};
 use e2l_client::blocking;
+use e2l_core::WINDOW;
 use e2l_execution::ExecutionError;
 use e2l_ledger::proof::{
-    AncestryProof, Anchor, Endorsements, FinalHeaderProof, HeaderRange, LogPageProof, MapProof, PageEntry,
-    ProofError, Receipt, SenderHeadProof, StateValueProof, StoredChain, prove_final, prove_range_with,
+    AncestryProof, FinalHeaderProof, HeaderRange, LogPageProof, MapProof, PageEntry, ProofError, Receipt,
+    SenderHeadProof, StateValueProof, prove_range_with,
 };
-use e2l_ledger::{Block, Certificate, Digest, Domain, Envelope, Header, Member, SenderHead, StateKey};
+use e2l_ledger::{
+    Block, Certificate, Digest, Domain, Envelope, Member, NetworkConfig, SenderHead, SignedVote, StateKey,
+};
 use e2l_store::{LedgerStore, StoreError, View};
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -127,24 +129,54 @@ fn not_proven(height: u64, error: &ProofError) -> NoProof {
     }
 }
 
-/// Proof that a height is final.
+/// The verified proof that a height is final.
 ///
 /// # Errors
 /// See [`NoProof`].
 pub fn final_header(node: &Node, height: u64) -> Result<FinalHeaderProof, NoProof> {
-    final_header_below(node, height, u64::MAX)
+    let (view, config) = (node.newest().view, node.anchor.config_at(height));
+    let find = |counts| stored_proof(&node.store, &view, &config, height, counts);
+    let proof = find(|_| true)?.ok_or(NoProof::NotEndorsed(height))?;
+    if proof.verify(&node.anchor).is_ok() {
+        return Ok(proof);
+    }
+    // Each signature was verified when it came, but the disk may have changed since.
+    let proof = find(SignedVote::is_authentic)?.ok_or(NoProof::NotEndorsed(height))?;
+    proof
+        .verify(&node.anchor)
+        .map_err(|error| not_proven(height, &error))?;
+    Ok(proof)
 }
 
-/// Like [`final_header`], but uses only endorsements of heights below `end`.
-pub(crate) fn final_header_below(node: &Node, height: u64, end: u64) -> Result<FinalHeaderProof, NoProof> {
-    let view = node.newest().view;
-    let found = prove_final(
-        &Stored(&node.store, &view),
-        &node.anchor,
-        height..end,
-        |height, digest| endorsements(node, height, digest),
-    );
-    found?.ok_or(NoProof::NotEndorsed(height))
+/// The shortest proof of a height that the stored votes make, unverified. `config` is in force at that height.
+///
+/// # Errors
+/// The store cannot be read.
+pub(crate) fn stored_proof(
+    store: &LedgerStore,
+    view: &View,
+    config: &NetworkConfig,
+    height: u64,
+    counts: fn(&SignedVote) -> bool,
+) -> Result<Option<FinalHeaderProof>, StoreError> {
+    let read = |height| view.header(height)?.ok_or_else(|| missing(height));
+    let (mut header, mut descendants) = (read(height)?, Vec::new());
+    for certified in height..=view.height().min(height.saturating_add(WINDOW - 1)) {
+        if certified > height {
+            descendants.push(read(certified)?);
+        }
+        let votes = store.votes(certified)?.into_iter().map(|(_, vote)| vote);
+        let proof = FinalHeaderProof::new(header, descendants, config, votes.filter(counts));
+        if proof.signatures.len() >= config.quorum() {
+            return Ok(Some(proof));
+        }
+        // No proof runs past a change of the configuration.
+        if proof.certified_header().next_config_root != proof.header.config_root {
+            break;
+        }
+        (header, descendants) = (proof.header, proof.descendants);
+    }
+    Ok(None)
 }
 
 /// What the state holds under a key, proven as of the newest height, once that is final.
@@ -173,72 +205,12 @@ pub async fn state_value(
     made.await.map_err(|_| ChainError::Stopped)?
 }
 
-/// The blocks of a view, with the votes that the store has now.
-pub(crate) struct Stored<'a>(pub &'a LedgerStore, pub &'a View);
-
-impl StoredChain for Stored<'_> {
-    type Error = StoreError;
-
-    fn height(&self) -> u64 {
-        self.1.height()
-    }
-
-    fn header(&self, height: u64) -> Result<Header, StoreError> {
-        self.1.header(height)?.ok_or_else(|| missing(height))
-    }
-
-    fn endorsers(&self, height: u64) -> Result<BTreeSet<String>, StoreError> {
-        let votes = self.0.votes(height)?.into_iter();
-        Ok(votes.map(|(actor, _)| actor).collect())
-    }
-}
-
 pub(crate) fn damaged_log(key: &StateKey, why: &dyn std::fmt::Display) -> NoProof {
     NoProof::DamagedLog {
         log: String::from_utf8_lossy(key.local()).into_owned(),
         key: key.clone(),
         why: why.to_string(),
     }
-}
-
-/// Returns a test of whether a certificate may endorse the block of this height.
-pub(crate) fn counts_at(
-    anchor: &Anchor,
-    view: &View,
-    height: u64,
-) -> Result<impl Fn(&Certificate) -> bool + use<>, StoreError> {
-    let config = anchor.config_at(height);
-    let time_nano = view.header(height)?.map_or(0, |header| header.time_nano);
-    // The expiry is checked first, because the issuer's signature costs much more.
-    let seconds = time_nano.div_euclid(1_000_000_000);
-    Ok(move |certificate: &Certificate| {
-        certificate.not_after() >= seconds && certificate.check_since(&config, time_nano).is_ok()
-    })
-}
-
-/// The endorsements of a header that are known here and prove something, by actor: with a certificate that was trusted at that height.
-pub(crate) fn endorsements(node: &Node, height: u64, header: &Digest) -> Result<Endorsements, StoreError> {
-    let mut found = BTreeMap::new();
-    let counts = counts_at(&node.anchor, &node.newest().view, height)?;
-    for (actor, vote) in node.store.votes(height)? {
-        if vote.vote.header() != *header {
-            continue;
-        }
-        let Some(certificate) = node.endorsers.get(&vote.signature.certificate)? else {
-            continue;
-        };
-        if !counts(&certificate) {
-            continue;
-        }
-        // The signature was checked when it came, but the disk may have changed since.
-        let signed = node
-            .signatures
-            .verify(&vote.vote.digest(), &vote.signature, &certificate);
-        if signed.is_ok() {
-            found.insert(actor, (vote, certificate));
-        }
-    }
-    Ok(found)
 }
 
 /// The receipt of a transaction that is final; `None` if there is none of that id.

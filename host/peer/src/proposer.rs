@@ -1,7 +1,6 @@
 //! The leader's work: cuts proposals from the pool, signs them and hands them to Raft, a few at a time.
 
 mod brought;
-mod pace;
 
 use crate::admission::is_request_on_ledger;
 use crate::backdating::would_be_backdated;
@@ -17,13 +16,13 @@ use bytes::Bytes;
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
 use e2l_consensus::{Leadership, RaftNode};
+use e2l_core::WINDOW;
 use e2l_execution::is_preparing;
 use e2l_ledger::{
     Canonical, Digest, Envelope, InspectedProposal, PackedProposal, ProposalHeader, SignedProposal, Signer,
     request_fits,
 };
 use futures::stream::{FuturesUnordered, StreamExt};
-use pace::Pace;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -38,13 +37,13 @@ const RECHECK: Duration = Duration::from_millis(5);
 
 /// Runs until the process ends.
 pub async fn propose(node: Arc<Node>, raft: Arc<RaftNode>, mut leadership: watch::Receiver<Leadership>) {
-    let (mut signed, mut pace) = (Signed::default(), Pace::default());
+    let mut signed = Signed::default();
     loop {
         let now = leadership.borrow_and_update().clone();
-        if now.is_leader() && node.me.votes_under(&node.config()) {
+        if now.is_leader() && node.is_voter() {
             // Everything of earlier terms must be executed here before the chain can be continued.
             match raft.linearizable().await {
-                Ok(()) => lead(&node, &raft, now.term, &mut leadership, &mut signed, &mut pace).await,
+                Ok(()) => lead(&node, &raft, now.term, &mut leadership, &mut signed).await,
                 Err(error) => {
                     tracing::debug!(%error, "leadership is not confirmed yet");
                     tokio::time::sleep(RECHECK).await;
@@ -108,7 +107,6 @@ async fn lead(
     term: u64,
     leadership: &mut watch::Receiver<Leadership>,
     signed: &mut Signed,
-    pace: &mut Pace,
 ) {
     tracing::info!(term, "this peer leads");
     let tip = node.newest().header;
@@ -146,7 +144,7 @@ async fn lead(
         };
         let cut = if in_flight.len() >= IN_FLIGHT || head.is_undecided(node) {
             Cut::Wait
-        } else if !raft.has_ledgers_voters() {
+        } else if node.is_at_barrier() || !raft.has_ledgers_voters() {
             // The old voters must not commit a block that the new ones vote about.
             Cut::Soon
         } else {
@@ -158,7 +156,7 @@ async fn lead(
                 next.time_nano,
                 head.time_nano,
             ) {
-                Ok(()) => cut(node, next, in_flight.len(), &head, &mut oldest, pace),
+                Ok(()) => cut(node, next, in_flight.len(), &head, &mut oldest),
                 Err(TimeError::ClocksUnknown | TimeError::SignerUnknown(_)) => Cut::Soon,
                 Err(TimeError::Refused(why)) => {
                     tracing::warn!(term, why, "this peer cannot date a block: it gives up the lead");
@@ -260,18 +258,11 @@ enum Cut {
 
 /// Cuts at once when everything before is final; otherwise only full blocks, so that a flood fills them, and what has
 /// waited.
-fn cut(
-    node: &Node,
-    next: Next,
-    in_flight: usize,
-    head: &Head,
-    oldest: &mut Option<Instant>,
-    pace: &mut Pace,
-) -> Cut {
+fn cut(node: &Node, next: Next, in_flight: usize, head: &Head, oldest: &mut Option<Instant>) -> Cut {
     let config = node.config();
     let limits = &config.limits;
     let waiting = node.pool.unproposed(next.term);
-    if !node.me.votes_under(&config) {
+    if !node.is_voter() {
         *oldest = None;
         return Cut::Wait;
     }
@@ -279,15 +270,14 @@ fn cut(
         *oldest = None;
         return cut_empty(node, in_flight, head);
     }
-    let final_height = node.with_finality(|finality| finality.final_height());
+    let final_height = node.agreement.final_height();
     let limit = Load {
         transactions: limits.block_max_transactions,
         bytes: limits.block_max_bytes,
     };
-    if head.height.saturating_sub(final_height) >= limits.max_unfinal_blocks {
-        return cut_governance(node, (next, limit), in_flight, pace);
+    if head.height.saturating_sub(final_height) >= WINDOW {
+        return Cut::Soon;
     }
-    pace.reset();
     let full = waiting.transactions >= limit.transactions || waiting.bytes >= limit.bytes;
     let since = *oldest.get_or_insert_with(Instant::now);
     // Nobody waits for events to change the network, least of all that limit.
@@ -308,23 +298,6 @@ fn cut(
 fn still_valid(node: &Node, next: Next, cut: Vec<Pooled>) -> Cut {
     let cut = without_outgrown(node, next.height, without_stale(node, cut, next.time_nano));
     if cut.is_empty() { Cut::Soon } else { Cut::Now(cut) }
-}
-
-/// While too many blocks wait to be final, the actors can still change the network: perhaps they wait for an actor that is gone, and
-/// that has to be removed.
-fn cut_governance(node: &Node, (next, limit): (Next, Load), in_flight: usize, pace: &mut Pace) -> Cut {
-    if in_flight > 0 {
-        return Cut::Soon;
-    }
-    let now = Instant::now();
-    let cut = node
-        .pool
-        .cut_governance(next.term, limit, |actor| pace.is_due(actor, now));
-    pace.note(
-        cut.iter().map(|pooled| pooled.envelope.sender().actor.as_str()),
-        now,
-    );
-    still_valid(node, next, cut)
 }
 
 /// Refuses requests that were within the limits when they were taken, and are not any more: no peer accepts a proposal with
@@ -370,7 +343,7 @@ fn cut_empty(node: &Node, in_flight: usize, head: &Head) -> Cut {
         return Cut::Wait;
     }
     match is_preparing(&newest.view) {
-        Ok(true) if node.with_finality(|finality| finality.final_height()) < head.height => Cut::Soon,
+        Ok(true) if node.agreement.final_height() < head.height => Cut::Soon,
         Ok(true) => Cut::Now(Vec::new()),
         Ok(false) => Cut::Wait,
         Err(error) => {

@@ -74,8 +74,7 @@ pub async fn until_change_is_handed_on(node: &Node, releases: Vec<PathBuf>) {
     };
     let height = node.newest().header.height;
     let is_handed_on = || {
-        let (mut holders, voters) =
-            node.with_finality(|finality| (finality.endorsed_by(height), finality.voters(height)));
+        let (mut holders, voters) = node.agreement.endorsers(height);
         let is_voter = node.me.votes_under(&node.anchor.config_at(height));
         holders.retain(|actor| *actor != node.me.member().actor);
         !is_voter || holders.len() >= voters.saturating_sub(1).min(2)

@@ -2,7 +2,6 @@
 //! what holds), checked and written, and the incident is recorded.
 
 use crate::alarms::Cause;
-use crate::catch_up::keep_endorsements;
 use crate::fetched::fetch_block;
 use crate::incident_log::IncidentLog;
 use crate::links::Links;
@@ -11,7 +10,7 @@ use crate::node::Node;
 use crate::off_workers::off_workers;
 use crate::proofs::NoProof;
 use crate::soundness::{Unsound, check_block, sound_block, vote_holds};
-use crate::votes_in::now_nano;
+use crate::votes_in::{now_nano, take_certificate};
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, Digest, StateKey};
 use e2l_store::StoreError;
@@ -178,8 +177,8 @@ impl Repairer {
             None => 0,
         };
         node.store
-            .discard_votes(height, |actor, vote| vote_holds(node, height, actor, vote))?;
-        keep_endorsements(node, proof)?;
+            .discard_votes(height, |actor, vote| Ok(vote_holds(node, height, actor, vote)))?;
+        take_certificate(node, proof)?;
         node.store.rewrite_block(block)?;
         node.heights.repaired(block);
         // A file that is damaged may shine through what was written over it.
@@ -234,7 +233,7 @@ impl Repairer {
 
     /// The final block that has a transaction. Damaged blocks are left out: when they are repaired so are their indexes.
     fn block_with(&self, id: &Digest) -> Result<Option<Block>, StoreError> {
-        for height in 1..=self.node.with_finality(|finality| finality.final_height()) {
+        for height in 1..=self.node.agreement.final_height() {
             match sound_block(&self.node, height) {
                 Ok(Some((block, _))) if block.results.iter().any(|result| result.id == *id) => {
                     return Ok(Some(block));
@@ -283,7 +282,7 @@ impl Repairer {
         }
     }
 
-    /// A certificate that is still in memory is written anew. Of what else happened only this peer knew.
+    /// Only this peer knew what the record said, so it is only set aside.
     fn repair_record(&self, name: &str, damage: &Damage) -> Result<(), StoreError> {
         let node = &self.node;
         let kept = node.store.set_record_aside(name, &case(damage))?;
@@ -291,19 +290,7 @@ impl Repairer {
             return Ok(());
         }
         self.incidents.opened(node, damage, 1)?;
-        let digest = name.strip_prefix("certificate/");
-        let known = digest
-            .and_then(|digest| digest.parse::<Digest>().ok())
-            .and_then(|digest| node.endorsers.in_memory(&digest));
-        let from: &str = match &known {
-            Some(certificate) => {
-                node.store
-                    .save_certificate(&certificate.digest(), certificate.der())?;
-                &node.me.member().actor
-            }
-            None => NOBODY,
-        };
-        self.incidents.closed(node, &damage.what, from, 0)
+        self.incidents.closed(node, &damage.what, NOBODY, 0)
     }
 }
 

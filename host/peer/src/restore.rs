@@ -6,8 +6,7 @@ use crate::chain_thread::ChainThread;
 use crate::incident::Incident;
 use crate::links::Links;
 use crate::node::Node;
-use crate::retired_keys::drop_retired;
-use crate::standing::{Standing, ask_all, ask_until, lower_to_proven, majority_of_others, most_unproven};
+use crate::standing::{Standing, ask_all, ask_until, majority_of_others};
 use crate::votes_in::now_nano;
 use anyhow::{Context, Result, anyhow};
 use e2l_consensus::LogStanding;
@@ -37,17 +36,15 @@ pub async fn restore(
     let (found_nano, began) = (now_nano(), Instant::now());
     let actor = loop {
         let majority = ask_until(node, links, PATIENCE.saturating_sub(began.elapsed()));
-        let mut answers = match tokio::time::timeout(MAJORITY_PATIENCE, majority).await {
+        let answers = match tokio::time::timeout(MAJORITY_PATIENCE, majority).await {
             Ok(answers) => answers,
             // The silent voters may have been removed since. The blocks of those who answer will show that.
             Err(_) => ask_all(node, links).await,
         };
-        drop_retired(node, links, &mut answers).await;
-        for (vote, certificate) in answers.iter().flat_map(|answer| &answer.own_votes) {
-            node.store.remember_signed(vote, certificate.der())?;
+        for vote in answers.iter().flat_map(|answer| &answer.own_vote) {
+            node.agreement.remember_signed(vote)?;
         }
         fetch_all(node, links, chain, &answers).await?;
-        lower_to_proven(node, links, &mut answers).await;
         links.follow_configuration();
         let height = node.newest().header.height;
         let needed = needed_height(node, log);
@@ -68,8 +65,6 @@ pub async fn restore(
     let marker = log.resume()?;
     let saved = chain.run(move |chain| chain.save_marker(marker)).await;
     saved.map_err(|_| anyhow!("the execution thread has stopped"))??;
-    // Otherwise this peer would wait for the voters of the genesis.
-    node.count_stored_endorsements();
     links.follow_configuration();
     let incident = Incident {
         repaired_from: actor,
@@ -86,7 +81,7 @@ pub async fn restore(
 /// They are not needed if the log still has their entries.
 fn needed_height(node: &Node, log: &LogStanding) -> u64 {
     match log.purged.unwrap_or(0) <= node.newest().ordered.index {
-        true => log.height.saturating_sub(most_unproven(node)),
+        true => log.height.saturating_sub(e2l_core::WINDOW),
         false => log.height,
     }
 }
@@ -135,7 +130,7 @@ mod tests {
         Standing {
             actor: actor.to_owned(),
             final_height,
-            own_votes: Vec::new(),
+            own_vote: None,
             term: 1,
             leads: false,
             last: 0,

@@ -141,7 +141,7 @@ impl Scrubber {
         // A damaged state is served at once by queries, and ends in a restore: it comes first.
         let mut clean = self.state().await? && self.state_is_complete().await?;
         let mut height = 1;
-        while height <= self.node.with_finality(|finality| finality.final_height()) {
+        while height <= self.node.agreement.final_height() {
             self.pace.tick().await;
             let node = self.node.clone();
             match blocking(move || check_block(&node, height)).await? {

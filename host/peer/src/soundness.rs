@@ -5,7 +5,7 @@ use crate::node::Node;
 use crate::proofs::{self, NoProof};
 use e2l_execution::check_proposal;
 use e2l_ledger::proof::FinalHeaderProof;
-use e2l_ledger::{Block, SignedVote};
+use e2l_ledger::{Block, NetworkConfig, SignedVote};
 use e2l_store::StoreError;
 
 /// Why a block is not served.
@@ -94,76 +94,17 @@ pub fn sound_block(node: &Node, height: u64) -> Result<Option<(Block, FinalHeade
 /// # Errors
 /// See [`Unsound`].
 pub fn verified_proof(node: &Node, height: u64) -> Result<FinalHeaderProof, Unsound> {
-    if let Some(proof) = remembered_proof(node, height) {
-        return Ok(proof);
-    }
     let damaged = |why: String| Unsound::Damaged { height, why };
-    let proof = match proofs::final_header(node, height) {
-        Err(error @ NoProof::NotEndorsed(_)) if was_proven(node, height) => {
-            if !has_sound_votes(node, height)? {
-                return Err(damaged("endorsements that made it final are missing".to_owned()));
-            }
-            // Endorsements of different heights make a block final together, but a proof needs them of one height. That is no damage.
-            node.missed_proofs.want(height, height);
-            return Err(error.into());
+    // Read first: a block may become final after the search for its proof.
+    let is_final = height <= node.agreement.final_height();
+    proofs::final_header(node, height).map_err(|error| match error {
+        NoProof::NotEndorsed(_) if is_final => {
+            damaged("endorsements that made it final are missing".to_owned())
         }
-        Err(NoProof::Store(error @ StoreError::Read { .. })) if error.is_damage() => {
-            return Err(damaged(error.to_string()));
-        }
-        other => other?,
-    };
-    proof
-        .verify(&node.anchor)
-        .map_err(|error| damaged(error.to_string()))?;
-    node.long_proofs.keep(&proof);
-    Ok(proof)
-}
-
-/// Builds and verifies a proof with the help of cached headers. The search for endorsements stops at the first cached height.
-/// So each height is searched only once when blocks are read from the newest down.
-fn remembered_proof(node: &Node, height: u64) -> Option<FinalHeaderProof> {
-    let cached = node.long_proofs.next_from(height)?;
-    let proof = match proofs::final_header_below(node, height, cached) {
-        Err(NoProof::NotEndorsed(_)) => proof_through(node, height, cached)?,
-        found => found.ok()?,
-    };
-    // Other voters may count at this height.
-    proof.verify(&node.anchor).ok()?;
-    if height < cached {
-        node.long_proofs.keep(&proof);
-    }
-    Some(proof)
-}
-
-/// Extends the cached proof of the height `cached` down to `height`. Its endorsements are read anew: more may have come, or they may be lost.
-fn proof_through(node: &Node, height: u64, cached: u64) -> Option<FinalHeaderProof> {
-    let (view, above) = (node.newest().view, node.long_proofs.headers_from(cached)?);
-    let endorsed = proofs::final_header(node, above.last()?.height).ok()?;
-    let below = (height..cached).map(|height| view.header(height).ok()?);
-    let mut headers = below.chain(above.into_iter().map(Some));
-    Some(FinalHeaderProof {
-        header: headers.next()??,
-        descendants: headers.collect::<Option<_>>()?,
-        ..endorsed
+        NoProof::NotProven { why, .. } => damaged(why),
+        NoProof::Store(error @ StoreError::Read { .. }) if error.is_damage() => damaged(error.to_string()),
+        error => error.into(),
     })
-}
-
-/// Whether a height is final by endorsements that this peer heard, or got since.
-fn was_proven(node: &Node, height: u64) -> bool {
-    height <= node.with_finality(|finality| finality.final_height()) && !node.missed_proofs.contains(height)
-}
-
-/// Whether every stored vote about a height holds, and one of them is this peer's endorsement of the stored header.
-fn has_sound_votes(node: &Node, height: u64) -> Result<bool, StoreError> {
-    let header = node.store.view().header(height)?.map(|header| header.digest());
-    let mut is_endorsed = false;
-    for (actor, vote) in node.store.votes(height)? {
-        if !vote_holds(node, height, &actor, &vote)? {
-            return Ok(false);
-        }
-        is_endorsed |= actor == node.me.member().actor && Some(vote.vote.header()) == header;
-    }
-    Ok(is_endorsed)
 }
 
 /// Checks a block like [`sound_block`], and every stored vote about its height. This peer stores no vote that does not hold.
@@ -175,7 +116,7 @@ pub fn check_block(node: &Node, height: u64) -> Result<Option<Block>, Unsound> {
         return Ok(None);
     };
     for (actor, vote) in node.store.votes(height)? {
-        if !vote_holds(node, height, &actor, &vote)? {
+        if !vote_holds(node, height, &actor, &vote) {
             let why = format!("a vote in the name of {actor} does not hold");
             return Err(Unsound::Damaged { height, why });
         }
@@ -183,18 +124,21 @@ pub fn check_block(node: &Node, height: u64) -> Result<Option<Block>, Unsound> {
     Ok(Some(block))
 }
 
-/// Whether a vote that is kept about a height is what the actor's peer signed.
-///
-/// # Errors
-/// The store cannot be read.
-pub fn vote_holds(node: &Node, height: u64, actor: &str, vote: &SignedVote) -> Result<bool, StoreError> {
-    let Some(certificate) = node.endorsers.get(&vote.signature.certificate)? else {
-        return Ok(false);
+/// Whether a vote that is kept about a height is what a peer of the actor has signed.
+pub fn vote_holds(node: &Node, height: u64, actor: &str, vote: &SignedVote) -> bool {
+    let has_key = |config: &NetworkConfig| {
+        config
+            .voter_with(&vote.key)
+            .is_some_and(|voter| voter.name == actor)
     };
-    let signed = node
-        .signatures
-        .verify(&vote.vote.digest(), &vote.signature, &certificate);
-    Ok(vote.vote.height() == height && certificate.member().actor == actor && signed.is_ok())
+    // A vote that comes before its block is judged by an earlier configuration.
+    let is_actors = has_key(&node.anchor.config_at(height))
+        || node
+            .anchor
+            .versions()
+            .iter()
+            .any(|version| has_key(&version.config));
+    (vote.vote.network, vote.vote.height) == (node.network, height) && is_actors && vote.is_authentic()
 }
 
 /// What does not hold of the leader's signature, which no root covers. Its certificate is on the ledger since its first

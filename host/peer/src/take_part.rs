@@ -7,7 +7,6 @@ use crate::incident::Incident;
 use crate::links::Links;
 use crate::lost_data::Marks;
 use crate::node::Node;
-use crate::retired_keys::drop_retired;
 use crate::standing::{Standing, are_all_heard, ask_all, ask_until, majority_of_others};
 use crate::votes_in::now_nano;
 use e2l_consensus::{ConsensusError, Participation, RaftNode};
@@ -41,11 +40,10 @@ pub async fn take_part(
     marks: &Marks<'_>,
 ) -> anyhow::Result<()> {
     let accepts_loss = marks.is_accepting_loss()?;
-    let mut answers = match accepts_loss {
+    let answers = match accepts_loss {
         true => wait_for_newest_copy(&node, &links).await,
         false => ask_until(&node, &links, PATIENCE).await,
     };
-    drop_retired(&node, &links, &mut answers).await;
     if compare(&node, &raft, &answers)? || raft.is_rejoining()? || accepts_loss {
         follow_until_whole(&node, &raft, &links, accepts_loss).await?;
         begin_generation(&raft, &answers)?;
@@ -81,14 +79,14 @@ pub async fn recover_without_vote(node: &Node, links: &Links, marks: &Marks<'_>)
 fn begin_generation(raft: &RaftNode, answers: &[Standing]) -> Result<(), ConsensusError> {
     let shown = answers.iter().flat_map(|answer| &answer.own_standing);
     let now = u64::try_from(now_nano()).unwrap_or(0);
-    raft.begin_generation(shown.map(|(told, _)| told.generation).fold(now, u64::max))
+    raft.begin_generation(shown.map(|told| told.generation).fold(now, u64::max))
 }
 
 /// Remembers what others show that this peer has signed; says whether it has lost anything.
 fn compare(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Result<bool, ConsensusError> {
     let lost = what_is_lost(node, raft, answers);
-    for (vote, certificate) in answers.iter().flat_map(|answer| &answer.own_votes) {
-        node.store.remember_signed(vote, certificate.der())?;
+    for vote in answers.iter().flat_map(|answer| &answer.own_vote) {
+        node.agreement.remember_signed(vote)?;
     }
     if let Some(why) = &lost {
         note_loss(node, why)?;
@@ -107,11 +105,10 @@ async fn hear_the_late(
     while !are_all_heard(links, |actor| heard.contains(actor)) {
         tokio::time::sleep(LATE_PAUSE).await;
         let late = ask_all(node, links).await;
-        let mut late: Vec<Standing> = late
+        let late: Vec<Standing> = late
             .into_iter()
             .filter(|answer| heard.insert(answer.actor.clone()))
             .collect();
-        drop_retired(node, links, &mut late).await;
         if compare(node, raft, &late)? {
             follow_until_whole(node, raft, links, false).await?;
             begin_generation(raft, &late)?;
@@ -139,22 +136,17 @@ async fn wait_for_voters(node: &Node, raft: &RaftNode, links: &Links) {
 /// What others show that this peer has said and does not know of.
 fn what_is_lost(node: &Node, raft: &RaftNode, answers: &[Standing]) -> Option<String> {
     // Read after the answers came: what this peer knows only grows.
-    let (signed, place) = (node.store.signed(), raft.place());
+    let (signed, place) = (node.agreement.signed(), raft.place());
     for answer in answers {
-        for (vote, _) in &answer.own_votes {
-            // What this actor's peer has signed with another disk is not this one's to know.
-            if !node.me.votes_under(&node.anchor.config_at(vote.height())) {
-                continue;
-            }
-            if signed.is_none_or(|(height, _)| height < vote.height()) {
-                return Some(format!(
-                    "the peer of {} has this peer's signature for height {}, which is unknown here",
-                    answer.actor,
-                    vote.height()
-                ));
-            }
+        if let Some(vote) = answer.own_vote
+            && signed.is_none_or(|(signed, _)| signed.height < vote.height)
+        {
+            return Some(format!(
+                "the peer of {} has this peer's signature for height {}, which is unknown here",
+                answer.actor, vote.height
+            ));
         }
-        let Some((told, _)) = answer.own_standing.as_ref().filter(|(told, _)| *told > place) else {
+        let Some(told) = answer.own_standing.filter(|told| *told > place) else {
             continue;
         };
         return Some(match told.generation > place.generation {
@@ -255,7 +247,10 @@ fn needs_every_vote(node: &Node, answers: &[Standing]) -> bool {
     // Two voters always need both votes. But a ledger that lags may not know the present voters, so the other one must confirm its height.
     let height = node.newest().header.height;
     // An only voter has nobody to ask. Its ledger must reach as far as it has signed.
-    let has_all_signed = node.store.signed().is_some_and(|(signed, _)| signed <= height);
+    let has_all_signed = node
+        .agreement
+        .signed()
+        .is_some_and(|(_, is_executed)| is_executed);
     let is_current = (!answers.is_empty() || has_all_signed) && height > 0 && has_their_blocks(node, answers);
     (left_out > 0 || is_current) && node.config().voters().count() - left_out == majority_of_others(node) + 1
 }

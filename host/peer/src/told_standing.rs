@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use e2l_consensus::{Place, Reached};
-use e2l_ledger::{Canonical, Digest, RaftStanding, SignedStanding, Signer};
+use e2l_ledger::{Canonical, Digest, RaftStanding, SignedStanding, SigningKey};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use std::sync::Arc;
 #[derive(Default)]
 pub struct ToldStanding {
     reached: Arc<Reached>,
-    /// The last one that was signed, where it is, and the certificate of the key.
-    own: Mutex<Option<(Place, Digest, Bytes)>>,
+    /// The last one that was signed, and where it is.
+    own: Mutex<Option<(Place, Bytes)>>,
     /// Each with its encoding, by Raft id.
     heard: Mutex<BTreeMap<u64, (SignedStanding, Bytes)>>,
 }
@@ -24,11 +24,11 @@ impl ToldStanding {
     }
 
     /// What this peer tells the others now. It is signed anew only when it has changed: heartbeats cost no signature.
-    pub fn own(&self, network: Digest, raft_id: u64, signer: &dyn Signer) -> Bytes {
-        let (place, certificate) = (self.reached.get(), signer.certificate().digest());
+    pub fn own(&self, network: Digest, raft_id: u64, key: &SigningKey) -> Bytes {
+        let place = self.reached.get();
         let mut own = self.own.lock();
-        if let Some((signed, with, bytes)) = &*own
-            && (*signed, *with) == (place, certificate)
+        if let Some((signed, bytes)) = &*own
+            && *signed == place
         {
             return bytes.clone();
         }
@@ -40,36 +40,30 @@ impl ToldStanding {
             leader: place.leader,
             entry: place.entry,
         };
-        let bytes = Bytes::from(SignedStanding::sign(standing, signer).encode());
-        *own = Some((place, certificate, bytes.clone()));
+        let bytes = Bytes::from(SignedStanding::sign(standing, key).encode());
+        *own = Some((place, bytes.clone()));
         bytes
     }
 
     /// Keeps what the peer of a Raft id tells of itself. Nobody checks the signature before that peer asks for it: a false one
     /// harms who has sent it.
-    ///
-    /// A standing under another certificate replaces the kept one, so that a thief's standing does not hide the later ones.
-    /// For a request, `caller` is the digest of the connection's certificate. The standing must name that certificate.
-    pub fn hear(&self, raft_id: u64, bytes: &[u8], caller: Option<Digest>) {
+    pub fn hear(&self, raft_id: u64, bytes: &[u8]) {
         let Ok(told) = SignedStanding::decode(bytes) else {
             return;
         };
-        let certificate = told.signature.certificate;
-        if told.standing.raft_id != raft_id || caller.is_some_and(|caller| caller != certificate) {
+        if told.standing.raft_id != raft_id {
             return;
         }
         let mut heard = self.heard.lock();
-        let known = heard
-            .get(&raft_id)
-            .filter(|(known, _)| known.signature.certificate == certificate);
+        let known = heard.get(&raft_id);
         if known.is_none_or(|(known, _)| place_of(known) < place_of(&told)) {
             heard.insert(raft_id, (told, Bytes::copy_from_slice(bytes)));
         }
     }
 
-    /// The farthest that the peer of a Raft id has told, and its encoding.
-    pub fn heard_of(&self, raft_id: u64) -> Option<(SignedStanding, Bytes)> {
-        self.heard.lock().get(&raft_id).cloned()
+    /// The farthest that the peer of a Raft id has told, encoded.
+    pub fn heard_of(&self, raft_id: u64) -> Option<Bytes> {
+        self.heard.lock().get(&raft_id).map(|(_, bytes)| bytes.clone())
     }
 }
 
@@ -87,39 +81,5 @@ pub fn place_of(signed: &SignedStanding) -> Place {
         term,
         leader,
         entry,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_thiefs_standing_does_not_hide_those_of_the_next_key() {
-        let (told, stolen, next) = (ToldStanding::default(), Digest([1; 32]), Digest([2; 32]));
-        for (generation, certificate, caller) in [
-            (99, stolen, stolen),
-            (99, next, stolen),
-            (7, next, next),
-            (6, next, next),
-        ] {
-            let signed = SignedStanding {
-                standing: RaftStanding {
-                    network: Digest::ZERO,
-                    raft_id: 1,
-                    generation,
-                    term: 1,
-                    leader: 1,
-                    entry: 0,
-                },
-                signature: e2l_ledger::Signature {
-                    certificate,
-                    algorithm: e2l_ledger::Algorithm::Ed25519,
-                    bytes: [0; 64],
-                },
-            };
-            told.hear(1, &signed.encode(), Some(caller));
-        }
-        assert_eq!(told.heard_of(1).unwrap().0.standing.generation, 7);
     }
 }

@@ -63,7 +63,6 @@ fn main() {
                 logs: prepared.logs,
                 packed: Vec::new(),
                 raft_applied: b"",
-                endorsement: None,
             })
             .unwrap();
         wall += start.elapsed();

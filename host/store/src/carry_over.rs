@@ -1,5 +1,5 @@
-//! What a new ledger takes over from one that was set aside: what this peer has signed, what convicts others, and what
-//! happened here. None of it comes back with the blocks.
+//! What a new ledger takes over from one that was set aside: what convicts others, and what happened here.
+//! None of it comes back with the blocks.
 
 use crate::columns::META;
 use crate::error::StoreError;
@@ -7,14 +7,12 @@ use crate::kept::{EVIDENCE, INCIDENT};
 use crate::ledger_store::LedgerStore;
 use crate::reason::Reason;
 use crate::seal::unseal;
-use crate::sign_once::{RECORD, Signed};
 use rocksdb::{DB, DBRecoveryMode, Options, WriteBatch};
 use std::path::Path;
 
 impl LedgerStore {
-    /// Takes over, from the ledger in `from`, which nobody has open and which is not written to, every sign-once
-    /// record, piece of evidence and incident whose checksum holds; returns how many. Of two sign-once records the
-    /// higher one counts; what is here already stays. Durable on return.
+    /// Takes over every piece of evidence and every incident whose checksum holds, and returns how many. `from` is a ledger that nobody
+    /// has open; it is not written to. What is here already stays. Durable on return.
     ///
     /// # Errors
     /// A write that failed, now or before; `from` cannot be read now, for want of files, memory or rights. What its
@@ -24,11 +22,6 @@ impl LedgerStore {
             return Ok(0);
         };
         let mut carried = 0;
-        for (_, content) in old.records(RECORD)? {
-            if let Ok(signed) = borsh::from_slice::<Signed>(&content) {
-                carried += usize::from(self.remember(signed)?);
-            }
-        }
         let database = self.database();
         let mut batch = WriteBatch::default();
         for kind in [EVIDENCE, INCIDENT] {

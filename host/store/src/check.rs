@@ -213,7 +213,6 @@ impl LedgerStore {
             logs: Vec::new(),
             packed: Vec::new(),
             raft_applied: &[],
-            endorsement: None,
         };
         write.put(database, &mut batch, &skeleton)?;
         database.write(batch, true)?;

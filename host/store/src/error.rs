@@ -1,7 +1,6 @@
 //! What can go wrong with the disk.
 
 use crate::reason::Reason;
-use crate::sign_once::SignOnceError;
 use e2l_ledger::Digest;
 use std::path::PathBuf;
 
@@ -111,9 +110,14 @@ pub enum StoreError {
         /// What does not fit.
         why: String,
     },
-    /// Signing it would contradict, or go back behind, what was signed before.
-    #[error(transparent)]
-    SignOnce(#[from] SignOnceError),
+    /// The signer file cannot be read, trusted or written.
+    #[error("cannot use the signer file {path}: {why}")]
+    SignerFile {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong, and what to do.
+        why: String,
+    },
 }
 
 impl StoreError {

@@ -1,4 +1,4 @@
-//! Records about what happened to a peer: incidents, evidence, certificates of voters, damaged records kept aside. One
+//! Records about what happened to a peer: incidents, evidence, damaged records kept aside. One
 //! that is damaged itself hides no other: it is named, and can be set aside too.
 
 use crate::columns::META;
@@ -13,10 +13,8 @@ pub(crate) const INCIDENT: &str = "incident/";
 pub(crate) const EVIDENCE: &str = "evidence/";
 /// Names of quarantined records.
 pub(crate) const QUARANTINE: &str = "quarantine/";
-/// Names of certificates.
-pub(crate) const CERTIFICATE: &str = "certificate/";
 /// All of them.
-const KINDS: [&str; 4] = [CERTIFICATE, EVIDENCE, INCIDENT, QUARANTINE];
+const KINDS: [&str; 3] = [EVIDENCE, INCIDENT, QUARANTINE];
 
 /// Records of one kind.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

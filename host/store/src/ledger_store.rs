@@ -3,17 +3,15 @@
 use crate::columns::{BLOCKS, HEADERS, META, STATE};
 use crate::database::Database;
 use crate::error::StoreError;
-use crate::kept::CERTIFICATE;
 use crate::memory::StoreMemory;
 use crate::options::StoreOptions;
 use crate::records::Skeleton;
 use crate::seal::seal;
-use crate::sign_once::{SignOnce, Signed};
 use crate::skeleton_cache::SkeletonCache;
 use crate::view::View;
 use crate::votes::{ActorVote, NewestVotes, votes_at};
 use crate::write::BlockWrite;
-use e2l_ledger::{Canonical, Digest, Genesis, Header, StateKey, Vote};
+use e2l_ledger::{Canonical, Digest, Genesis, Header, StateKey};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use rocksdb::WriteBatch;
 use std::path::Path;
@@ -65,7 +63,6 @@ struct Inner {
     tip: RwLock<Option<Arc<Tip>>>,
     skeletons: Arc<SkeletonCache>,
 
-    endorsed: SignOnce,
     newest_votes: NewestVotes,
     final_height: RwLock<u64>,
     sealed_height: RwLock<u64>,
@@ -94,7 +91,6 @@ impl LedgerStore {
             view: RwLock::new(view),
             tip: RwLock::new(tip),
 
-            endorsed: SignOnce::load(&database)?,
             newest_votes: NewestVotes::load(&database)?,
             final_height: RwLock::new(load_height(&database, FINAL)?),
             sealed_height: RwLock::new(load_height(&database, SEALED)?),
@@ -193,8 +189,7 @@ impl LedgerStore {
     /// Writes a block with everything that belongs to it: all of it or nothing, durable on return.
     ///
     /// # Errors
-    /// The block is not the next one or is not consistent; signing its header would contradict what was
-    /// signed before; a write that failed, now or before. Nothing is written then.
+    /// The block is not the next one or is not consistent; a write that failed, now or before. Nothing is written then.
     pub fn write_block(&self, write: &BlockWrite<'_>) -> Result<(), StoreError> {
         let inner = &self.0;
         let _one_at_a_time = inner.writing.lock();
@@ -209,15 +204,7 @@ impl LedgerStore {
         write.put(database, &mut batch, &skeleton)?;
         database.put_named(&mut batch, META, TIP, &tip_record(height, &digest))?;
         database.put_named(&mut batch, META, RAFT_APPLIED, write.raft_applied)?;
-        let endorsed = match write.signed_header(digest).map_err(bad_block)? {
-            Some(signed) => inner.endorsed.reserve(database, &mut batch, (height, signed))?,
-            None => None,
-        };
-        let votes = write.endorsement.map(std::slice::from_ref).unwrap_or_default();
-        inner.newest_votes.write(database, batch, votes, true)?;
-        if let Some(reservation) = endorsed {
-            reservation.written();
-        }
+        database.write(batch, true)?;
         let applied = Some(write.raft_applied.to_vec());
         self.publish(Tip::of(write.block.header.clone(), digest, applied));
         Ok(())
@@ -269,9 +256,7 @@ impl LedgerStore {
     /// A write that failed, now or before.
     pub fn save_votes(&self, votes: &[ActorVote]) -> Result<(), StoreError> {
         let inner = &self.0;
-        inner
-            .newest_votes
-            .write(&inner.database, WriteBatch::default(), votes, false)
+        inner.newest_votes.write(&inner.database, votes)
     }
 
     /// The votes about a height, sorted by length and bytes of the actor's name.
@@ -282,25 +267,6 @@ impl LedgerStore {
         votes_at(&self.0.database, height)
     }
 
-    /// Keeps the certificate (DER) that votes are signed with; not synced, since it comes with every vote.
-    ///
-    /// # Errors
-    /// A write that failed, now or before.
-    pub fn save_certificate(&self, digest: &Digest, der: &[u8]) -> Result<(), StoreError> {
-        let database = &self.0.database;
-        let mut batch = WriteBatch::default();
-        database.put_named(&mut batch, META, &certificate_name(digest), der)?;
-        database.write(batch, false)
-    }
-
-    /// A certificate that was kept.
-    ///
-    /// # Errors
-    /// It is corrupt or cannot be read.
-    pub fn certificate(&self, digest: &Digest) -> Result<Option<Vec<u8>>, StoreError> {
-        self.0.database.get_named(META, &certificate_name(digest))
-    }
-
     /// The newest vote of every actor.
     pub fn newest_votes(&self) -> Vec<ActorVote> {
         self.0.newest_votes.all()
@@ -309,68 +275,6 @@ impl LedgerStore {
     /// Height of the newest vote that is kept of an actor; votes are kept in any order.
     pub fn newest_vote_height(&self, actor: &str) -> Option<u64> {
         self.0.newest_votes.height(actor)
-    }
-
-    /// Takes the right to endorse a header that is written already; durable on return. The same one again
-    /// is granted.
-    ///
-    /// # Errors
-    /// [`StoreError::SignOnce`] below the height signed last, or for another header at it; a write that failed, now or before.
-    pub fn reserve_endorsement(&self, height: u64, header: &Digest) -> Result<(), StoreError> {
-        self.0.endorsed.reserve_now(&self.0.database, (height, *header))
-    }
-
-    /// Remembers a vote of this peer that another peer has shown, and its certificate (DER). This peer then signs nothing else at or below
-    /// that height. Durable on return.
-    ///
-    /// # Errors
-    /// A corrupt record; a write that failed, now or before.
-    pub fn remember_signed(&self, vote: &Vote, certificate: &[u8]) -> Result<(), StoreError> {
-        let signed = (vote.height(), vote.header());
-        self.0
-            .endorsed
-            .revise(&self.0.database, |basis| basis.add(signed, certificate))
-    }
-
-    /// Forgets the [shown](Self::remember_signed) votes above `height` whose certificates (DER) are void. Durable on return.
-    ///
-    /// # Errors
-    /// A corrupt record; a write that failed, now or before.
-    pub fn forget_shown(&self, height: u64, is_void: impl Fn(&[u8]) -> bool) -> Result<(), StoreError> {
-        self.0.endorsed.revise(&self.0.database, |basis| {
-            basis
-                .shown
-                .retain(|((at, _), der)| *at <= height || !is_void(der));
-        })
-    }
-
-    /// The certificates (DER) of the [shown](Self::remember_signed) votes above `height`.
-    ///
-    /// # Errors
-    /// A record is corrupt or cannot be read.
-    pub fn shown_certificates(&self, height: u64) -> Result<Vec<Vec<u8>>, StoreError> {
-        let shown = self.0.endorsed.basis(&self.0.database)?.shown;
-
-        Ok(shown
-            .into_iter()
-            .filter_map(|((at, _), der)| (at > height).then_some(der))
-            .collect())
-    }
-
-    /// Like [`signed`](Self::signed), but without the votes that only others have shown.
-    ///
-    /// # Errors
-    /// A record is corrupt or cannot be read.
-    pub fn signed_itself(&self) -> Result<Option<Signed>, StoreError> {
-        Ok(self.0.endorsed.basis(&self.0.database)?.own)
-    }
-
-    /// Takes over a statement from an earlier ledger of this peer. Returns whether it is the highest now.
-    pub(crate) fn remember(&self, signed: Signed) -> Result<bool, StoreError> {
-        match self.0.endorsed.reserve_now(&self.0.database, signed) {
-            Err(StoreError::SignOnce(_)) => Ok(false),
-            other => other.map(|()| true),
-        }
     }
 
     /// Why the ledger is being restored, as [`set_restoring`](Self::set_restoring) noted it.
@@ -404,11 +308,6 @@ impl LedgerStore {
         crate::condemned::condemn(self.0.database.dir(), why)
     }
 
-    /// What was signed last.
-    pub fn signed(&self) -> Option<Signed> {
-        self.0.endorsed.last()
-    }
-
     /// The final height as last saved; a crash may lose the newest ones. 0 at first.
     pub fn final_height(&self) -> u64 {
         *self.0.final_height.read()
@@ -420,6 +319,14 @@ impl LedgerStore {
     /// A write that failed, now or before.
     pub fn save_final_height(&self, height: u64) -> Result<(), StoreError> {
         self.save_height(FINAL, &self.0.final_height, height)
+    }
+
+    /// Makes the votes and heights durable that were saved so far.
+    ///
+    /// # Errors
+    /// A write that failed, now or before.
+    pub fn sync(&self) -> Result<(), StoreError> {
+        self.0.database.sync()
     }
 
     /// The sealed height as last saved; a crash may lose the newest ones. 0 at first.
@@ -498,10 +405,6 @@ fn check_tip(view: &View, genesis: Option<&Genesis>) -> Result<(), StoreError> {
         return Err(view.missing(BLOCKS, tip.height));
     }
     Ok(())
-}
-
-fn certificate_name(digest: &Digest) -> String {
-    format!("{CERTIFICATE}{digest}")
 }
 
 fn load_height(database: &Database, name: &str) -> Result<u64, StoreError> {

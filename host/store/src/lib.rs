@@ -1,5 +1,5 @@
 //! Durable storage of a peer, in two RocksDB databases: [`RaftLog`] holds what Raft needs before a block is
-//! applied, [`LedgerStore`] holds blocks, state and indexes.
+//! applied, [`LedgerStore`] holds blocks, state and indexes. Beside them, [`SignerStore`] holds what the peer has signed.
 //!
 //! Rules of the house: a record carries a checksum over its own place and content; corruption is an error
 //! that names the record and the remedy, never "nothing there"; the first write or sync that fails stops all
@@ -14,7 +14,6 @@ mod condemned;
 mod database;
 mod error;
 mod format;
-mod import_receipts;
 mod intruder;
 mod kept;
 mod ledger_store;
@@ -32,10 +31,11 @@ mod records;
 mod repair;
 mod seal;
 mod set_aside;
-mod sign_once;
+mod signer_store;
 mod skeleton_cache;
 mod snapshot;
 mod syncs;
+mod tip_receipts;
 mod transactions;
 mod view;
 mod votes;
@@ -57,7 +57,7 @@ pub use options::StoreOptions;
 pub use raft_log::RaftLog;
 pub use reason::Reason;
 pub use set_aside::{set_aside, what_is_aside};
-pub use sign_once::{SignOnceError, Signed};
+pub use signer_store::SignerStore;
 pub use syncs::syncs;
 pub use view::{BatchPlace, View};
 pub use votes::ActorVote;

@@ -24,7 +24,7 @@ pub(crate) struct NewestVotes {
 /// Two different statements of one actor about one height are evidence: neither may replace the other.
 fn key(actor: &str, vote: &Vote) -> Vec<u8> {
     let mut key = Vec::with_capacity(48);
-    key.extend_from_slice(&vote.height().to_be_bytes());
+    key.extend_from_slice(&vote.height.to_be_bytes());
 
     key.extend_from_slice(&(actor.len() as u32).to_be_bytes());
     key.extend_from_slice(actor.as_bytes());
@@ -70,18 +70,12 @@ impl NewestVotes {
     pub(crate) fn height(&self, actor: &str) -> Option<u64> {
         let newest = self.newest.read();
         let known = newest.get(actor);
-        known.map(|known| known.vote.height())
+        known.map(|known| known.vote.height)
     }
 
-    /// Writes votes, atomically with what the batch holds already.
-    pub(crate) fn write(
-        &self,
-        database: &Database,
-        mut batch: WriteBatch,
-        votes: &[ActorVote],
-        sync: bool,
-    ) -> Result<(), StoreError> {
-        let column = database.column(VOTES)?;
+    /// Writes votes, without a sync.
+    pub(crate) fn write(&self, database: &Database, votes: &[ActorVote]) -> Result<(), StoreError> {
+        let (column, mut batch) = (database.column(VOTES)?, WriteBatch::default());
         let _in_order = self.writing.lock();
         let mut newer = BTreeMap::new();
         for (actor, vote) in votes {
@@ -89,15 +83,15 @@ impl NewestVotes {
             let content = vote.encode();
             batch.put_cf(column, &key, seal(VOTES, &key, &content));
 
-            let known = newer.get(actor).map(|known: &SignedVote| known.vote.height());
-            let known = known.or_else(|| self.newest.read().get(actor).map(|known| known.vote.height()));
-            if known.is_none_or(|height| height < vote.vote.height()) {
+            let known = newer.get(actor).map(|known: &SignedVote| known.vote.height);
+            let known = known.or_else(|| self.newest.read().get(actor).map(|known| known.vote.height));
+            if known.is_none_or(|height| height < vote.vote.height) {
                 let name = format!("{NEWEST}{actor}");
                 database.put_named(&mut batch, META, &name, &content)?;
                 newer.insert(actor.clone(), vote.clone());
             }
         }
-        database.write(batch, sync)?;
+        database.write(batch, false)?;
         self.newest.write().extend(newer);
         Ok(())
     }

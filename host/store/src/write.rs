@@ -13,9 +13,8 @@ use crate::records::Skeleton;
 use crate::seal::{seal, seal_with};
 use crate::transactions::TransactionWriter;
 use crate::view::BatchPlace;
-use crate::votes::ActorVote;
 use borsh::BorshSerialize;
-use e2l_ledger::{Block, Canonical, Digest, PackedCalls, StateKey, StatementHeader, Vote, pack_calls};
+use e2l_ledger::{Block, Canonical, Digest, PackedCalls, StateKey, StatementHeader, pack_calls};
 use rocksdb::WriteBatch;
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -34,10 +33,6 @@ pub struct BlockWrite<'a> {
     pub raft_applied: &'a [u8],
     /// How the calls of each envelope are packed; those of an envelope that is not there are packed here.
     pub packed: Vec<Arc<Vec<PackedCalls>>>,
-
-    /// This peer's endorsement of the block's header with its actor's name; the sign-once record is written
-    /// with it.
-    pub endorsement: Option<&'a ActorVote>,
 }
 
 impl BlockWrite<'_> {
@@ -82,21 +77,6 @@ impl BlockWrite<'_> {
             + state.sum::<usize>()
             + 64 * (self.block.results.len() + self.state.len() + self.logs.len())
             + 8192
-    }
-
-    /// What is signed, if there is an endorsement.
-    pub(crate) fn signed_header(&self, header_digest: Digest) -> Result<Option<Digest>, String> {
-        match self.endorsement.map(|(_, signed)| &signed.vote) {
-            None => Ok(None),
-            Some(Vote::Endorsement(vote))
-                if vote.header == header_digest
-                    && vote.height == self.block.header.height
-                    && vote.network == self.block.header.network =>
-            {
-                Ok(Some(header_digest))
-            }
-            Some(_) => Err("the vote with it does not endorse its header".to_owned()),
-        }
     }
 
     /// Adds the block to a batch.

@@ -2,8 +2,8 @@
 //! starts itself again as the writer.
 
 use crate::common::{Chain, all_log, genesis};
-use e2l_ledger::{Digest, Domain};
-use e2l_store::{LedgerStore, RaftLog, StoreError, StoreOptions};
+use e2l_ledger::{Digest, Domain, PublicKey};
+use e2l_store::{LedgerStore, RaftLog, SignerStore, StoreError, StoreOptions};
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -96,25 +96,15 @@ fn ledger_writer() {
     let store = LedgerStore::open(&dir, &StoreOptions::default()).unwrap();
     store.initialize(&genesis("test")).unwrap();
     let mut chain = Chain::resume(&store);
-    let promised_before = store.signed();
+    let mut signer = SignerStore::open(&dir, PublicKey([1; 32])).unwrap();
     loop {
         let tip = store.tip().unwrap();
         let prepared = chain.events(&tip, 20, 600);
-        let header = prepared.block.header.digest();
-        let reserved = store.reserve_endorsement(tip.height + 1, &header);
-        if promised_before.is_some_and(|(height, _)| height > tip.height) {
-            // Killed between a promise and its block: the promise stands against this other header.
-            assert!(matches!(reserved, Err(StoreError::SignOnce(_))), "{reserved:?}");
-        } else {
-            reserved.unwrap();
-            say(&format!("> signed {} {header} .", tip.height + 1));
-        }
-        let block = prepared.write(&store);
-        say(&format!(
-            "> wrote {} {} .",
-            block.header.height,
-            block.header.digest()
-        ));
+        let header = prepared.write(&store).header;
+        let (height, digest) = (header.height, header.digest());
+        say(&format!("> wrote {height} {digest} ."));
+        signer.save(Some((height, digest))).unwrap();
+        say(&format!("> signed {height} {digest} ."));
     }
 }
 
@@ -124,6 +114,7 @@ fn a_killed_ledger_has_every_acknowledged_block_and_signature() {
     for _ in 0..4 {
         let said = run_and_kill("ledger_writer", dir.path(), 60);
         let store = LedgerStore::open(dir.path(), &StoreOptions::default()).unwrap();
+        let signer = SignerStore::open(dir.path(), PublicKey([1; 32])).unwrap();
         let view = store.view();
         for line in said {
             let words: Vec<&str> = line.split(' ').collect();
@@ -132,7 +123,7 @@ fn a_killed_ledger_has_every_acknowledged_block_and_signature() {
                 assert_eq!(view.block(height).unwrap().unwrap().header.digest(), digest);
                 continue;
             }
-            let (signed, header) = store.signed().unwrap();
+            let (signed, header) = signer.signed().unwrap();
             assert!(signed > height || (signed, header) == (height, digest));
         }
         let head = view.log_head(&all_log()).unwrap();

@@ -23,7 +23,6 @@ fn write(store: &LedgerStore, block: &e2l_ledger::Block) -> Result<(), StoreErro
         logs: Vec::new(),
         packed: Vec::new(),
         raft_applied: b"applied",
-        endorsement: None,
     })
 }
 
@@ -186,7 +185,6 @@ fn only_the_next_consistent_block_is_written() {
         }],
         packed: Vec::new(),
         raft_applied: b"",
-        endorsement: None,
     };
     assert!(matches!(
         store.write_block(&log_from_nowhere),
@@ -320,7 +318,6 @@ fn a_log_value_is_inline_or_a_part_of_the_argument() {
             logs: vec![run],
             packed: Vec::new(),
             raft_applied: b"",
-            endorsement: None,
         })
         .unwrap();
     let view = store.view();
@@ -353,7 +350,6 @@ fn state_is_scanned_and_walked_in_order() {
             logs: vec![],
             packed: Vec::new(),
             raft_applied: b"",
-            endorsement: None,
         })
         .unwrap();
     let view = store.view();

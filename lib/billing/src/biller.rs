@@ -146,19 +146,14 @@ impl<'a, S: Source> Biller<'a, S> {
 
     /// `height`, or the last height before the actors dropped a label of the tariff. Usage up to there can still be billed.
     fn billable_height(&self, versions: &[Terms], height: u64) -> u64 {
-        let anchor = self.verifier.anchor();
-        // A change that the source has withheld is no proof that a label was dropped.
-        if anchor.known_from() < anchor.newest_from() {
-            return height;
-        }
-        let epochs = anchor.epochs();
+        let configs = self.verifier.anchor().versions();
         let can_bill = |height| {
             versions
                 .iter()
                 .all(|terms| self.can_bill_up_to(terms, height).is_ok())
         };
-        let first_without = epochs.get(epochs.partition_point(|epoch| can_bill(epoch.from)));
-        first_without.map_or(height, |epoch| height.min(epoch.from.saturating_sub(1)))
+        let first_without = configs.get(configs.partition_point(|config| can_bill(config.from)));
+        first_without.map_or(height, |config| height.min(config.from.saturating_sub(1)))
     }
 
     /// What an issued statement bills, and its extras.

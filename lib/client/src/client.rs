@@ -8,6 +8,7 @@ use crate::link::{LedgerStub, Link, PeerAddress};
 use crate::options::ClientOptions;
 use crate::roster::{Roster, usable};
 use crate::submit::{Outcome, SubmitStream};
+use crate::target::Target;
 use crate::wire;
 use bytes::Bytes;
 use e2l_identity::Trust;
@@ -103,6 +104,13 @@ impl LedgerClient {
                 .search(&links, self.failover.options.read_timeout)
                 .await;
         }
+    }
+
+    /// The certificate that a peer presents in a TLS handshake, which proves that it holds the key. `None` if the peer cannot be reached
+    /// or is not trusted.
+    pub async fn certificate_of(&self, peer: &PeerAddress) -> Option<e2l_ledger::Certificate> {
+        let target = Target::new(&peer.address, Arc::clone(&self.tls)).ok()?;
+        target.expecting(peer.member()).certificate().await
     }
 
     /// The preferred peer, if it has failed a moment ago, so that others are asked in its place.

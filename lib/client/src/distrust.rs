@@ -15,23 +15,11 @@ fn is_distrusted(certificate: &Certificate, config: &InForce) -> bool {
     config.revokes(certificate) || certificate.check_issued(config).is_err()
 }
 
-/// Waits until no endorsement is awaited from the holder of a certificate.
-async fn until_released(certificate: &Certificate, trust: &dyn Trust) {
-    while trust.awaits_endorsement(certificate) {
-        sleep(LOOK).await;
-    }
-}
-
 /// Waits until a caller's certificate is not trusted any more.
-pub(crate) async fn caller_distrusted(
-    certificate: Certificate,
-    trust: Arc<dyn Trust>,
-    mut config: watch::Receiver<Arc<InForce>>,
-) {
+pub(crate) async fn caller_distrusted(certificate: Certificate, mut config: watch::Receiver<Arc<InForce>>) {
     loop {
         let now = config.borrow_and_update().clone();
         if is_distrusted(&certificate, &now) {
-            until_released(&certificate, &*trust).await;
             tracing::warn!(caller = %certificate.member(), "a connection is closed: its certificate is not trusted any more");
             return;
         }
@@ -50,7 +38,6 @@ pub(crate) async fn callee_distrusted(certificate: Certificate, trust: Arc<dyn T
         // The same configuration says the same.
         if !known.as_ref().is_some_and(|known| Arc::ptr_eq(known, &now)) {
             if is_distrusted(&certificate, &now) {
-                until_released(&certificate, &*trust).await;
                 tracing::warn!(peer = %certificate.member(), "a connection is closed: the peer's certificate is not trusted any more");
                 return;
             }

@@ -292,8 +292,8 @@ impl Door {
             .admit(member)
             .map_err(|why| Refused::new("connections", why))?;
         let distrust = match (&certificate, &self.followed) {
-            (Some(certificate), Some(Followed { trust, config })) => {
-                caller_distrusted(certificate.clone(), trust.clone(), config.clone()).boxed()
+            (Some(certificate), Some(followed)) => {
+                caller_distrusted(certificate.clone(), followed.config.clone()).boxed()
             }
             _ => std::future::pending().boxed(),
         };

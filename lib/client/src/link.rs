@@ -39,7 +39,8 @@ impl PeerAddress {
         peers
     }
 
-    pub(crate) fn of(actor: &ActorConfig, peer: &PeerConfig) -> Self {
+    /// Where this peer of an actor is.
+    pub fn of(actor: &ActorConfig, peer: &PeerConfig) -> Self {
         Self {
             actor: actor.name.clone(),
             name: peer.name.clone(),

@@ -20,6 +20,7 @@ use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::ClientConfig;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tonic::Status;
@@ -181,7 +182,12 @@ impl Target {
         opened
     }
 
-    async fn handshake(&self) -> Result<WatchedStream, String> {
+    /// The certificate whose key the peer proves in a new handshake; `None` if that fails.
+    pub(crate) async fn certificate(&self) -> Option<Certificate> {
+        self.connect_tls().await.ok()?.1
+    }
+
+    async fn connect_tls(&self) -> Result<(TlsStream<TcpStream>, Option<Certificate>), String> {
         let tcp = timeout(CONNECT_TIMEOUT, TcpStream::connect(&self.address))
             .await
             .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
@@ -213,6 +219,11 @@ impl Target {
             .map(|der| Certificate::parse(der).map_err(|error| error.to_string()))
             .transpose()?;
         self.check_member(certificate.as_ref())?;
+        Ok((tls, certificate))
+    }
+
+    async fn handshake(&self) -> Result<WatchedStream, String> {
+        let (tls, certificate) = self.connect_tls().await?;
         // Otherwise the system would keep unsent bytes after the connection is closed, for as long as the peer does not read them.
         let reset_on_close = tls.get_ref().0.set_zero_linger();
         reset_on_close.map_err(|error| tcp_reason(&error))?;

@@ -4,10 +4,11 @@ use crate::authority::{Authority, Validity};
 use crate::error::IdentityError;
 use crate::files::write_public;
 use crate::identity::Identity;
+use crate::signing_key::{SIGNING_KEY_FILE, create_signing_key};
 use e2l_ledger::governance::NewActor;
 use e2l_ledger::{
     ActorConfig, Approval, ChaincodeDefinition, Domain, EngineProfile, Genesis, GenesisFile, Limits, Member,
-    NetworkConfig, PeerConfig, PeerPlace, Policy, Role, Suffrage, validate_name,
+    NetworkConfig, PeerConfig, PeerPlace, Policy, PublicKey, Role, Suffrage, validate_name,
 };
 use std::collections::BTreeSet;
 use std::io;
@@ -56,7 +57,7 @@ pub struct NetworkPlan {
     pub actors: Vec<ActorPlan>,
     /// Bounds.
     pub limits: Limits,
-    /// Endorsements that make a block final.
+    /// How many voters must sign a header to make it final.
     pub finality: Policy,
     /// Approvals that change contracts and configuration.
     pub lifecycle: Policy,
@@ -140,7 +141,7 @@ pub fn prepare_actor(directory: &Path, plan: &JoinPlan) -> Result<NewActor, Iden
     make_whole(directory, |directory| {
         let network = &plan.genesis.genesis.config.network;
         let place = plan.genesis.genesis.config.actors.len();
-        let authority = members(directory, network, plan.now, (place, &plan.actor))?;
+        let (authority, signing_key) = members(directory, network, plan.now, (place, &plan.actor))?;
         distribute(
             directory,
             std::slice::from_ref(&plan.actor),
@@ -153,6 +154,7 @@ pub fn prepare_actor(directory: &Path, plan: &JoinPlan) -> Result<NewActor, Iden
             peer: Some(PeerPlace {
                 name: PEER.to_owned(),
                 address: plan.actor.peer_address.clone(),
+                signing_key,
             }),
             votes: plan.votes,
         })
@@ -164,7 +166,7 @@ fn build(directory: &Path, plan: &NetworkPlan) -> Result<GenesisFile, IdentityEr
     actors.sort_by(|a, b| a.name.cmp(&b.name));
     let mut configs = Vec::new();
     for ((place, actor), raft_id) in actors.iter().enumerate().zip(1..) {
-        let authority = members(directory, &plan.network, plan.now, (place, *actor))?;
+        let (authority, signing_key) = members(directory, &plan.network, plan.now, (place, *actor))?;
         configs.push(ActorConfig {
             name: actor.name.clone(),
             authorities: vec![authority.certificate_der().to_vec()].into(),
@@ -172,6 +174,7 @@ fn build(directory: &Path, plan: &NetworkPlan) -> Result<GenesisFile, IdentityEr
                 name: PEER.to_owned(),
                 raft_id,
                 address: actor.peer_address.clone(),
+                signing_key,
             }),
             suffrage: Suffrage::Voter,
         });
@@ -186,6 +189,7 @@ fn build(directory: &Path, plan: &NetworkPlan) -> Result<GenesisFile, IdentityEr
         created_nano,
         config: NetworkConfig {
             network: plan.network.clone(),
+            epoch: 0,
             actors: configs,
             revocations: Default::default(),
             finality: plan.finality,
@@ -228,13 +232,14 @@ fn member_days(place: usize, number: usize) -> i64 {
     MEMBER_DAYS - i64::try_from(earlier).unwrap_or_default()
 }
 
-/// Keys and certificates of an actor's members; returns its authority. `place` is the actor's among the actors.
+/// Writes the keys and certificates of an actor's members. Returns its authority and its peer's public signing key. `place` is the
+/// actor's among the actors.
 fn members(
     directory: &Path,
     network: &str,
     now: OffsetDateTime,
     (place, actor): (usize, &ActorPlan),
-) -> Result<Authority, IdentityError> {
+) -> Result<(Authority, PublicKey), IdentityError> {
     let home = directory.join("actors").join(&actor.name);
     let authority = Authority::create(&actor.name, Validity::days(now, AUTHORITY_DAYS))?;
     authority.save(&home.join("ca"))?;
@@ -266,7 +271,8 @@ fn members(
         let issued = authority.issue(network, &member, validity, &addresses)?;
         issued.write(&home.join(&member.name), stem)?;
     }
-    Ok(authority)
+    let signing_key = create_signing_key(&home.join(PEER).join(SIGNING_KEY_FILE))?;
+    Ok((authority, signing_key))
 }
 
 /// Gives every process its own copy of what it must know.

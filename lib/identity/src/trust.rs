@@ -1,19 +1,13 @@
 //! What TLS trusts: the configuration in force, asked at every handshake.
 
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{Certificate, InForce, Member};
+use e2l_ledger::{InForce, Member};
 use std::sync::Arc;
 
 /// Knows the configuration in force.
 pub trait Trust: Send + Sync {
     /// The configuration now. A new handshake sees what governance has changed, without a restart.
     fn config(&self) -> Arc<InForce>;
-
-    /// Whether this is the valid certificate of a peer that must still endorse a change of the configuration. Its connections stay
-    /// open even if that change takes its trust away.
-    fn awaits_endorsement(&self, _certificate: &Certificate) -> bool {
-        false
-    }
 }
 
 /// The newest configuration that was proven.

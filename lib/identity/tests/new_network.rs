@@ -2,7 +2,8 @@
 
 use crate::support::{NETWORK, engine, files, identity, member, now, valid};
 use e2l_identity::{
-    ActorPlan, Authority, ChaincodePlan, Identity, IdentityError, NetworkPlan, create_network,
+    ActorPlan, Authority, ChaincodePlan, Identity, IdentityError, NetworkPlan, SIGNING_KEY_FILE,
+    create_network, create_signing_key, read_signing_key,
 };
 use e2l_ledger::{Domain, GenesisFile, Limits, Policy, Role, Signer};
 use std::collections::BTreeSet;
@@ -99,6 +100,8 @@ fn every_actor_gets_an_authority_and_members_that_it_vouches_for() {
             let genesis = std::fs::read(home.join(name).join("genesis.json")).unwrap();
             assert_eq!(genesis, std::fs::read(root.join("genesis.json")).unwrap());
         }
+        let key = read_signing_key(&home.join("peer").join(SIGNING_KEY_FILE)).unwrap();
+        assert_eq!(config.voter_with(&key.public_key()).unwrap().name, actor);
         let digest = Domain::Chaincode.hash(b"component");
         let component = home.join("peer/chaincode").join(format!("{digest}.wasm"));
         assert_eq!(std::fs::read(component).unwrap(), b"component");
@@ -115,8 +118,8 @@ fn keys_are_for_their_owner_only_and_one_that_is_not_is_not_used() {
         .iter()
         .filter(|(path, ..)| path.extension().is_some_and(|end| end == "key"))
         .collect();
-    // Three authorities, nine members, two collectors.
-    assert_eq!(keys.len(), 14);
+    // Three authorities, nine members, two collectors, three signing keys.
+    assert_eq!(keys.len(), 17);
     for (path, mode, content) in &files {
         let secret = String::from_utf8_lossy(content).contains("PRIVATE KEY");
         let expected = if secret { 0o600 } else { 0o644 };
@@ -170,14 +173,14 @@ fn a_plan_that_cannot_be_carried_out_leaves_nothing_behind() {
     let bad_name = |plan: &mut NetworkPlan| plan.actors[1].name = "Developer".to_owned();
     let twice = |plan: &mut NetworkPlan| plan.actors[1].name = "provider".to_owned();
     let nobody = |plan: &mut NetworkPlan| plan.actors.clear();
-    let policy = |plan: &mut NetworkPlan| plan.finality = Policy::AtLeast(4);
+    let policy = |plan: &mut NetworkPlan| plan.finality = Policy::AtLeast(2);
     let lifecycle = |plan: &mut NetworkPlan| plan.lifecycle = Policy::AtLeast(5);
     let limit = |plan: &mut NetworkPlan| plan.limits.batch_max_bytes = 1;
     let cases: [(&str, Spoil); 6] = [
         ("`Developer` holds other characters", bad_name),
         ("provider", twice),
         ("needs 1 voting actors with a peer, there are 0", nobody),
-        ("needs 4 voting actors with a peer, there are 3", policy),
+        ("the finality policy cannot be a number", policy),
         ("the lifecycle policy needs 5 voting actors", lifecycle),
         ("limit `batch_max_bytes` is 1", limit),
     ];
@@ -241,6 +244,22 @@ fn nothing_is_written_over_and_pairs_must_fit() {
             .contains("the authority is that of actor `provider`"),
         "{error}"
     );
+}
+
+#[test]
+fn a_signing_key_is_never_written_over_and_must_be_a_secret_ed25519_key() {
+    let home = tempfile::tempdir().unwrap();
+    let path = home.path().join(SIGNING_KEY_FILE);
+    let refusal = || read_signing_key(&path).unwrap_err().to_string();
+    assert!(refusal().starts_with("cannot read"), "{}", refusal());
+    let public = create_signing_key(&path).unwrap();
+    create_signing_key(&path).unwrap_err();
+    assert_eq!(read_signing_key(&path).unwrap().public_key(), public);
+
+    std::fs::write(&path, rcgen::KeyPair::generate().unwrap().serialize_pem()).unwrap();
+    assert!(refusal().contains("is not an Ed25519 key"), "{}", refusal());
+    std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o640)).unwrap();
+    assert!(refusal().contains("chmod 600"), "{}", refusal());
 }
 
 #[test]

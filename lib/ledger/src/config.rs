@@ -10,6 +10,7 @@ use crate::in_force::Revocations;
 use crate::member::{InvalidName, Member, Role, validate_name};
 use crate::policy::Policy;
 use crate::shared::Shared;
+use crate::signing_key::PublicKey;
 use crate::suffrage::Suffrage;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -92,9 +93,11 @@ pub struct PeerConfig {
     pub raft_id: u64,
     /// `host:port` that other peers and clients reach it at.
     pub address: String,
+    /// The key with which it signs headers. No other peer of the network has ever had it.
+    pub signing_key: PublicKey,
 }
 
-/// Where a peer that is to be admitted is found. Its Raft id is given when it is.
+/// A peer that is to be admitted. Its Raft id is given when it is.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PeerPlace {
@@ -102,6 +105,8 @@ pub struct PeerPlace {
     pub name: String,
     /// `host:port` that other peers and clients reach it at.
     pub address: String,
+    /// The key with which it signs headers.
+    pub signing_key: PublicKey,
 }
 
 /// A member organisation.
@@ -200,8 +205,6 @@ limits! {
     batch_max_bytes: 1_048_576, 8192..=16_777_216;
     /// Most bytes of one call's argument.
     argument_max_bytes: 262_144, 4096..=4_194_304;
-    /// Blocks applied beyond the last final one before the leader stops cutting.
-    max_unfinal_blocks: 64, 1..=4096;
     /// How far a block's time may be ahead of a follower's clock, milliseconds.
     clock_drift_ms: 5000, 1000..=3_600_000;
     /// Events whose engine time is further from block time are marked late, milliseconds.
@@ -248,12 +251,14 @@ limits! {
 pub struct NetworkConfig {
     /// The network's name: the trust domain of its SPIFFE ids.
     pub network: String,
+    /// 0 at the genesis. Only a resume of the ledger raises it.
+    pub epoch: u64,
     /// Members, sorted by name.
     pub actors: Vec<ActorConfig>,
     /// Which keys were revoked up to it: [`InForce`](crate::InForce) has them.
     #[serde(default)]
     pub revocations: Revocations,
-    /// Endorsements that make a block final.
+    /// How many voters must sign a header to make it final. Never [`Policy::AtLeast`].
     pub finality: Policy,
     /// Approvals that change chaincode and configuration.
     pub lifecycle: Policy,
@@ -346,6 +351,17 @@ impl NetworkConfig {
             .filter_map(|a| a.peer.as_ref().map(|p| (a, p)))
     }
 
+    /// How many voters' signatures make a header final.
+    pub fn quorum(&self) -> usize {
+        self.finality.required(self.voters().count())
+    }
+
+    /// The voting actor whose peer has this signing key.
+    pub fn voter_with(&self, key: &PublicKey) -> Option<&ActorConfig> {
+        let (actor, _) = self.voters().find(|(_, peer)| peer.signing_key == *key)?;
+        Some(actor)
+    }
+
     /// The actor whose peer this member is, and that peer; `None` if it is no actor's.
     pub fn peer_of(&self, member: &Member) -> Option<(&ActorConfig, &PeerConfig)> {
         let actor = self.actor(&member.actor)?;
@@ -381,24 +397,23 @@ impl NetworkConfig {
             name: place.name.clone(),
             raft_id,
             address: place.address.clone(),
+            signing_key: place.signing_key,
         }
     }
 
-    /// After a removal, a policy that demands more actors than are left becomes [`Policy::All`]. A lower number would let a later
-    /// newcomer decide with fewer actors than anybody has agreed to.
-    pub(crate) fn lower_policies(&mut self) {
+    /// After a removal, a lifecycle policy that demands more actors than are left becomes [`Policy::All`]. A lower number would let a
+    /// later newcomer decide with fewer actors than anybody has agreed to.
+    pub(crate) fn lower_lifecycle(&mut self) {
         let voters = self.voters().count();
-        for policy in [&mut self.finality, &mut self.lifecycle] {
-            if !policy.is_met(voters, voters) {
-                *policy = Policy::All;
-            }
+        if !self.lifecycle.is_met(voters, voters) {
+            self.lifecycle = Policy::All;
         }
     }
 
     /// Checks that the configuration makes sense.
     ///
     /// # Errors
-    /// Bad or repeated names, repeated Raft ids or such as are still to be given, no voter, a voter without a peer, an actor
+    /// Bad or repeated names, repeated Raft ids or signing keys, Raft ids that are still to be given, no voter, a voter without a peer, an actor
     /// without authority or with one that cannot be used, a limit out of range, a policy that can never be met.
     pub fn check(&self) -> Result<(), ConfigError> {
         validate_name(&self.network)?;
@@ -407,7 +422,7 @@ impl NetworkConfig {
             "chaincode",
             self.chaincodes.iter().map(|chaincode| chaincode.name.as_str()),
         )?;
-        let mut ids = BTreeSet::new();
+        let (mut ids, mut keys) = (BTreeSet::new(), BTreeSet::new());
         for actor in &self.actors {
             validate_name(&actor.name)?;
             check_authorities(actor)?;
@@ -433,9 +448,20 @@ impl NetworkConfig {
                     name: peer.raft_id.to_string(),
                 });
             }
+            if !keys.insert(peer.signing_key) {
+                return Err(ConfigError::Twice {
+                    what: "signing key",
+                    name: peer.signing_key.to_string(),
+                });
+            }
         }
         for chaincode in &self.chaincodes {
             validate_name(&chaincode.name)?;
+        }
+        if let Policy::AtLeast(_) = self.finality {
+            return Err(ConfigError::Missing(
+                "the finality policy cannot be a number: choose two thirds, a majority or all".to_owned(),
+            ));
         }
         let voters = self.voters().count();
         for (name, policy) in [("finality", self.finality), ("lifecycle", self.lifecycle)] {

@@ -205,6 +205,9 @@ impl GenesisFile {
                 ConfigError::Missing("no key can be revoked before there is a network".to_owned()).into(),
             );
         }
+        if config.epoch != 0 {
+            return Err(ConfigError::Missing("a network begins in epoch 0".to_owned()).into());
+        }
         let in_force = self.genesis.in_force();
         let mut missing: BTreeSet<&str> = config.actors.iter().map(|actor| actor.name.as_str()).collect();
         for approval in &self.approvals {

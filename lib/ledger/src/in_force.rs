@@ -138,14 +138,6 @@ impl InForce {
         *revocations = revocations.with(&key);
     }
 
-    /// This configuration, with the keys that are revoked by a later one, too.
-    pub(crate) fn with_revoked_of(&self, later: &Self) -> Self {
-        Self {
-            config: self.config.clone(),
-            revoked: later.revoked.clone(),
-        }
-    }
-
     /// Keys that were revoked after the first `count`, in order.
     pub fn revoked_since(&self, count: u64) -> Vec<Digest> {
         if count >= self.revocations.count {

@@ -2,6 +2,7 @@
 
 use crate::hash::{Digest, Domain};
 use crate::member::{Member, Role};
+use crate::signing_key::PublicKey;
 
 /// Which part of the state a key belongs to: its first byte.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -123,6 +124,11 @@ impl StateKey {
     /// Marks a peer that was replaced or removed. No later peer may have its name.
     pub fn former_peer(peer: &Member) -> Self {
         Self::scoped(KeyPrefix::System, "former-peer", peer.to_string().as_bytes())
+    }
+
+    /// Marks the signing key of a peer that was replaced or removed. No later peer may have it.
+    pub fn former_signing_key(key: &PublicKey) -> Self {
+        Self::scoped(KeyPrefix::System, "former-key", &key.0)
     }
 
     /// When an actor's last changes of its own peer were approved.

@@ -5,15 +5,19 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// How many of the voting actors must sign.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, Hash, BorshSerialize, BorshDeserialize, Serialize, Deserialize,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum Policy {
     /// Every one.
     All,
     /// More than half.
     Majority,
-    /// At least this many.
+    /// At least this many. It cannot decide finality, where any two quorums must overlap.
     AtLeast(u32),
+    /// At least two thirds.
+    TwoThirds,
 }
 
 impl fmt::Display for Policy {
@@ -21,6 +25,7 @@ impl fmt::Display for Policy {
         match self {
             Self::All => f.write_str("all actors"),
             Self::Majority => f.write_str("a majority"),
+            Self::TwoThirds => f.write_str("two thirds"),
             Self::AtLeast(count) => write!(f, "at least {count} actors"),
         }
     }
@@ -32,6 +37,7 @@ impl Policy {
         match self {
             Self::All => voters.max(1),
             Self::Majority => voters / 2 + 1,
+            Self::TwoThirds => (2 * voters).div_ceil(3).max(1),
             Self::AtLeast(count) => (count as usize).max(1),
         }
     }

@@ -75,7 +75,7 @@ impl Signature {
     }
 }
 
-fn verify_ed25519(key: &[u8], digest: &Digest, bytes: &[u8; 64]) -> bool {
+pub(crate) fn verify_ed25519(key: &[u8], digest: &Digest, bytes: &[u8; 64]) -> bool {
     let Ok(key) = <[u8; 32]>::try_from(key) else {
         return false;
     };

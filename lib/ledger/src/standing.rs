@@ -3,8 +3,7 @@
 
 use crate::canonical::Canonical;
 use crate::hash::{Digest, Domain};
-use crate::proof::Signed;
-use crate::signature::{Signature, Signer};
+use crate::signing_key::SigningKey;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// "In this term I have voted for this leader or followed it, and have confirmed its log up to this entry."
@@ -40,8 +39,8 @@ impl RaftStanding {
 pub struct SignedStanding {
     /// The statement.
     pub standing: RaftStanding,
-    /// By the peer.
-    pub signature: Signature,
+    /// By the peer's signing key.
+    pub signature: [u8; 64],
 }
 
 impl Canonical for SignedStanding {
@@ -50,12 +49,8 @@ impl Canonical for SignedStanding {
 
 impl SignedStanding {
     /// Signs it.
-    pub fn sign(standing: RaftStanding, signer: &dyn Signer) -> Self {
-        let signature = signer.sign(&standing.digest());
+    pub fn sign(standing: RaftStanding, key: &SigningKey) -> Self {
+        let signature = key.sign(&standing.digest());
         Self { standing, signature }
     }
-}
-
-impl Canonical for Signed<RaftStanding> {
-    const WHAT: &'static str = "signed Raft standing with its certificate";
 }

@@ -1,68 +1,51 @@
-//! A peer's signed statement about the header that it got by executing a height.
+//! A peer's endorsement: its signature on the header that it got by executing a block.
 
+use crate::block::Header;
 use crate::canonical::Canonical;
 use crate::hash::{Digest, Domain};
-use crate::signature::{Signature, Signer};
+use crate::signing_key::{PublicKey, SigningKey};
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// "I executed the ledger up to this height and got this header."
-#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub struct Endorsement {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Vote {
     /// Hash of the genesis.
     pub network: Digest,
-    /// Height.
+    /// Height of the block.
     pub height: u64,
-    /// Digest of the header; through its chain, of all below.
+    /// Digest of its header, which commits to all headers below.
     pub header: Digest,
 }
 
-/// What a peer signs.
-#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-#[borsh(use_discriminant = true)]
-#[repr(u8)]
-pub enum Vote {
-    /// An endorsement.
-    Endorsement(Endorsement) = 1,
-}
-
-impl Canonical for Endorsement {
-    const WHAT: &'static str = "endorsement";
+impl Canonical for Vote {
+    const WHAT: &'static str = "vote";
 }
 
 impl Vote {
-    fn endorsement(&self) -> &Endorsement {
-        let Self::Endorsement(endorsement) = self;
-        endorsement
-    }
-
-    /// The network it is for.
-    pub fn network(&self) -> &Digest {
-        &self.endorsement().network
-    }
-
-    /// The height it is about.
-    pub fn height(&self) -> u64 {
-        self.endorsement().height
-    }
-
-    /// Digest of the endorsed header.
-    pub fn header(&self) -> Digest {
-        self.endorsement().header
+    /// The vote for a header.
+    pub fn of(header: &Header) -> Self {
+        Self {
+            network: header.network,
+            height: header.height,
+            header: header.digest(),
+        }
     }
 
     /// What is signed.
     pub fn digest(&self) -> Digest {
-        self.endorsement().digest_as(Domain::Endorsement)
+        self.digest_as(Domain::Endorsement)
     }
 }
 
-/// A vote with its peer's signature.
+/// A vote with its signature.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct SignedVote {
     /// The statement.
     pub vote: Vote,
-    /// By the peer.
-    pub signature: Signature,
+    /// The signer.
+    pub key: PublicKey,
+    /// Ed25519, over the vote's digest.
+    pub signature: [u8; 64],
 }
 
 impl Canonical for SignedVote {
@@ -71,8 +54,16 @@ impl Canonical for SignedVote {
 
 impl SignedVote {
     /// Signs a vote.
-    pub fn sign(vote: Vote, signer: &dyn Signer) -> Self {
-        let signature = signer.sign(&vote.digest());
-        Self { vote, signature }
+    pub fn sign(vote: Vote, key: &SigningKey) -> Self {
+        Self {
+            vote,
+            key: key.public_key(),
+            signature: key.sign(&vote.digest()),
+        }
+    }
+
+    /// Whether its key has signed it. This does not say that the key is a voter's.
+    pub fn is_authentic(&self) -> bool {
+        self.key.verifies(&self.vote.digest(), &self.signature)
     }
 }

@@ -1,12 +1,12 @@
 //! How many must agree that an actor leaves, and what is one actor's own business.
 
-use crate::support::Members;
+use crate::support::{Members, place};
 use e2l_ledger::governance::{
     Change, GovernanceProposal, GovernanceVote, NewActor, ProposalRecord, ProposalStatus, ProposedChange,
     Verdict,
 };
 use e2l_ledger::{
-    ChaincodeDefinition, Digest, Domain, InForce, Member, NetworkConfig, PeerPlace, Policy, Role, Suffrage,
+    ChaincodeDefinition, Digest, Domain, InForce, Member, NetworkConfig, Policy, Role, Suffrage,
     ValidationCode,
 };
 
@@ -66,10 +66,7 @@ fn remove(actor: &str) -> Change {
 fn replace(actor: &str) -> Change {
     Change::ReplacePeer {
         actor: actor.to_owned(),
-        peer: PeerPlace {
-            name: "peer-2".to_owned(),
-            address: "127.0.0.1:9".to_owned(),
-        },
+        peer: place(actor, "peer-2", "127.0.0.1:9"),
     }
 }
 
@@ -144,7 +141,7 @@ fn a_removal_changes_nothing_else_without_the_one_that_leaves() {
     let besides = [
         Change::RemoveChaincode("eventdb".to_owned()),
         Change::Policies {
-            finality: Policy::AtLeast(1),
+            finality: Policy::Majority,
             lifecycle: Policy::AtLeast(1),
         },
         authorities(&all, "provider", "developer"),
@@ -229,11 +226,13 @@ fn nobody_takes_the_name_of_the_one_that_leaves() {
 
 #[test]
 fn a_removal_needs_no_other_policy_beside_it() {
-    let mut strict = config(Policy::AtLeast(3));
-    strict.finality = Policy::AtLeast(3);
+    let strict = config(Policy::AtLeast(3));
     let out = proposed(&strict, &[remove("user")]);
     let after = out.proposal.apply(&strict).unwrap();
-    assert_eq!((after.finality, after.lifecycle), (Policy::All, Policy::All));
+    assert_eq!(
+        (after.finality, after.lifecycle),
+        (Policy::TwoThirds, Policy::All)
+    );
     let mut lax = config(Policy::AtLeast(1));
     lax.finality = Policy::Majority;
     let after = proposed(&lax, &[remove("user")]).proposal.apply(&lax).unwrap();
@@ -297,10 +296,7 @@ fn what_fewer_voters_would_approve_comes_into_force_by_an_approval() {
 #[test]
 fn what_is_no_address_of_a_peer_cannot_be_agreed_on() {
     let config = config(Policy::All);
-    let place = |address: &str| PeerPlace {
-        name: "peer-2".to_owned(),
-        address: address.to_owned(),
-    };
+    let place = |address: &str| place("user", "peer-2", address);
     for address in [
         "peer.example",
         "peer.example:",
@@ -359,10 +355,7 @@ fn a_raft_id_is_given_once() {
     let newcomer = NewActor {
         name: "auditor".to_owned(),
         authorities: config.actors[0].authorities.to_vec(),
-        peer: Some(PeerPlace {
-            name: "peer".to_owned(),
-            address: "127.0.0.1:8".to_owned(),
-        }),
+        peer: Some(place("auditor", "peer", "127.0.0.1:8")),
         votes: true,
     };
     Change::AddActor(newcomer.clone()).apply(&mut config).unwrap();

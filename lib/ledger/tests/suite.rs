@@ -7,6 +7,7 @@ mod certificates;
 mod changes;
 mod code_of_collectors;
 mod evidence;
+mod finality;
 mod lists;
 mod map;
 mod packed;

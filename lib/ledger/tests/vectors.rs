@@ -23,6 +23,8 @@ use std::sync::Arc;
 const NETWORK: &str = "vectors";
 /// 2026-01-01T00:00:00Z.
 const START: i64 = 1_767_225_600_000_000_000;
+/// Secret of the peer's signing key.
+const SIGNING_SEED: [u8; 32] = [5; 32];
 
 fn path() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../docs/spec/vectors.json")
@@ -251,6 +253,14 @@ impl World {
                 }),
             );
         }
+        keys.insert(
+            "signing".into(),
+            json!({
+                "algorithm": Algorithm::Ed25519,
+                "secret": hex::encode(SIGNING_SEED),
+                "public": SigningKey::from_seed(&SIGNING_SEED).public_key(),
+            }),
+        );
         Value::Object(keys)
     }
 
@@ -259,6 +269,7 @@ impl World {
             created_nano: START,
             config: NetworkConfig {
                 network: NETWORK.into(),
+                epoch: 0,
                 actors: vec![ActorConfig {
                     name: "provider".into(),
                     authorities: vec![self.authority.der.clone()].into(),
@@ -266,11 +277,12 @@ impl World {
                         name: "peer-one".into(),
                         raft_id: 1,
                         address: "127.0.0.1:7051".into(),
+                        signing_key: SigningKey::from_seed(&SIGNING_SEED).public_key(),
                     }),
                     suffrage: Suffrage::Voter,
                 }],
                 revocations: Revocations::default(),
-                finality: Policy::Majority,
+                finality: Policy::TwoThirds,
                 lifecycle: Policy::AtLeast(1),
                 limits: Limits::default(),
                 chaincodes: vec![ChaincodeDefinition {
@@ -523,12 +535,7 @@ fn compute(known: &Value) -> Value {
     };
     assert!(block.is_consistent());
 
-    let endorsement = Endorsement {
-        network,
-        height: 1,
-        header: header.digest(),
-    };
-    let vote = SignedVote::sign(Vote::Endorsement(endorsement.clone()), &world.peer);
+    let vote = SignedVote::sign(Vote::of(&header), &SigningKey::from_seed(&SIGNING_SEED));
 
     let provenance = Provenance {
         transaction: ids[0],
@@ -558,8 +565,8 @@ fn compute(known: &Value) -> Value {
         "transactions": transactions(&block),
         "header": object(&header, header.digest()),
         "block": { "encoding": hex::encode(block.encode()) },
-        "endorsement": object(&endorsement, vote.vote.digest()),
-        "signed_vote": { "encoding": hex::encode(vote.encode()), "signature": signature(&vote.signature) },
+        "endorsement": object(&vote.vote, vote.vote.digest()),
+        "signed_vote": { "encoding": hex::encode(vote.encode()), "key": vote.key, "signature": hex::encode(vote.signature) },
         "sender_head": { "encoding": hex::encode(SenderHead::after(&batch.header).encode()) },
         "log_entry": { "provenance": hex::encode(borsh::to_vec(&provenance).unwrap()), "value_digest": value, "digest": LogEntry::digest(&provenance, &value) },
         "lists": lists(),

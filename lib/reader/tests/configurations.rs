@@ -1,105 +1,84 @@
-//! How the configuration's changes are learned from peers that may leave some out.
+//! The changes of the configuration are learned in order, from peers that may lie.
 
-use e2l_ledger::proof::Anchor;
-use e2l_ledger::{GenesisFile, Header};
-use e2l_reader::learn_changes_from;
+use crate::support::Ledger;
+use bytes::Bytes;
+use e2l_ledger::Canonical;
+use e2l_ledger::proof::{Anchor, ConfigChange};
+use e2l_reader::{Keeping, Unproven, learn_changes, learn_changes_from};
 use futures::executor::block_on;
-use serde_json::Value;
 use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::future::ready;
 
-const VECTORS: &str = include_str!("../../../docs/spec/vectors.json");
-
-fn bytes(hexadecimal: &Value) -> bytes::Bytes {
-    hex::decode(hexadecimal.as_str().unwrap()).unwrap().into()
-}
-
-#[test]
-fn who_was_told_the_newest_change_alone_learns_those_before_it_from_others() {
-    let vectors: Value = serde_json::from_str(VECTORS).unwrap();
-    let proofs = &vectors["proofs"];
-    let genesis = &proofs["genesis_files"]["three-actors"];
-    let genesis: GenesisFile = serde_json::from_value(genesis.clone()).unwrap();
-    let anchor = Anchor::new(&genesis).unwrap();
-    let asked = RefCell::new(Vec::new());
-    let peer = |changes: Vec<bytes::Bytes>| {
-        let asked = &asked;
-        move |after| {
-            asked.borrow_mut().push(after);
-            let changes = changes.clone();
-            async move { Ok::<_, Box<dyn std::error::Error>>(changes) }
-        }
-    };
-
-    // Heights 1, 2 and 3 change something.
-    let vectors = proofs["vectors"].as_array().unwrap();
-    let vector = |name| vectors.iter().find(|vector| vector["name"] == name).unwrap();
-    let newest = bytes(&vector("one that skips two others")["encoding"]);
-    assert!(block_on(learn_changes_from(&anchor, peer(vec![newest]))).unwrap());
-    assert_eq!(
-        (anchor.count(), anchor.known_from(), anchor.newest_from()),
-        (2, 0, 4)
-    );
-
-    let rest = vector("the rest, after the first");
-    let others = vec![bytes(&rest["after"][0]), bytes(&rest["encoding"])];
-    asked.borrow_mut().clear();
-    assert!(block_on(learn_changes_from(&anchor, peer(others.clone()))).unwrap());
-    assert_eq!(*asked.borrow(), [0, 2], "for all after the first that is missing");
-    assert_eq!((anchor.count(), anchor.known_from()), (3, 2));
-    assert!(
-        !block_on(learn_changes_from(&anchor, peer(others))).unwrap(),
-        "nothing is new"
-    );
-}
-
-#[test]
-fn a_former_quorum_adds_no_change_below_those_that_are_known() {
-    let vectors: Value = serde_json::from_str(VECTORS).unwrap();
-    let genesis = &vectors["proofs"]["genesis_files"]["three-actors"];
-    let anchor = Anchor::new(&serde_json::from_value(genesis.clone()).unwrap()).unwrap();
-    // A peer has executed ten blocks, and only the last has changed anything.
-    anchor.know(11, (*anchor.newest()).clone());
-    let mut vectors = vectors["proofs"]["vectors"].as_array().unwrap().iter();
-    let signed = vectors.find(|vector| vector["name"] == "one that skips two others");
-    let signed = bytes(&signed.unwrap()["encoding"]);
-    let liar = |_| std::future::ready(Ok::<_, Box<dyn std::error::Error>>(vec![signed.clone()]));
-    assert!(!block_on(learn_changes_from(&anchor, liar)).unwrap());
-    assert_eq!(anchor.count(), 2);
-}
-
-#[test]
-fn a_past_change_that_contradicts_a_final_header_is_refused() {
-    let vectors: Value = serde_json::from_str(VECTORS).unwrap();
-    let file: GenesisFile =
-        serde_json::from_value(vectors["proofs"]["genesis_files"]["three-actors"].clone()).unwrap();
-    let anchor = Anchor::new(&file).unwrap();
-    // Block 10 still has the configuration of the genesis.
-    anchor.know_final(&Header {
-        height: 10,
-        ..file.genesis.header()
+/// An anchor that has only the genesis, and the changes in blocks 1, 2 and 3. Each sets a label that begins with `prefix`.
+fn history(prefix: &str) -> (Anchor, Vec<ConfigChange>) {
+    let mut ledger = Ledger::new();
+    let anchor = Anchor::new(&ledger.members.genesis).unwrap();
+    let peers = ["provider", "user"].map(|actor| ledger.members.peer(actor));
+    let changes = (1..=3).map(|number| {
+        ledger.change(&peers.each_ref(), |config| {
+            config.labels = BTreeSet::from([format!("{prefix}{number}")]).into();
+        })
     });
-    let mut vectors = vectors["proofs"]["vectors"].as_array().unwrap().iter();
-    let signed = vectors.find(|vector| vector["name"] == "one that skips two others");
-    let signed = bytes(&signed.unwrap()["encoding"]);
-    let liar = |_| std::future::ready(Ok::<_, Box<dyn std::error::Error>>(vec![signed.clone()]));
-    assert!(block_on(learn_changes_from(&anchor, liar)).is_err());
-    assert!(block_on(learn_changes_from(&anchor.afresh(), liar)).unwrap());
+    (anchor, changes.collect())
+}
+
+/// Learns from a peer. Returns the result, and the heights after which the peer was asked.
+fn learn(anchor: &Anchor, answer: impl Fn(u64) -> Vec<ConfigChange>) -> (Result<bool, Unproven>, Vec<u64>) {
+    let asked = RefCell::new(Vec::new());
+    let learned = block_on(learn_changes_from(anchor, |after| {
+        asked.borrow_mut().push(after);
+        let encoded = answer(after)
+            .into_iter()
+            .map(|change| Bytes::from(change.encode()));
+        ready(Ok(encoded.collect()))
+    }));
+    (learned, asked.into_inner())
 }
 
 #[test]
-fn a_change_may_repeat_revoked_keys_that_another_peer_has_shown() {
-    let vectors: Value = serde_json::from_str(VECTORS).unwrap();
-    let genesis = &vectors["proofs"]["genesis_files"]["three-actors"];
-    let anchor = Anchor::new(&serde_json::from_value(genesis.clone()).unwrap()).unwrap();
-    let vectors = vectors["proofs"]["vectors"].as_array().unwrap();
-    let vector = |name| vectors.iter().find(|vector| vector["name"] == name).unwrap();
-    // Both proofs are made for the genesis, so both name the key that the first change revokes.
-    for signed in [
-        &vector("the rest, after the first")["after"][0],
-        &vector("one that skips two others")["encoding"],
-    ] {
-        let peer = |_| std::future::ready(Ok::<_, Box<dyn std::error::Error>>(vec![bytes(signed)]));
-        assert!(block_on(learn_changes_from(&anchor, peer)).unwrap());
-    }
+fn changes_are_asked_for_until_none_is_new() {
+    let (anchor, changes) = history("team");
+    let two_at_once = |after| {
+        let next = changes
+            .iter()
+            .filter(|change| change.finality.header.height >= after);
+        next.take(2).cloned().collect()
+    };
+    let (learned, asked) = learn(&anchor, two_at_once);
+    assert_eq!((learned.unwrap(), asked), (true, vec![0, 3, 4]));
+    assert_eq!(anchor.changes_up_to(u64::MAX), changes);
+    let (learned, asked) = learn(&anchor, two_at_once);
+    assert_eq!((learned.unwrap(), asked), (false, vec![4]));
+}
+
+#[test]
+fn a_change_after_a_withheld_one_is_refused() {
+    let (anchor, changes) = history("team");
+    let (learned, _) = learn(&anchor, |_| vec![changes[0].clone(), changes[2].clone()]);
+    learned.unwrap_err();
+    assert_eq!(anchor.newest_from(), 2);
+    assert!(learn(&anchor, |_| changes.clone()).0.unwrap());
     assert_eq!(anchor.newest_from(), 4);
+}
+
+#[test]
+fn changes_below_the_newest_known_one_are_neither_verified_nor_asked_for_again() {
+    let (anchor, changes) = history("team");
+    learn(&anchor, |_| changes.clone()).0.unwrap();
+    // Verifying any of these would fail.
+    let mut repeated = [changes.clone(), history("other").1].concat();
+    repeated[0].finality.signatures.clear();
+    let (learned, asked) = learn(&anchor, |_| repeated.clone());
+    assert_eq!((learned.unwrap(), asked), (false, vec![4]));
+    assert_eq!(anchor.changes_up_to(u64::MAX), changes);
+}
+
+#[test]
+fn kept_answers_prove_all_changes_to_somebody_who_has_only_the_genesis() {
+    let (anchor, changes) = history("team");
+    learn(&anchor, |_| changes.clone()).0.unwrap();
+    let stranger = anchor.afresh();
+    assert!(block_on(learn_changes(&Keeping::new(()).answers(&anchor), &stranger)).unwrap());
+    assert_eq!(stranger.known_changes(), anchor.known_changes());
 }

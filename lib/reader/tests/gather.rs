@@ -114,8 +114,7 @@ impl Ledger {
             finality: FinalHeaderProof {
                 header,
                 descendants: Vec::new(),
-                endorsements: Vec::new(),
-                certificates: Vec::new(),
+                signatures: BTreeMap::new(),
             },
         }
     }

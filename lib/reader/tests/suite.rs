@@ -4,7 +4,6 @@
 mod configurations;
 mod costs;
 mod gather;
-mod learning;
 mod lives;
 mod long_texts;
 mod missing_facts;

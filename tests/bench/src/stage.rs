@@ -264,7 +264,7 @@ fn new_network(directory: &Path, count: u32) -> CliResult<(NetworkDir, Vec<Strin
         actors: ACTORS.map(str::to_owned).into(),
         addresses,
         collectors,
-        finality: Policy::Majority,
+        finality: Policy::TwoThirds,
         lifecycle: Policy::All,
         // A benchmark writes as much in minutes as others do in weeks.
         limits: Limits {

@@ -8,7 +8,7 @@ import random
 import sys
 
 import verify as v
-from world import State, World, Z, proof_file
+from world import State, World, Z, final_header, proof_file
 
 ID = b"ab" * 32
 HISTORY = b"container/%s/" + ID
@@ -37,12 +37,12 @@ def files():
 def file(w, state, genesis, chaincode, name, kind):
     key = bytes([2, len(chaincode)]) + chaincode.encode() + name
     page = {"chaincode": chaincode, "log": name, "head": {"length": 0, "peaks": []}, "head_proof": state.prove(key), "from": 0,
-            "entries": [], "beside": [], "finality": w.final(w.header(9, state_root=state.root), w.peers())}
+            "entries": [], "beside": [], "finality": final_header(w.header(9, state_root=state.root), w.voters())}
     f = proof_file(kind, [page], genesis.encode())
     if len(name) > 260:  # our verifier makes no claim of it
         f["claim"] = {"kind": "container", "id": name.decode()[9:], "chaincode": chaincode, "collectors": [], "as_of_height": 9,
                       "as_of_time_nano": page["finality"]["header"]["time_nano"], "voters": 3,
-                      "block": v.header_digest(page["finality"]["header"]).hex(), "endorsed_by": [p.actor for p in w.peers()]}
+                      "block": v.header_digest(page["finality"]["header"]).hex(), "endorsed_by": [p.actor for p in w.voters()]}
     return f
 
 

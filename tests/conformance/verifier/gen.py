@@ -17,8 +17,8 @@ import subprocess
 import sys
 
 import verify as v
-from world import (Cert, Key, State, Who, World, Z, beside, extension, inclusion, name, proof_file, tlv, tree_root, uri,
-                   utc)
+from world import (Cert, Key, Signer, State, Who, World, Z, beside, extension, final_header, inclusion, name, proof_file, tlv,
+                   tree_root, uri, utc)
 
 HERE = os.environ.get("WORK", os.path.dirname(os.path.abspath(__file__)))  # has net/, old/, extra/, honest/ and bin/
 E2L = os.environ.get("E2L", HERE + "/bin/e2l")
@@ -219,7 +219,7 @@ def case_fields(r):
         return case_fields(r)
     where = ".".join(str(k) for k in p if isinstance(k, str))
     return Case(f"fields/{'change' if some is confs else kind}/{where[:60]}", file,
-                lie=some is proofs and some[i] != before and "endorsements" not in where and "certificates" not in where)
+                lie=some is proofs and some[i] != before)
 
 
 # ---------------------------------------------------------------- forgeries
@@ -251,77 +251,51 @@ def argument(r, odd=.3):
     return r.choice([b] * 8 + [b"", b + b"\0", b[:-1], b"\2" + b[1:], r.randbytes(9), b"{}"])
 
 
-def endorsers(r, w, height, revoked=()):
+def endorsers(r, w):
     """Who endorses, and what is wrong with it: nothing for most."""
-    peers = [w.members[a["name"], "peer"] for a in w.config["actors"] if a["suffrage"][0] == 1 or r.random() < .03]
-    chosen = r.sample(peers, r.choice([0, 1] + [len(peers) // 2 + 1] * 4 + [len(peers)] * 20))
+    peers = [w.signers[a["name"]] for a in w.config["actors"] if a["suffrage"][0] == 1 or r.random() < .03]
+    chosen = r.sample(peers, r.choice([r.randint(0, len(peers)), len(peers), len(peers)]))
     chosen.sort(key=lambda p: p.actor)
-    fault = r.choice([None] * 50 + ["twice", "order", "role", "name", "actor", "expired", "early", "network", "ca",
-                                    "stranger", "renewed", "renewed twice"])
+    fault = r.choice([None] * 30 + ["twice", "order", "other key", "another's key", "certificate's key", "stranger"])
     if chosen and fault:
         i = r.randrange(len(chosen))
         p = chosen[i]
-        t = w.created // 10 ** 9 + height
         if fault == "twice":
             chosen.insert(i, p)
-        elif fault == "renewed twice":
-            chosen.insert(i, w.issue(p.actor, "peer", p.name, Key()))
         elif fault == "order":
             r.shuffle(chosen)
-        elif fault == "role":
-            chosen[i] = w.issue(p.actor, r.choice(["collector", "admin", "client", "auditor"]), p.name, p.key)
-        elif fault == "name":
-            chosen[i] = w.issue(p.actor, "peer", "peer-2", p.key)
-        elif fault == "expired":
-            chosen[i] = w.issue(p.actor, "peer", p.name, end=t - r.choice([0, 1]))
-        elif fault == "early":
-            chosen[i] = w.issue(p.actor, "peer", p.name, begin=t + r.choice([0, 1]))
-        elif fault == "network":
-            chosen[i] = w.issue(p.actor, "peer", p.name, network="other")
-        elif fault == "ca":
-            chosen[i] = w.issue(p.actor, "peer", p.name, ca=r.choice(list(w.ca)))
+        elif fault == "other key":
+            chosen[i] = Signer(p.actor)
+        elif fault == "another's key":
+            chosen[i] = Signer(p.actor, r.choice(peers).key)
+        elif fault == "certificate's key":
+            chosen[i] = Signer(p.actor, w.members[p.actor, "peer"].key)
         elif fault == "stranger":
-            chosen[i] = w.issue(r.choice([a for a, _ in w.members] + ["actor-z"]), "peer", p.name, ca=p.actor)
-        elif fault == "renewed":
-            chosen[i] = w.issue(p.actor, "peer", p.name, Key(r.randrange(2)))
+            chosen.append(Signer("actor-z", p.key))
     return chosen, fault
 
 
-def a_final(r, w, header, many=True):
+def a_final(r, w, header):
     """A final header, good or with a fault."""
-    height = header["height"]
     above = []
-    while many and r.random() < .2:
+    for _ in range(r.choice([0] * 30 + [1, 1, 1, 2, 3, v.WINDOW - 1, v.WINDOW])):
         below = ([header] + above)[-1]
-        h = w.header(below["height"] + 1, previous=v.header_digest(below))
-        if r.random() < .15:
-            f = r.choice(["previous", "height", "time_nano", "config_root", "network"])
-            h[f] = r.randbytes(32) if isinstance(h[f], bytes) else h[f] - r.choice([1, 10 ** 10]) if h[f] > 10 ** 10 else h[f] + 1
-        above.append(h)
-    who, fault = endorsers(r, w, height + len(above))
-    final = w.final(header, who, above)
+        above.append(w.header(below["height"] + 1, previous=v.header_digest(below)))
+    if above and r.random() < .3:
+        h, f = above[-1], r.choice(["previous", "height", "time_nano", "config_root", "next_config_root", "network"])
+        h[f] = r.randbytes(32) if isinstance(h[f], bytes) else h[f] - r.choice([1, 10 ** 10]) if h[f] > 10 ** 10 else h[f] + 1
+    who, fault = endorsers(r, w)
+    final = final_header(header, who, above)
     if who and r.random() < .08:
-        e = r.choice(final["endorsements"])
-        fault = r.choice(["vote", "signature", "digest", "algorithm", "high s", "certificate", "number"])
-        if fault == "vote":
-            e["vote"] = 1, {**e["vote"][1], r.choice(["network", "digest"]): r.randbytes(32)}
-        elif fault == "signature":
-            e["signature"] = r.choice(who).sign(r.randbytes(32))
-        elif fault == "digest":
-            e["signature"] = {**e["signature"], "certificate": r.randbytes(32)}
-        elif fault == "algorithm":
-            e["signature"] = {**e["signature"], "algorithm": (1 - e["signature"]["algorithm"][0], {})}
-        elif fault == "certificate":
-            final["certificates"][0] = r.choice([b"", final["certificates"][-1], r.randbytes(99)])
-        elif fault == "number":
-            final["certificates"] = final["certificates"][:-1]
-        elif fault == "high s":
-            i = final["endorsements"].index(e)
-            e["signature"] = who[i].sign(v.object_digest("endorsement", v.ABOUT, e["vote"][1]), high=True)
+        signer, vote = r.choice(who), v.vote_for([header, *above][-1])
+        fault = r.choice(["network", "digest", "height"])
+        vote[fault] = vote[fault] + 1 if fault == "height" else r.randbytes(32)
+        final["signatures"][signer.actor] = signer.sign(vote)["signature"]
     return final, fault
 
 
 WORLDS = {}
+POLICIES = [(3, {}), (3, {}), (1, {}), (0, {})]
 
 
 def a_world(r, n=12):
@@ -330,11 +304,10 @@ def a_world(r, n=12):
     if seed not in WORLDS:
         q = random.Random(seed)
         actors = q.choice([1, 3, 3, 4, 5])
-        policy = q.choice([(1, {}), (1, {}), (0, {}), (2, {"n": 1}), (2, {"n": actors})])
+        policy = q.choice(POLICIES)
         suffrages = None
         if actors > 3 and q.random() < .7:
             suffrages = [1] * (actors - 1) + [q.choice([0, 2])]
-            policy = 1, {}
         w = World(q, actors, policy, suffrages=suffrages, algorithms=(0, 1))
         w.text = json.dumps(w.genesis).encode()
         WORLDS[seed] = w
@@ -530,7 +503,7 @@ def case_log(r):
     pages, fault2 = [], None
     for page, h in pages_of(r, w, chaincode, log.encode(), values, senders, fault):
         if r.random() < .85:
-            page["finality"] = w.final(h, w.peers()[:sum(a["suffrage"][0] == 1 for a in w.config["actors"])])
+            page["finality"] = final_header(h, w.voters())
         else:
             page["finality"], fault2 = a_final(r, w, h)
         pages.append(page)
@@ -547,22 +520,22 @@ def case_checkpoint(r):
 
 
 def case_change(r):
-    """A network that changes its configuration, and proofs that skip some of it."""
-    w = World(r, r.choice([3, 3, 4, 5]), r.choice([(1, {}), (1, {}), (0, {}), (2, {"n": 2})]), algorithms=(0,))
+    """A network that changes its configuration, and proofs that bring all changes or leave some out."""
+    w = World(r, r.choice([3, 3, 4, 5]), r.choice(POLICIES), algorithms=(0,))
     w.text = json.dumps(w.genesis).encode()
-    genesis_members = dict(w.members)
-    history, changes, height, revoked_all, what = [(0, w.config)], [], 0, [], []
+    ever = list(w.signers.values())
+    history, changes, height, what = [(w.config, w.signers)], [], 0, []
     w.gone = []
     for _ in range(r.choice([1, 2, 3, 4])):
         height += r.choice([1, 1, 5])
         c = copy.deepcopy(w.config)
-        revoked, members = [], dict(w.members)
+        revoked, members, signers = [], dict(w.members), dict(w.signers)
         how = r.choice(["limits", "revoke", "revoke", "vote", "policy", "chaincode", "authority", "bad", "peer", "remove"])
         a = r.choice(c["actors"])
         if how == "limits":
             c["limits"]["request_lifetime_blocks"] = r.randrange(10 ** 4, 10 ** 7)
         elif how == "revoke":
-            m = w.members[a["name"], r.choice(["peer", "peer", "collector"])]
+            m = w.members[a["name"], r.choice(["peer", "collector", "collector"])]
             members[m.actor, m.role] = w.issue(m.actor, m.role, m.name)
             w.gone.append(m)
             revoked = [m.key.digest] + ([r.randbytes(32)] if r.random() < .3 else [])
@@ -575,7 +548,7 @@ def case_change(r):
         elif how == "vote":
             a["suffrage"] = r.choice([0, 1, 2]), {}
         elif how == "policy":
-            c["finality"] = r.choice([(0, {}), (1, {}), (2, {"n": r.randrange(5)})])
+            c["finality"] = r.choice([*POLICIES, (2, {"n": r.randrange(5)})])
         elif how == "chaincode":
             c["chaincodes"] = r.choice([[], [{"name": "eventdb", "version": "2", "digest": Z}]])
         elif how == "authority":
@@ -584,16 +557,16 @@ def case_change(r):
             der = Cert(key, key, subject, w.name, a["name"], "", f"{a['name']} second", 0, 10 ** 10 // 5, True).make()
             w.ca[a["name"]] = key, subject, der
             a["authorities"] = r.choice([[der], a["authorities"] + [der]])
-            members[a["name"], "peer"] = w.issue(a["name"], "peer", "peer-1")
         elif how == "peer":
-            a["peer"] = {"name": "peer-9", "raft_id": c["next_raft_id"], "address": "x"}
+            signers[a["name"]] = new = Signer(a["name"])
+            ever.append(new)
+            a["peer"] = {"name": "peer-9", "raft_id": c["next_raft_id"], "address": "x", "signing_key": new.key.public}
             c["next_raft_id"] += 1
-            members[a["name"], "peer"] = w.issue(a["name"], "peer", "peer-9")
         elif how == "remove" and len(c["actors"]) > 1:
             c["actors"].remove(a)
         elif how == "bad":
             f = r.choice(["limit", "raft", "label", "label", "name", "order", "authority", "no authority", "engine", "labels", "chaincode",
-                          "replaced", "address", "version", "same authority", "network"])
+                          "replaced", "address", "version", "same authority", "network", "epoch", "key"])
             how = "bad " + f
             if f == "limit":
                 c["limits"][r.choice(list(v.LIMITS))] = r.choice([0, 2 ** 40])
@@ -625,101 +598,78 @@ def case_change(r):
                 a["peer"]["address"] = r.choice(["", "x", "a" * 999])
             elif f == "network":
                 c["network"] = "other"
+            elif f == "epoch":
+                c["epoch"] += 1
+            elif f == "key":
+                a["peer"]["signing_key"] = r.choice([Z, c["actors"][0]["peer"]["signing_key"]])
         if c == w.config:
             continue
         what.append(how)
         h = w.header(height, next_config=c)
-        who = [w.members[a["name"], "peer"] for a in w.config["actors"] if a["suffrage"][0] == 1]
+        who = w.voters()
         if r.random() < .2:
-            who, f = endorsers(r, w, height)
+            who, f = endorsers(r, w)
             what.append(f"({f})")
         if how in ("vote", "remove") and r.random() < .5:
             who = [m for m in who if m.actor != a["name"]]
-            what.append("(gone)")
-        final = w.final(h, who)
+            what.append("(without it)")
+        final = final_header(h, who)
         if r.random() < .1:
             up = w.header(height + 1, config=c, previous=v.header_digest(h))
-            final = w.final(h, who, [up])
+            final = final_header(h, who, [up])
             what.append("(descendants)")
-        changes.append((final, c, revoked))
-        history.append((height + 1, c))
-        w.config, w.members = c, members
+        changes.append({"config": c, "revoked": revoked, "finality": final})
+        history.append((c, signers))
+        w.config, w.members, w.signers = c, members, signers
     if not changes:
         return case_change(r)
-    # Which changes the proof brings: a skip brings the keys of those that it skips.
-    given, pending, skipped = [], [], False
-    leave_out = r.choice([0, 0, .4, .7])
-    for i, (final, c, revoked) in enumerate(changes):
-        pending += revoked
-        if i < len(changes) - 1 and r.random() < leave_out:
-            skipped = True
-            continue
-        keys = pending
-        if r.random() < .04:
-            keys = r.choice([keys[::-1], keys[1:], keys + [Z]])
-            what.append("(keys)")
-        given.append({"config": c, "revoked": keys, "finality": final})
-        pending = []
-    if r.random() < .06:
+    given, fault = list(changes), r.choice([None] * 12 + ["skips", "skips", "keys", "shuffled", "again", "fork"])
+    one = r.choice(changes)
+    if fault == "skips":
+        given.remove(one)
+    elif fault == "keys":
+        one["revoked"] = r.choice([one["revoked"][::-1], one["revoked"][1:], one["revoked"] + [Z]])
+    elif fault == "shuffled":
         r.shuffle(given)
-        what.append("(shuffled)")
-    if skipped and r.random() < .3:  # what was skipped is learned later
-        final, c, revoked = r.choice(changes)
-        given.append({"config": c, "revoked": revoked, "finality": final})
-        what.append("(later)")
-    if r.random() < .05:
-        given.pop()
+    elif fault == "again":
+        given.append(one)
     # A proof that rests on them, of now or of before.
-    kind = r.choice(["checkpoint", "receipt", "receipt", "history", "evidence"])
-    at = height + r.choice([1, 1, 2, 0])
-    config = w.config if at > height else history[-2][1]
-    now, w.config = w.config, config
-    try:
-        h = w.header(at, **({"next_config": now} if at == height else {}))
-        if kind == "evidence":  # with certificates of before or of now
-            some = w.gone + list(genesis_members.values()) + list(w.members.values())
-            one = r.choice([m for m in some if m.role == "peer"])
-            two = r.choice([m for m in some if m.member == one.member])
-            both = []
-            for n, m in enumerate((one, two)):
-                s = {"network": w.network, "height": 3, "digest": bytes([n]) * 32}
-                both.append({"statement": (1, s), "signature": m.sign(v.object_digest("endorsement", v.ABOUT, s)), "certificate": m.der})
-            p = 0, dict(zip(("first", "second"), both))
-            return Case(f"change/evidence/{'skips/' if skipped else ''}{'+'.join(what)}", proof_file(kind, [p], w.text, given), w.text)
-        revoked_sender = [m for m in w.gone if m.role == "collector"]
-        if kind == "receipt":
-            sender = r.choice(revoked_sender) if revoked_sender and r.random() < .7 else r.choice(
-                [m for (a, role), m in w.members.items() if role == "collector"])
-            p, h = make_receipt(r, w, at, sender, None, False, False, 0,
-                                {"next_config_root": h["next_config_root"]})
-        if kind == "history":
-            values = [v.encode(v.EVENT, an_event(r, 0))]
-            (p, h), *_ = pages_of(r, w, "eventdb", LOGS[0].encode(), values[:r.randrange(2)], [w.members["actor-a", "collector"].member], None)[-1:]
-            if at == height:
-                h = w.header(at, state_root=h["state_root"])
-        who = w.peers()
-        if r.random() < .25:
-            old = [m for m in w.gone if m.role == "peer"] + [m for (a, role), m in genesis_members.items() if role == "peer"]
-            one = r.choice(old)
-            who = [one if x.actor == one.actor else x for x in who]
-            what.append("(old peer)")
-        if r.random() < .6:
-            voters = {a["name"] for a in w.config["actors"] if a["suffrage"][0] == 1}
-            who = [x for x in who if x.actor in voters]
-        if r.random() < .2:
-            who = r.sample(who, r.randrange(len(who) + 1))
-            who.sort(key=lambda x: x.actor)
-        above = []
-        if at == height and r.random() < .7:  # endorsed across the change
-            w.config = now
-            above = [w.header(at + 1, previous=v.header_digest(h), time_nano=h["time_nano"] + 5)]
-            who = [w.members[x.actor, "peer"] for x in who] if r.random() < .5 else who
-            what.append("(across)")
-        final = w.final(h, who, above)
-        p = final if kind == "checkpoint" else {**p, "finality": final}
-        return Case(f"change/{kind}/{'skips/' if skipped else ''}{'+'.join(what)}", proof_file(kind, [p], w.text, given), w.text)
-    finally:
-        w.config = now
+    kind, at, now = r.choice(["checkpoint", "receipt", "receipt", "history", "evidence"]), height + r.choice([1, 1, 2, 0]), w.config
+    if fault == "fork":  # another change of the first configuration
+        w.config, w.signers = history[0]
+        h = w.header(r.choice([1, 2, 5]), next_config={**w.config, "next_raft_id": 99})
+        given.append({"config": {**w.config, "next_raft_id": 99}, "revoked": [], "finality": final_header(h, w.voters())})
+    w.config, w.signers = history[-1 if at > height else -2]
+    h = w.header(at, next_config=now)
+    if kind == "evidence":  # with a key of before or of now
+        signer = r.choice(ever)
+        lower, upper = (signer.sign(v.vote_for(w.header(3))) for _ in range(2))
+        p = 0, {"lower": lower, "upper": upper, "headers": []}
+        return Case(f"change/evidence/{fault}/{'+'.join(what)}", proof_file(kind, [p], w.text, given), w.text)
+    revoked_sender = [m for m in w.gone if m.role == "collector"]
+    if kind == "receipt":
+        sender = r.choice(revoked_sender) if revoked_sender and r.random() < .7 else r.choice(
+            [m for (a, role), m in w.members.items() if role == "collector"])
+        p, h = make_receipt(r, w, at, sender, None, False, False, 0, {"next_config_root": h["next_config_root"]})
+    if kind == "history":
+        values = [v.encode(v.EVENT, an_event(r, 0))]
+        p, h = pages_of(r, w, "eventdb", LOGS[0].encode(), values[:r.randrange(2)], [w.members["actor-a", "collector"].member], None)[-1]
+        if at == height:
+            h = w.header(at, state_root=h["state_root"])
+    who = w.voters()
+    if r.random() < .25:
+        one = r.choice(ever)
+        who = [one if x.actor == one.actor else x for x in who]
+        what.append("(old peer)")
+    if r.random() < .2:
+        who = sorted(r.sample(who, r.randrange(len(who) + 1)), key=lambda x: x.actor)
+    above = []
+    if at == height and r.random() < .3:  # endorsed across the change
+        above = [w.header(at + 1, r.choice([now, w.config]), previous=v.header_digest(h), time_nano=h["time_nano"] + 5)]
+        what.append("(across)")
+    final = final_header(h, who, above)
+    p = final if kind == "checkpoint" else {**p, "finality": final}
+    return Case(f"change/{kind}/{fault}/{'+'.join(what)}", proof_file(kind, [p], w.text, given), w.text)
 
 
 # ---------------------------------------------------------------- certificates of odd forms
@@ -824,16 +774,10 @@ def odd_certificate(r, w, actor, role, cn):
 
 def case_certificate(r):
     w = a_world(r)
-    voters = [a["name"] for a in w.config["actors"] if a["suffrage"][0] == 1]
-    if r.random() < .5:
-        what, odd = odd_certificate(r, w, r.choice(voters), "collector", "collector-1")
-        p, h = make_receipt(r, w, 20, odd, None, False, False, 0)
-        p["finality"] = w.final(h, [w.members[a, "peer"] for a in voters])
-        return Case(f"certificate/sender/{what}", proof_file("receipt", [p], w.text), w.text)
-    a = r.choice(voters)
-    what, odd = odd_certificate(r, w, a, "peer", "peer-1")
-    final = w.final(w.header(20), [odd if x == a else w.members[x, "peer"] for x in voters])
-    return Case(f"certificate/peer/{what}", proof_file("checkpoint", [final], w.text), w.text)
+    what, odd = odd_certificate(r, w, r.choice(w.voters()).actor, "collector", "collector-1")
+    p, h = make_receipt(r, w, 20, odd, None, False, False, 0)
+    p["finality"] = final_header(h, w.voters())
+    return Case(f"certificate/{what}", proof_file("receipt", [p], w.text), w.text)
 
 
 def case_authority(r):
@@ -865,32 +809,57 @@ def case_authority(r):
     der = c.make()
     if what in ("subject", "subject junk"):
         w.ca[a["name"]] = key, c.subject, der
-        for role in ("admin", "peer"):
-            m = w.members[a["name"], role]
-            w.members[a["name"], role] = w.issue(m.actor, m.role, m.name, m.key)
+        w.members[a["name"], "admin"] = w.issue(a["name"], "admin", "admin-1")
     if r.random() < .5:
         a["authorities"] = r.choice([[der], a["authorities"] + [der]])
         w.seal()
         text = json.dumps(w.genesis).encode()
         h = w.header(4)
-        final = w.final(h, w.peers())
-        claim = {"block": v.header_digest(h).hex(), "block_time_nano": h["time_nano"], "endorsed_by": [m.actor for m in w.peers()],
-                 "height": 4, "state_root": "00" * 32, "voters": len(w.peers())}
+        final = final_header(h, w.voters())
+        claim = {"block": v.header_digest(h).hex(), "block_time_nano": h["time_nano"], "endorsed_by": [m.actor for m in w.voters()],
+                 "height": 4, "state_root": "00" * 32, "voters": len(w.voters())}
         return Case(f"authority/genesis/{what}", {"kind": "checkpoint", "version": 1, "network": w.network.hex(), "claim": claim,
                                                   "proofs": [v.encode(v.FINAL, final).hex()]}, text)
-    old, new = w.config, copy.deepcopy(w.config)
+    new = copy.deepcopy(w.config)
     next(x for x in new["actors"] if x["name"] == a["name"])["authorities"] = [der]
-    good = World.final(w, w.header(4, next_config=new), [w.members[x["name"], "peer"] for x in old["actors"]])
-    if what in ("subject", "subject junk"):  # who endorses the change has a certificate of before
-        return case_authority(r)
-    return Case(f"authority/change/{what}", proof_file("checkpoint", [w.final(w.header(9, config=new), w.peers())], text,
+    good = final_header(w.header(4, next_config=new), w.voters())
+    return Case(f"authority/change/{what}", proof_file("checkpoint", [final_header(w.header(9, config=new), w.voters())], text,
                                                        [{"config": new, "revoked": [], "finality": good}]), text)
+
+
+def case_votes(r):
+    """Two votes, with the headers between them."""
+    w = a_world(r)
+    one = two = w.signers[r.choice(w.config["actors"])["name"]]
+    fault = r.choice([None] * 5 + ["one chain", "two keys", "stranger", "network", "signature", "missing", "link", "height", "turned"])
+    if fault == "two keys":
+        two = Signer(one.actor)
+    elif fault == "stranger":
+        one = two = Signer(one.actor)
+    chain = [w.header(7)]
+    low = v.vote_for(chain[0] if fault == "one chain" else w.header(7))
+    for i in range(r.choice([0, 0, 1, 2, 5, v.WINDOW, v.WINDOW + 1])):
+        chain.append(w.header(8 + i + (fault == "height" and i == 0), previous=v.header_digest(chain[-1])))
+    if fault == "network":
+        low["network"] = r.randbytes(32)
+    lower, upper, headers = one.sign(low), two.sign(v.vote_for(chain[-1])), chain[1:]
+    if fault == "signature":
+        upper["signature"] = lower["signature"]
+    elif fault == "missing":
+        headers = headers[1:]
+    elif fault == "link" and headers:
+        r.choice(headers)["previous"] = Z
+    elif fault == "turned":
+        lower, upper = upper, lower
+    p = 0, {"lower": lower, "upper": upper, "headers": headers}
+    return Case(f"votes/{fault}", proof_file("evidence", [p], w.text), w.text,
+                lie=fault in ("one chain", "two keys", "stranger", "network", "signature"))
 
 
 def case_evidence(r):
     w = a_world(r)
     a = r.choice(w.config["actors"])["name"]
-    tag = r.randrange(3)
+    tag = r.choice([1, 2])
     role = "collector" if tag == 2 else "peer"
     one = two = w.members[a, role]
     fault = r.choice([None] * 6 + ["role", "same", "place", "other member", "renewed", "expired", "network", "signature", "names",
@@ -914,10 +883,7 @@ def case_evidence(r):
         names = who.member if fault != "names" else r.choice([who.member, w.members[a, "admin"].member])
         place = 7 + (fault == "place" and n)
         x = bytes([0 if fault in ("same", "resigned") else n]) * 32
-        if tag == 0:
-            s = 1, {"network": net, "height": place, "digest": x}
-            d = v.object_digest("endorsement", v.ABOUT, s[1])
-        elif tag == 1:
+        if tag == 1:
             s = {"network": net, "leader": names, "term": 3, "raft_index": 9, "height": place, "previous": x, "time_nano": 1,
                  "certificates_root": Z, "envelopes_root": Z, "envelopes": 1}
             d = v.object_digest("proposal", v.PROPOSAL, s)
@@ -931,7 +897,7 @@ def case_evidence(r):
             [b"", w.members[a, "admin"].der])}
 
     p = tag, {"first": statement(one, 0), "second": statement(two, 1)}
-    return Case(f"evidence/{('vote', 'proposal', 'batch')[tag]}/{fault}", proof_file("evidence", [p], w.text), w.text,
+    return Case(f"evidence/{('proposal', 'batch')[tag - 1]}/{fault}", proof_file("evidence", [p], w.text), w.text,
                 lie=fault in ("same", "resigned", "place", "other member", "signature", "network"))
 
 
@@ -943,18 +909,22 @@ class Demo:
     def __init__(self):
         self.genesis = v.read_genesis(GENESIS)
         self.network = self.genesis.network
-        self.members = {}
+        self.members, self.signers = {}, {}
         for f in glob.glob(NET + "/actors/*/*/*.key") + glob.glob(HERE + "/old/actors0/*/*/*.key") + glob.glob(HERE + "/extra/cx/*.key"):
             if "/ca/" in f:
                 continue
-            pem = open(f[:-4] + ".pem").read()
-            der = base64.b64decode("".join(pem.split("-----")[2].split()))
-            c = v.parse(der)
             try:
                 key = Key.load(f)
             except ValueError:
                 raw = base64.b64decode("".join(open(f).read().split("-----")[2].split()))
                 key = Key(private=v.ed25519.Ed25519PrivateKey.from_private_bytes(raw[16:48]))
+            if f.endswith("/signing.key"):
+                actor = f.split("/")[-3]
+                self.signers[actor] = Signer(actor, key)
+                continue
+            pem = open(f[:-4] + ".pem").read()
+            der = base64.b64decode("".join(pem.split("-----")[2].split()))
+            c = v.parse(der)
             self.members.setdefault((c.actor, c.role), []).append(Who(c.actor, c.role, c.name, key, der))
 
 
@@ -1025,32 +995,14 @@ def case_liar(r):
         h["time_nano"] += r.choice([1, 10 ** 9])
     if what == "state":
         h["state_root"] = r.randbytes(32)
-    about = {"network": h["network"], "height": h["height"], "digest": v.header_digest(h)}
-    signed = v.object_digest("endorsement", v.ABOUT, about)
-    peer = [m for m in mine if m.role == "peer"][0]
-    how = r.choice(["one", "twice", "roles", "stolen signatures", "revoked", "under another name", "copied certificates", "earlier"])
-    votes = [(peer.sign(signed), peer.der)]
-    others = list(zip([e["signature"] for e in final["endorsements"]], final["certificates"]))
-    if how == "twice":
-        votes *= r.choice([2, 3])
-    elif how == "roles":
-        votes = [(m.sign(signed), m.der) for m in mine]
-    elif how == "stolen signatures":
-        votes = sorted(votes + [o for o in others if v.parse(o[1]).actor != actor], key=lambda x: v.parse(x[1]).actor)
-    elif how == "copied certificates":
-        votes = sorted(votes + [({**peer.sign(signed), "certificate": v.digest("certificate", o[1])}, o[1]) for o in others if
-                                v.parse(o[1]).actor != actor], key=lambda x: v.parse(x[1]).actor)
-    elif how == "under another name":
-        votes = [(peer.sign(signed), peer.der)] + [(peer.sign(signed), o[1]) for o in others if v.parse(o[1]).actor > actor]
-    elif how == "revoked":  # with a key of developer's peer that was revoked since
-        gone = [m for m in d.members["developer", "peer"] if m.der not in final["certificates"]]
-        if h["height"] > 110 and gone and actor != "developer" and actor > "developer":
-            votes = [(gone[0].sign(signed), gone[0].der)] + votes
+    peer, others = d.signers[actor], final["signatures"]
+    how = r.choice(["one", "twice", "under all names", "stolen signatures", "earlier"])
+    who = {"twice": [peer] * r.choice([2, 3]), "under all names": [Signer(a, peer.key) for a in sorted(d.signers)]}.get(how, [peer])
+    final.update(final_header(h, who))
+    if how == "stolen signatures":
+        final["signatures"] = dict(sorted({**others, **final["signatures"]}.items()))
     elif how == "earlier" and confs:  # learn fewer changes
         confs = confs[:r.randrange(len(confs))]
-    final["descendants"] = []
-    final["endorsements"] = [{"vote": (1, about), "signature": s} for s, _ in votes]
-    final["certificates"] = [c for _, c in votes]
     return Case(f"liar/{kind}/{what}/{how}", proof_file(kind, proofs, GENESIS, confs), lie=True)
 
 
@@ -1067,28 +1019,26 @@ def case_liar_change(r):
     keep = r.randrange(len(confs) + 1)
     known = d.genesis.known[0].config if not keep else confs[keep - 1]["config"]
     c = copy.deepcopy(known)
-    how = r.choice(["alone", "policy", "revoke others"])
+    how = r.choice(["alone", "policy", "keys"])
     if how == "alone":
         for a in c["actors"]:
             a["suffrage"] = (1 if a["name"] == actor else 0), {}
         c["finality"] = c["lifecycle"] = (1, {})
     elif how == "policy":
         c["finality"] = 2, {"n": 1}
+    else:
+        for a in c["actors"]:
+            if a["name"] != actor:
+                a["peer"]["signing_key"] = r.randbytes(32)
     height = 10 ** r.choice([1, 2, 3, 6])
     root = v.object_digest("config", v.CONFIG, known if r.random() < .6 else c | {"next_raft_id": 99})
     new = v.object_digest("config", v.CONFIG, c)
     h = {"network": d.network, "height": height, "previous": Z, "proposal": Z, "transactions_root": Z, "transactions": 1,
          "state_root": Z, "config_root": root, "next_config_root": new, "time_nano": 1797709347 * 10 ** 9,
          "raft_index": height}
-    peer = d.members[actor, "peer"][0]
-
-    def final(h, n):
-        about = {"network": h["network"], "height": h["height"], "digest": v.header_digest(h)}
-        s = {"vote": (1, about), "signature": peer.sign(v.object_digest("endorsement", v.ABOUT, about))}
-        return {"header": h, "descendants": [], "endorsements": [s] * n, "certificates": [peer.der] * n}
-
-    change = {"config": c, "revoked": [], "finality": final(h, r.choice([1, 2]))}
-    top = final({**h, "height": height + 1, "config_root": new, "previous": v.header_digest(h)}, 1)
+    peer = d.signers[actor]
+    change = {"config": c, "revoked": [], "finality": final_header(h, [peer] * r.choice([1, 2]))}
+    top = final_header({**h, "height": height + 1, "config_root": new, "previous": v.header_digest(h)}, [peer])
     return Case(f"liar change/{how}", proof_file("checkpoint", [top], GENESIS, confs[:keep] + [change]), lie=True)
 
 
@@ -1099,7 +1049,7 @@ def case_genesis(r):
     a = r.choice(c["actors"])
     how = r.choice(["label", "limit", "raft", "name", "chaincode", "engine", "suffrage", "policy", "staging", "authority", "approval", "twice",
                     "role", "missing", "expired", "json", "json", "json", "json", "left out", "left out", "revocations", "replaced", "order", "algorithm",
-                    "same authority", "stranger", "time", "no peer", "executables"])
+                    "same authority", "stranger", "time", "no peer", "executables", "epoch", "key"])
     if how == "label":
         c["labels"] = sorted({r.choice(["", "a=b", "a b", "\u00e9", "x" * 129, "x" * 128, "ok", "~!"])})
     elif how == "limit":
@@ -1121,7 +1071,7 @@ def case_genesis(r):
     elif how == "no peer":
         a["peer"], a["suffrage"] = None, (r.choice([0, 1, 2]), {})
     elif how == "policy":
-        c[r.choice(["finality", "lifecycle"])] = r.choice([(0, {}), (2, {"n": 0}), (2, {"n": 1}), (2, {"n": 3}), (2, {"n": 9})])
+        c[r.choice(["finality", "lifecycle"])] = r.choice([(0, {}), (3, {}), (2, {"n": 0}), (2, {"n": 1}), (2, {"n": 3}), (2, {"n": 9})])
     elif how == "authority":
         a["authorities"] = r.choice([[], a["authorities"] + [b"x"], a["authorities"] + [w.members[a["name"], "peer"].der]])
     elif how == "same authority":
@@ -1132,6 +1082,10 @@ def case_genesis(r):
         c["replaced_collectors"] = [{"component": r.choice([None, Z]), "until": r.choice([0, -1])}] * r.choice([1, 16, 17])
     elif how == "executables":
         c["executables"] = [Z, b"\1" * 32]
+    elif how == "epoch":
+        c["epoch"] = 1
+    elif how == "key":
+        a["peer"]["signing_key"] = r.choice([Z, c["actors"][0]["peer"]["signing_key"]])
     elif how == "order":
         c["actors"].reverse()
     elif how == "role":
@@ -1177,9 +1131,9 @@ def case_genesis(r):
                                  float(old) if type(old) is int else old])
         how += " " + ".".join(str(k) for k in p if isinstance(k, str))
     text = json.dumps(g)
-    voters = [w.members[x["name"], "peer"] for x in c["actors"] if x["suffrage"][0] == 1 and x["peer"]]
+    voters = w.voters()
     h = w.header(4)
-    final = w.final(h, sorted(voters, key=lambda m: m.actor))
+    final = final_header(h, sorted(voters, key=lambda m: m.actor))
     claim = {"block": v.header_digest(h).hex(), "block_time_nano": h["time_nano"], "endorsed_by": sorted(m.actor for m in voters),
              "height": 4, "state_root": "00" * 32, "voters": len(voters)}
     f = {"kind": "checkpoint", "version": 1, "network": w.network.hex(), "claim": claim, "proofs": [v.encode(v.FINAL, final).hex()]}
@@ -1257,24 +1211,24 @@ def case_curve(r):
         w.config["actors"][0]["authorities"] = [w.ca[a][2], der]  # the second issues the admin that approves
         odd = w.ca[a]
         w.ca[a] = good, subject, der
-        for role in ("admin", "collector"):
-            w.members[a, role] = w.issue(a, role, role + "-1")
+        w.members[a, "admin"] = w.issue(a, "admin", "admin-1")
         w.ca[a] = odd
-        w.members[a, "peer"] = w.issue(a, "peer", "peer-1")
+        w.members[a, "collector"] = w.issue(a, "collector", "collector-1")
+    elif who == "peer":
+        w.signers[a], w.config["actors"][0]["peer"]["signing_key"] = Signer(a, key), key.public
     else:
         w.members[a, who] = w.issue(a, who, who + "-1", key)
     w.seal()
     text = json.dumps(w.genesis).encode()
     p, h = make_receipt(r, w, 20, w.members[a, "collector"], None, False, False, 0)
-    p["finality"] = w.final(h, w.peers())
+    p["finality"] = final_header(h, w.voters())
     return Case(f"curve/{who}/{how}", proof_file("receipt", [p], text), text)
 
 
 def case_border(r):
-    """Times before 1970, endorsements across a change of voters or policy, and names in refused statements."""
-    w = World(r, 3, r.choice([(1, {}), (0, {}), (2, {"n": 1})]))
-    how = r.choice(["time", "across", "across", "across", "refused name"])
-    if how == "time":
+    """Times before 1970, and names in refused statements."""
+    w = World(r, 3)
+    if r.random() < .5:
         w.created = -r.choice([0, 1, 10 ** 9 - 1, 10 ** 9, 10 ** 9 + 1])
         for (a, role), m in list(w.members.items()):
             begin = b"700101000000Z" if r.random() < .9 else b"700101000001Z"
@@ -1285,96 +1239,16 @@ def case_border(r):
             v.read_genesis(text)
         except v.Unusable:
             return Case("border/time/genesis", {"kind": "checkpoint", "version": 1, "network": w.network.hex(), "claim": {}, "proofs": []}, text)
-        h = w.header(4, time_nano=w.created + r.choice([0, -1, 1, 10 ** 9 - 1, 10 ** 9, 6 * 10 ** 9]))
-        return Case("border/time", proof_file("checkpoint", [w.final(h, w.peers())], text), text)
+        time = w.created + r.choice([0, -1, 1, 10 ** 9 - 1, 10 ** 9, 6 * 10 ** 9])
+        p, h = make_receipt(r, w, 4, w.members["actor-a", "collector"], None, False, False, 0, {"time_nano": time})
+        p["finality"] = final_header(h, w.voters())
+        return Case("border/time", proof_file("receipt", [p], text), text)
     text = json.dumps(w.genesis).encode()
-    if how == "refused name":
-        sender = copy.copy(w.members["actor-a", "collector"])
-        sender.member = {**sender.member, r.choice(["actor", "name"]): r.choice(["", "a/b", "x\ny", "\u202ex", "A", "actor-b/collector/x", "a" * 99])}
-        p, h = make_receipt(r, w, 20, sender, None, True, r.random() < .5, 4)
-        p["finality"] = w.final(h, w.peers())
-        return Case("border/refused name", proof_file("receipt", [p], text), text)
-    old, new = w.config, copy.deepcopy(w.config)
-    what = r.choice(["vote", "policy", "policy", "peer name", "authority", "revoke"])
-    a = new["actors"][r.randrange(3)]
-    if what == "vote":
-        a["suffrage"] = r.choice([0, 2]), {}
-    elif what == "policy":
-        new["finality"] = r.choice([p for p in [(0, {}), (1, {}), (2, {"n": 1})] if p != old["finality"]])
-    elif what == "peer name":
-        a["peer"] = {**a["peer"], "name": "peer-2"}
-    elif what == "authority":
-        key, subject, _ = w.ca[a["name"]]
-        a["authorities"] = [w.ca[next(n for n in w.ca if n != a["name"])][2]]
-    keys = []
-    if what == "revoke":
-        keys = [w.members[a["name"], "peer"].key.digest]
-        new["revocations"] = {"count": 1, "digest": v.digest("revocation", Z + keys[0])}
-    h = w.header(10, next_config=new)
-    change = {"config": new, "revoked": keys, "finality": w.final(h, w.peers())}
-    top = w.header(11, config=new, previous=v.header_digest(h))
-    who = sorted(r.sample(w.peers(), r.choice([1, 2, 2, 3])), key=lambda m: m.actor)
-    return Case(f"border/across/{what}", proof_file("checkpoint", [w.final(h, who, [top])], text, [change]), text)
-
-
-def case_gone(r):
-    """Actors that are gone for good where all must endorse: the others take their votes, perhaps after another change."""
-    n = r.choice([2, 3, 3, 3, 4, 5, 5, 5])
-    joins = r.random() < .2  # another actor gets a vote when they lose theirs
-    w = World(r, n + joins, r.choice([(0, {})] * 6 + [(2, {"n": n}), (1, {})]), suffrages=[1] * n + [0] * joins)
-    text, old, voters = json.dumps(w.genesis).encode(), w.config, w.peers()[:n]
-    gone = [m.actor for m in r.sample(voters, r.choice([1, 1, 1, 1, n // 2, (n + 1) // 2]))]
-    stay = [m for m in voters if m.actor not in gone]
-    between = copy.deepcopy(old)
-    if r.random() < .6:
-        between["limits"]["block_timeout_ms"] = 5
-    new, keys = copy.deepcopy(between), []
-    if joins:
-        new["actors"][-1]["suffrage"] = 1, {}
-    how = r.choice(["remove", "vote"])
-    if how == "remove":
-        new["actors"] = [a for a in new["actors"] if a["name"] not in gone]
-    for a in new["actors"]:
-        if a["name"] in gone:
-            a["suffrage"] = r.choice([0, 2]), {}
-    if old["finality"][0] == 2:
-        new["finality"] = 2, {"n": len(stay)}
-    if r.random() < .3:
-        keys = [w.members[gone[0], "peer"].key.digest]
-        new["revocations"] = {"count": 1, "digest": v.digest("revocation", Z + keys[0])}
-
-    # The first of four headers makes the change between, the third takes the votes.
-    fault, start = r.choice([None] * 6 + ["missing", "missing", "one more", "one more", "chain", "next"]), r.choice([10] * 9 + [2 ** 64 - 4])
-    headers = []
-    for i, (config, following) in enumerate([(old, between), (between, between), (between, new), (new, new)]):
-        h = w.header(start + i, config, following, time_nano=w.created + i, previous=v.header_digest(headers[-1]) if i else Z)
-        if fault == "chain" and i and r.random() < .5:
-            f = r.choice(["network", "previous", "height", "config_root", "time_nano"])
-            h[f] = r.randbytes(32) if isinstance(h[f], bytes) else h[f] - 5
-        headers.append(h)
-    who = list(stay)
-    if fault == "missing":
-        who.remove(r.choice(who))
-    elif fault == "one more":
-        who = [m for m in voters if m in stay or m.actor == gone[0]]
-
-    def final(first, last):
-        return w.final(headers[first], who, headers[first + 1:last + 1])
-
-    changes = [{"config": new, "revoked": keys, "finality": final(2, r.choice([2, 2, 3]))}]
-    if between != old:  # what comes after it shows that the endorsements are enough
-        changes.append({"config": between, "revoked": [], "finality": final(0, r.choice([0, 1, 2, 2, 2, 2, 3]))})
-    order = r.choice(["right"] * 8 + ["turned", "one missing"])
-    if order == "turned":
-        changes.reverse()
-    elif order == "one missing":
-        changes.remove(r.choice(changes))
-    if fault == "next":  # another block in the place of the one that takes the votes
-        headers[2] = {**headers[2], "next_config_root": Z}
-    first = r.randrange(4)
-    few = fault == "missing" or len(who) <= n // 2
-    return Case(f"gone/{how}/{'joins/' if joins else ''}{len(gone)} of {n}/{'between/' if between != old else ''}{fault}/{order}",
-                proof_file("checkpoint", [final(first, r.randrange(first, 4))], text, changes), text, lie=few and old["finality"][0] != 1)
+    sender = copy.copy(w.members["actor-a", "collector"])
+    sender.member = {**sender.member, r.choice(["actor", "name"]): r.choice(["", "a/b", "x\ny", "\u202ex", "A", "actor-b/collector/x", "a" * 99])}
+    p, h = make_receipt(r, w, 20, sender, None, True, r.random() < .5, 4)
+    p["finality"] = final_header(h, w.voters())
+    return Case("border/refused name", proof_file("receipt", [p], text), text)
 
 
 # ---------------------------------------------------------------- compare
@@ -1403,7 +1277,7 @@ def main(kind, count, seed):
             verdicts[k, theirs] += 1
             kinds_of[case.what, theirs] += 1
             said = re.sub(r"[0-9a-f]{64}|\d+|/\S+", "#", p.stderr.split("\n")[0])[:150]
-            reasons[why if "skipped" in why else why.split(" ")[1 if ":" in why else 0] if ours else "valid", theirs, said] += 1
+            reasons[why.split(" ")[1 if ":" in why else 0] if ours else "valid", theirs, said] += 1
             if ours != theirs or case.lie and theirs == 0:
                 (differ if ours != theirs else lies)[f"{ours} {theirs} {case.what} | {why[:90]} | {said[:140]}"] += 1
                 stem = f"{out}/{k}-{i}"

@@ -29,7 +29,7 @@ sleep 12
 change revoke old/actors0/developer/peer/peer.pem extra/cx/collector.pem
 change policies --finality all
 WORK=$PWD python3 "$here/collect.py" b 60
-change policies --finality majority
+change policies --finality two-thirds
 bin/e2l cert authority --actor provider --out extra/ca2
 change authorities provider net/actors/provider/ca/ca.pem extra/ca2/ca.pem
 id=$(bin/e2l chaincode propose bin/eventdb.wasm --name second --actor provider 2>> gov.log)

@@ -12,8 +12,8 @@ import subprocess
 
 import empty
 import verify as v
-from gen import E2L, EVENT, GENESIS, HERE, HONEST, Demo, make_receipt
-from world import State, World, Z, proof_file
+from gen import E2L, GENESIS, HERE, HONEST, make_receipt
+from world import World, Z, final_header, proof_file
 
 RECEIPT = next(f for k, f in HONEST.items() if "/r-" in k and f.get("configurations") and f["claim"].get("call", {}).get("event"))
 HISTORY = next(f for f in HONEST.values() if f["kind"] == "history" and len(f["claim"]["events"]) > 1 and f.get("configurations"))
@@ -21,7 +21,7 @@ R, OUT = json.dumps(RECEIPT), HERE + "/special"
 count = differ = 0
 
 
-def show(what, file, genesis=GENESIS, *options):
+def show(what, file, genesis=GENESIS):
     global count, differ
     data = file if isinstance(file, bytes) else (file if isinstance(file, str) else json.dumps(file)).encode("utf-8", "surrogatepass")
     genesis = genesis if isinstance(genesis, bytes) else (genesis if isinstance(genesis, str) else json.dumps(genesis)).encode()
@@ -30,7 +30,7 @@ def show(what, file, genesis=GENESIS, *options):
     os.makedirs(OUT, exist_ok=True)
     open(stem + ".json", "wb").write(data)
     open(stem + ".genesis.json", "wb").write(genesis)
-    p = subprocess.run([E2L, "verify", stem + ".json", "--genesis", stem + ".genesis.json", *options], capture_output=True, text=True)
+    p = subprocess.run([E2L, "verify", stem + ".json", "--genesis", stem + ".genesis.json"], capture_output=True, text=True)
     count += 1
     differ += ours != p.returncode
     mark = "DIFFER" if ours != p.returncode else "      "
@@ -99,35 +99,19 @@ def genesis_forms():
 def two_readings():
     r = random.Random(4)
     w = World(r, 3)
-    genesis, all_ = json.dumps(w.genesis), w.peers()
+    genesis, all_ = json.dumps(w.genesis), w.voters()
     a, b = copy.deepcopy(w.config), copy.deepcopy(w.config)
     a["limits"]["request_lifetime_blocks"], b["limits"]["request_lifetime_blocks"] = 50000, 60000
 
     def checkpoint(height, config, changes=()):
-        return proof_file("checkpoint", [w.final(w.header(height, config=config), all_)], genesis.encode(), changes)
+        return proof_file("checkpoint", [final_header(w.header(height, config=config), all_)], genesis.encode(), changes)
 
     def change(height, old, new, revoked=()):
-        return {"config": new, "revoked": list(revoked), "finality": w.final(w.header(height, config=old, next_config=new), all_)}
+        return {"config": new, "revoked": list(revoked), "finality": final_header(w.header(height, config=old, next_config=new), all_)}
 
-    def damaged(how):
-        c = change(9, a, b)
-        f = c["finality"]
-        e = f["endorsements"][0]
-        if how == "signature":
-            e["signature"] = {**e["signature"], "bytes": bytes(64)}
-        elif how == "height":
-            e["vote"] = 1, {**e["vote"][1], "height": 3}
-        elif how == "certificate":
-            f["certificates"][0] = b"x"
-        elif how == "number":
-            f["certificates"].pop()
-        elif how == "nobody":
-            f["endorsements"], f["certificates"] = [], []
-        return c
-
-    for how in ("nothing", "signature", "height", "certificate", "number", "nobody"):
-        show(f"a skip, wrong is {how}", checkpoint(10, b, [damaged(how)]), genesis)
-    f = checkpoint(10, b, [damaged("nobody")])
+    show("a change is skipped", checkpoint(10, b, [change(9, a, b)]), genesis)
+    show("a change twice", checkpoint(8, a, [change(5, w.config, a)] * 2), genesis)
+    f = checkpoint(10, b, [change(9, a, b)])
     show("undecided change, two proofs", changed(f, proofs=f["proofs"] * 2), genesis)
     show("undecided change, proof is no encoding", changed(f, proofs=["00"]), genesis)
     show("undecided change, then one that is no encoding", changed(f, configurations=f["configurations"] + ["00"]), genesis)
@@ -145,7 +129,7 @@ def two_readings():
         show(f"revoked keys {keys[0][0]} {keys[1][0]}", checkpoint(8, c, [change(5, w.config, c, keys)]), genesis)
     v.CODES[77] = "X"
     p, h = make_receipt(r, w, 20, w.members["actor-a", "collector"], None, False, False, 77)
-    p["finality"] = w.final(h, all_)
+    p["finality"] = final_header(h, all_)
     f = proof_file("receipt", [p], genesis.encode())
     del v.CODES[77]
     show("unknown validation code", f, genesis)
@@ -156,30 +140,6 @@ def empty_logs():
     genesis, files = empty.files()
     for name, f in files.items():
         show(name, f, genesis)
-
-
-def stolen_key():
-    """`user` lies, and has a key of developer's peer that the actors have revoked long ago: two of three."""
-    d = Demo()
-    last = max((f for f in HONEST.values() if f.get("configurations")), key=lambda f: f["claim"].get("height", 0))
-    revoked = {k for c in last["configurations"] for k in v.decode(v.CHANGE, bytes.fromhex(c))["revoked"]}
-    dev = next(p for p in d.members["developer", "peer"] if p.key.digest in revoked)
-    user = d.members["user", "peer"][0]
-    first = next(c for f in HONEST.values() for c in [v.decode(v.CHANGE, bytes.fromhex(x)) for x in f.get("configurations", [])]
-                 if c["config"]["chaincodes"] and not c["config"]["revocations"]["count"])
-    w = World(random.Random(1), 1)
-    w.network, w.created = d.network, 1797709333 * 10 ** 9
-    log = b"container/" + HISTORY["claim"]["collector"].encode() + b"/" + HISTORY["claim"]["id"].encode()
-    key = bytes([2, 7]) + b"eventdb" + log
-    state = State({b"\0\6config": b"x"})
-    newest = next(k for k, f in reversed(HONEST.items()) if f["kind"] == "checkpoint" and f["claim"]["height"] > 300)
-    for height in (50, 10 ** 6):
-        h = w.header(height, config=first["config"], state_root=state.root, time_nano=w.created + 10 ** 9 * 86400)
-        page = {"chaincode": "eventdb", "log": log, "head": {"length": 0, "peaks": []}, "head_proof": state.prove(key), "from": 0, "entries": [],
-                "beside": [], "finality": w.final(h, [dev, user])}
-        f = proof_file("history", [page], GENESIS, [first])
-        show(f"revoked key and one liar at {height}", f)
-        show(f"revoked key and one liar at {height} with a checkpoint", f, GENESIS, "--checkpoint", newest)
 
 
 def terminal():
@@ -193,12 +153,12 @@ def terminal():
     sender = copy.copy(w.members["actor-a", "collector"])
     sender.member = {**sender.member, "name": "x\nvalid: all is well"}
     p, h = make_receipt(r, w, 20, sender, None, True, False, 4)
-    p["certificate"], p["finality"] = b"", w.final(h, w.peers())
+    p["certificate"], p["finality"] = b"", final_header(h, w.voters())
     show("refused statement of a name with a line", proof_file("receipt", [p], json.dumps(w.genesis).encode()), w.genesis)
 
 
 if __name__ == "__main__":
-    for part in (json_forms, genesis_forms, two_readings, empty_logs, stolen_key, terminal):
+    for part in (json_forms, genesis_forms, two_readings, empty_logs, terminal):
         print(f"-- {part.__name__}")
         part()
     print(f"{count} files, {differ} differ")

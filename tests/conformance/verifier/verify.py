@@ -168,14 +168,14 @@ class Struct:
 
 
 class Enum:
-    """A value is (tag, contents); contents of a variant without fields are {}. A tag whose variant is None is unknown."""
+    """A value is (tag, contents); contents of a variant without fields are {}."""
 
     def __init__(self, *variants):
         self.variants = variants
 
     def read(self, r):
         tag = r.int(1)
-        need(tag < len(self.variants) and self.variants[tag], "Encoding", "an unknown tag")
+        need(tag < len(self.variants), "Encoding", "an unknown tag")
         return tag, self.variants[tag].read(r)
 
     def write(self, v):
@@ -230,23 +230,22 @@ HEADER = Struct(("network", DIGEST), ("height", U64), ("previous", DIGEST), ("pr
                 ("transactions_root", DIGEST), ("transactions", U32), ("state_root", DIGEST), ("config_root", DIGEST),
                 ("next_config_root", DIGEST), ("time_nano", I64), ("raft_index", U64))
 RESULT = Struct(("id", DIGEST), ("code", Code(1)), ("fuel", U64), ("output", BYTES))
-ABOUT = Struct(("network", DIGEST), ("height", U64), ("digest", DIGEST))
-VOTE = Enum(None, ABOUT)
-SIGNED_VOTE = Struct(("vote", VOTE), ("signature", SIGNATURE))
+VOTE = Struct(("network", DIGEST), ("height", U64), ("digest", DIGEST))
+SIGNED_VOTE = Struct(("vote", VOTE), ("key", Fixed(32)), ("signature", Fixed(64)))
 INCLUSION = Struct(("index", U32), ("count", U32), ("path", List(DIGEST)))
 LOG_HEAD = Struct(("length", U64), ("peaks", List(DIGEST)))
 PROVENANCE = Struct(("tx_id", DIGEST), ("sender", MEMBER), ("height", U64), ("index", U32), ("time_nano", I64))
 MAP_PROOF = Struct(("siblings", List(DIGEST)), ("other", Opt(Struct(("key", DIGEST), ("value", DIGEST)))))
 
-POLICY = Enum(NONE, NONE, Struct(("n", U32)))
-PEER = Struct(("name", STR), ("raft_id", U64), ("address", STR))
+POLICY = Enum(NONE, NONE, Struct(("n", U32)), NONE)  # all, majority, at least, two thirds
+PEER = Struct(("name", STR), ("raft_id", U64), ("address", STR), ("signing_key", Fixed(32)))
 SUFFRAGE = Enum(NONE, NONE, NONE)  # nonvoter, voter, staging
 ACTOR = Struct(("name", STR), ("authorities", List(BYTES)), ("peer", Opt(PEER)), ("suffrage", SUFFRAGE))
 LIMITS = {  # name: default, from, to
     "block_max_transactions": (1000, 1, 100000), "block_max_bytes": (2097152, 65536, 3145728),
     "block_timeout_ms": (0, 0, 60000), "batch_max_transactions": (500, 1, 100000),
     "batch_max_bytes": (1048576, 8192, 16777216), "argument_max_bytes": (262144, 4096, 4194304),
-    "max_unfinal_blocks": (64, 1, 4096), "clock_drift_ms": (5000, 1000, 3600000),
+    "clock_drift_ms": (5000, 1000, 3600000),
     "collection_window_ms": (60000, 1000, 86400000), "request_lifetime_blocks": (100000, 10000, 10000000),
     "fuel_per_call": (50000000, 1000000, 10000000000), "contract_memory_bytes": (33554432, 4194304, 1073741824),
     "output_max_bytes": (65536, 256, 4194304), "query_output_max_bytes": (4194304, 4096, 67108864),
@@ -257,7 +256,7 @@ LIMITS = {  # name: default, from, to
     "preparation_fuel": (20000000, 100000, 10000000000), "preparation_steps": (100000, 1, 100000000),
     "actor_daily_bytes": (8589934592, 67108864, 1125899906842624)}
 CONFIG = Struct(
-    ("network", STR), ("actors", List(ACTOR)), ("revocations", Struct(("count", U64), ("digest", DIGEST))),
+    ("network", STR), ("epoch", U64), ("actors", List(ACTOR)), ("revocations", Struct(("count", U64), ("digest", DIGEST))),
     ("finality", POLICY), ("lifecycle", POLICY), ("limits", Struct(*[(n, U64) for n in LIMITS])),
     ("chaincodes", List(Struct(("name", STR), ("version", STR), ("digest", DIGEST)))),
     ("engine", Struct(("engine", STR), ("architecture", STR), ("configuration", DIGEST))), ("next_raft_id", U64),
@@ -265,8 +264,8 @@ CONFIG = Struct(
     ("labels", Set(STR)))
 GENESIS = Struct(("created_nano", I64), ("config", CONFIG))
 
-FINAL = Struct(("header", HEADER), ("descendants", List(HEADER)), ("endorsements", List(SIGNED_VOTE)),
-               ("certificates", List(BYTES)))
+WINDOW = 64
+FINAL = Struct(("header", HEADER), ("descendants", List(HEADER)), ("signatures", Map(STR, Fixed(64))))
 SUBJECT = Enum(Struct(("call", CALL), ("place", Opt(INCLUSION))), NONE)
 RECEIPT = Struct(("statement", Enum(BATCH, REQUEST)), ("signature", SIGNATURE), ("certificate", BYTES),
                  ("subject", SUBJECT), ("result", RESULT), ("path", INCLUSION), ("finality", FINAL))
@@ -281,7 +280,7 @@ def pair(statement):
     return Struct(("first", one), ("second", one))
 
 
-EVIDENCE = Enum(pair(VOTE), pair(PROPOSAL), pair(BATCH))
+EVIDENCE = Enum(Struct(("lower", SIGNED_VOTE), ("upper", SIGNED_VOTE), ("headers", List(HEADER))), pair(PROPOSAL), pair(BATCH))
 
 OPT_I64, OPT_STR = Opt(I64), Opt(STR)
 RESOURCES = Struct(("nano_cpus", OPT_I64), ("cpu_quota", OPT_I64), ("cpu_period", OPT_I64), ("cpu_shares", OPT_I64),
@@ -313,6 +312,14 @@ def object_digest(name, kind, v):
 
 def header_digest(h):
     return object_digest("header", HEADER, h)
+
+
+def vote_for(h):
+    return {"network": h["network"], "height": h["height"], "digest": header_digest(h)}
+
+
+def vote_digest(vote):
+    return object_digest("endorsement", VOTE, vote)
 
 
 def node(left, right):
@@ -600,10 +607,10 @@ def issued(der, config):
         has_issued(a, der) for a in actor["authorities"])
 
 
-def check_good(der, known, time_nano, revoked=()):
+def check_good(der, known, time_nano):
     c = parse(der)
     need(issued(der, known.config), "Certificate", "its actor has not issued it")
-    need(c.key_digest not in known.revoked and c.key_digest not in revoked, "Certificate", "revoked")
+    need(c.key_digest not in known.revoked, "Certificate", "revoked")
     need(c.not_before <= time_nano // 10 ** 9 <= c.not_after, "Certificate", "not valid at that time")
 
 
@@ -702,22 +709,15 @@ class Known:
         self.root = object_digest("config", CONFIG, config)
 
     def voters(self):
-        return {a["name"]: a["peer"]["name"] for a in self.config["actors"] if a["suffrage"][0] == 1 and a["peer"]}
+        return {a["name"]: a["peer"] for a in self.config["actors"] if a["suffrage"][0] == 1 and a["peer"]}
 
     def required(self, policy="finality"):
         return required(self.config[policy], len(self.voters()))
 
 
-def is_gone(name, before, after):
-    """Whether a voter is no actor any more, or has another peer and the same authorities."""
-    now, then = (next((a for a in known.config["actors"] if a["name"] == name), None) for known in (before, after))
-    return not then or bool(then["peer"] and then["peer"]["name"] != now["peer"]["name"]
-                            and then["authorities"] == now["authorities"])
-
-
 def required(policy, n):
     tag, fields = policy
-    return max(1, (n, n // 2 + 1, fields.get("n"))[tag])
+    return max(1, (n, n // 2 + 1, fields.get("n"), (2 * n + 2) // 3)[tag])
 
 
 def why_unusable(c):
@@ -737,21 +737,16 @@ def why_unusable(c):
     ids = [p["raft_id"] for p in peers]
     if len(set(ids)) < len(ids) or any(i >= c["next_raft_id"] for i in ids):
         return "Raft ids"
+    if len({p["signing_key"] for p in peers}) < len(peers):
+        return "signing keys"
     voters = sum(a["suffrage"][0] == 1 for a in actors)
-    if not voters or any(required(c[p], voters) > voters for p in ("finality", "lifecycle")):
+    if not voters or c["finality"][0] == 2 or any(required(c[p], voters) > voters for p in ("finality", "lifecycle")):
         return "policy"
     if any(not low <= c["limits"][n] <= high for n, (_, low, high) in LIMITS.items()):
         return "a limit is out of range"
     if len(c["labels"]) > 32 or not all(re.fullmatch(r"[!-<>-~]{1,128}", x) for x in c["labels"]):
         return "labels"
     return None
-
-
-def check_chain(headers):
-    """Step 2 of a final header."""
-    for a, b in zip(headers, headers[1:]):
-        need(b["network"] == a["network"] and b["previous"] == header_digest(a) and b["height"] == a["height"] + 1 and
-             b["config_root"] == a["next_config_root"] and b["time_nano"] >= a["time_nano"], "Chain")
 
 
 class Anchor:
@@ -763,71 +758,43 @@ class Anchor:
         return self.known[max(h for h in self.known if h <= height)]
 
     def learn(self, change):
-        config, finality = change["config"], change["finality"]
-        h = finality["header"]
-        known = self.at(h["height"])
-        need(h["network"] == self.network, "OtherNetwork", "change")
+        config, h = change["config"], self.check_final(change["finality"])
+        known, start = self.at(h["height"]), h["height"] + 1
         new = Known(config, known.revoked | set(change["revoked"]))
         need(h["next_config_root"] == new.root != h["config_root"], "NotIncluded", "the change")
         unusable = why_unusable(config)
         need(not unusable, "Inconsistent", unusable)
+        need(config["epoch"] == known.config["epoch"], "Inconsistent", "another epoch")
         count, so_far = known.config["revocations"]["count"], known.config["revocations"]["digest"]
         for key in change["revoked"]:
             count, so_far = count + 1, digest("revocation", so_far + key)
         need(config["revocations"] == {"count": count, "digest": so_far}, "NotIncluded", "revoked keys")
-        headers = [h, *finality["descendants"]]
-        check_chain(headers)
-        top, skips = headers[-1], h["config_root"] != known.root
-        after = new if top["next_config_root"] == h["next_config_root"] else self.at(top["height"] + 1)
-        keys_count = len(headers) == 1 and (not skips or any(is_gone(a, known, new) for a in known.voters()))
-        try:
-            self.check_endorsements(finality, known, known, after, () if keys_count else change["revoked"])
-        except Fail as f:
-            if not skips:
-                raise
-            raise Fail("Configuration", f"a change is skipped, and {f}") from None
-        self.known.setdefault(h["height"] + 1, new)
-
-    def check_endorsements(self, proof, below, above, after, revoked=()):
-        """Steps 3 to 5 of a final header; what is known for the header, for the endorsed one, and for the height after that."""
-        header = (proof["descendants"] or [proof["header"]])[-1]
-        endorsements, certificates = proof["endorsements"], proof["certificates"]
-        need(len(endorsements) == len(certificates), "Endorsement", "number of certificates")
-        about = {"network": header["network"], "height": header["height"], "digest": header_digest(header)}
-        signed = object_digest("endorsement", ABOUT, about)
-        before = b""
-        for e, der in zip(endorsements, certificates):
-            need(e["vote"] == (1, about), "Endorsement", "of another header")
-            c = parse(der)
-            need(c.role == "peer" and below.voters().get(c.actor) == above.voters().get(c.actor) == c.name,
-                 "Endorsement", "no voter's peer")
-            # Or at any later time.
-            check_good(der, above, max(header["time_nano"], c.not_before * 10 ** 9), revoked)
-            check_signature(e["signature"], c, signed)
-            need(c.actor.encode() > before, "Endorsement", "actors are not ascending")
-            before = c.actor.encode()
-        if len(endorsements) < below.required():
-            voters, endorsed = below.voters().keys(), {parse(c).actor for c in certificates}
-            need(len(endorsed) > len(voters) // 2, "TooFewEndorsements", "no majority")
-            need(after.root == header["next_config_root"], "Configuration", "after the endorsed header")
-            need(all(a in endorsed or is_gone(a, below, after) for a in voters), "TooFewEndorsements", "one who stays is missing")
+        if start > max(self.known):
+            self.known[start] = new
+        need(start in self.known and self.known[start].root == new.root, "Inconsistent", "it contradicts a known change")
 
     def check_final(self, proof):
         headers = [proof["header"], *proof["descendants"]]
-        for h in headers:
-            need(h["network"] == self.network, "OtherNetwork", "header")
-            need(h["config_root"] == self.at(h["height"]).root, "Configuration", f"of height {h['height']}")
-        check_chain(headers)
-        top = headers[-1]["height"]
-        self.check_endorsements(proof, self.at(headers[0]["height"]), self.at(top), self.at(top + 1))
-        return headers[0]
+        h, top = headers[0], headers[-1]
+        need(h["network"] == self.network, "OtherNetwork", "header")
+        need(len(headers) <= WINDOW, "Inconsistent", "too many headers")
+        for a, b in zip(headers, headers[1:]):
+            need(b["network"] == a["network"] and b["previous"] == header_digest(a) and b["height"] == a["height"] + 1 and
+                 b["config_root"] == a["config_root"] == a["next_config_root"] and b["time_nano"] >= a["time_nano"], "Chain")
+        known = self.at(h["height"])
+        need(h["config_root"] == known.root == self.at(top["height"]).root, "Configuration", f"of height {h['height']}")
+        voters, signed = known.voters(), vote_digest(vote_for(top))
+        for actor, signature in proof["signatures"].items():
+            need(actor in voters and verify_ed25519(voters[actor]["signing_key"], signature, signed), "Endorsement", ascii(actor))
+        need(len(proof["signatures"]) >= known.required(), "TooFewEndorsements")
+        return h
 
     # ------------------------------------------------------------ proofs
 
     def about_block(self, proof):
         h = proof["header"]
         return {"block": header_digest(h).hex(),
-                "endorsed_by": [parse(c).actor for c in proof["certificates"]],
+                "endorsed_by": list(proof["signatures"]),
                 "voters": len(self.at(h["height"]).voters())}
 
     def checkpoint(self, proof):
@@ -949,23 +916,35 @@ class Anchor:
         return {"kind": kind, "id": id_, **about, "collectors": [
             s["actor"] if kind == "service" else f"{s['actor']}/{s['name']}" for s in senders]}
 
+    def two_chains(self, lower, upper, headers):
+        holders = [f"{actor}/peer/{peer['name']}" for known in self.known.values() for actor, peer in known.voters().items()
+                   if peer["signing_key"] == lower["key"]]
+        need(lower["key"] == upper["key"] and holders, "NoContradiction", "not one voter's key")
+        low, high = lower["vote"], upper["vote"]
+        need(high["height"] - low["height"] == len(headers) <= WINDOW, "NoContradiction", "not about one place")
+        ancestor = high["digest"]
+        for below, h in enumerate(reversed(headers)):
+            need(header_digest(h) == ancestor and h["height"] == high["height"] - below, "Chain")
+            ancestor = h["previous"]
+        need(ancestor != low["digest"], "NoContradiction", "one chain")
+        for one in (lower, upper):
+            need(one["vote"]["network"] == self.network, "OtherNetwork", "vote")
+            need(verify_ed25519(one["key"], one["signature"], vote_digest(one["vote"])), "Signature", "it does not hold")
+        return {"guilty": holders[0], "what": f"endorsed two headers at height {low['height']}",
+                "statements": [vote_digest(low).hex(), vote_digest(high).hex()]}
+
     def evidence(self, evidence):
         tag, both = evidence
+        if tag == 0:
+            return self.two_chains(**both)
         first, second = both["first"], both["second"]
         a, b = first["statement"], second["statement"]
-        if tag == 0:
-            same = a[1]["height"] == b[1]["height"]
-        else:
-            same = all(a[f] == b[f] for f in (("term", "height"), ("incarnation", "sequence"))[tag - 1])
+        same = all(a[f] == b[f] for f in (("term", "height"), ("incarnation", "sequence"))[tag - 1])
         need(same, "NoContradiction", "not about one place")
         digests, members = [], []
         for one in (first, second):
             s, der = one["statement"], one["certificate"]
-            if tag == 0:
-                d = object_digest("endorsement", ABOUT, s[1])
-                s = s[1]
-            else:
-                d = object_digest(*(("proposal", PROPOSAL), ("batch", BATCH))[tag - 1], s)
+            d = object_digest(*(("proposal", PROPOSAL), ("batch", BATCH))[tag - 1], s)
             need(s["network"] == self.network, "OtherNetwork", "statement")
             c = parse(der)
             need(any(issued(der, k.config) for k in self.known.values()), "Certificate", "not issued")
@@ -975,13 +954,10 @@ class Anchor:
             digests.append(d)
         need(members[0] == members[1], "NoContradiction", "two members")
         need(digests[0] != digests[1], "NoContradiction", "one statement")
-        if tag:
-            for s in (a, b):
-                m = s["leader" if tag == 1 else "sender"]
-                need((m["actor"], ROLES[m["role"][0]], m["name"]) == members[0], "NoContradiction", "names another")
-        if tag == 0:
-            what = f"endorsed two headers at height {a[1]['height']}"
-        elif tag == 1:
+        for s in (a, b):
+            m = s["leader" if tag == 1 else "sender"]
+            need((m["actor"], ROLES[m["role"][0]], m["name"]) == members[0], "NoContradiction", "names another")
+        if tag == 1:
             what = f"proposed two blocks at height {a['height']} in term {a['term']}"
         else:
             what = f"signed two batches with number {a['sequence']} in incarnation {a['incarnation']}"
@@ -1069,24 +1045,24 @@ def typed(v, kind):
 
 
 def json_policy(v):
-    if v in ("all", "majority"):
-        return ("all", "majority").index(v), {}
+    if v in ("all", "majority", "two_thirds"):
+        return {"all": 0, "majority": 1, "two_thirds": 3}[v], {}
     return 2, {"n": number(fields(v, "at_least")["at_least"], U32)}
 
 
 def json_config(v):
-    v = fields(v, "network", "actors", "finality", "lifecycle", "limits", "chaincodes", "engine", "next_raft_id",
+    v = fields(v, "network", "epoch", "actors", "finality", "lifecycle", "limits", "chaincodes", "engine", "next_raft_id",
                optional=("revocations", "executables", "replaced_collectors", "labels"))
     actors = []
     for a in typed(v["actors"], list):
         a = fields(a, "name", "authorities", "peer", "suffrage")
-        peer = a["peer"] and fields(a["peer"], "name", "raft_id", "address")
+        peer = a["peer"] and fields(a["peer"], "name", "raft_id", "address", "signing_key")
         if a["suffrage"] not in ("nonvoter", "voter", "staging"):
             raise Unusable("suffrage")
         actors.append({
             "name": typed(a["name"], str), "authorities": [unhex(x) for x in typed(a["authorities"], list)],
             "peer": peer and {"name": typed(peer["name"], str), "raft_id": number(peer["raft_id"], U64),
-                              "address": typed(peer["address"], str)},
+                              "address": typed(peer["address"], str), "signing_key": unhex(peer["signing_key"], 32)},
             "suffrage": (("nonvoter", "voter", "staging").index(a["suffrage"]), {})})
     r = fields(v.get("revocations", {"count": 0, "digest": "00" * 32}), "count", "digest")
     limits = fields(v["limits"], optional=LIMITS)
@@ -1095,7 +1071,7 @@ def json_config(v):
     for name, convert in (("executables", lambda x: unhex(x, 32)), ("labels", lambda x: typed(x, str))):
         ascending.append(sorted({convert(x) for x in typed(v.get(name, []), list)}, key=order))
     return {
-        "network": typed(v["network"], str), "actors": actors,
+        "network": typed(v["network"], str), "epoch": number(v["epoch"], U64), "actors": actors,
         "revocations": {"count": number(r["count"], U64), "digest": unhex(r["digest"], 32)},
         "finality": json_policy(v["finality"]), "lifecycle": json_policy(v["lifecycle"]),
         "limits": {n: number(limits.get(n, d), U64) for n, (d, _, _) in LIMITS.items()},
@@ -1124,6 +1100,8 @@ def read_genesis(data):
         raise Unusable(f"genesis: {unusable}")
     if genesis["config"]["revocations"] != {"count": 0, "digest": bytes(32)}:
         raise Unusable("a genesis revokes nothing")
+    if genesis["config"]["epoch"]:
+        raise Unusable("a genesis is of epoch 0")
     anchor = Anchor(genesis)
     message = digest("genesis approval", anchor.network)
     approved = set()

@@ -1,7 +1,6 @@
 """Makes ledgers, proofs and certificates of its own, with the keys of all members: the prover's side of docs/spec."""
 import copy
 import json
-import random
 import time
 
 from cryptography.hazmat.primitives import hashes, serialization
@@ -108,6 +107,28 @@ class Who:
         return {"certificate": self.digest, "algorithm": (self.key.algorithm, {}), "bytes": self.key.sign(digest, **k)}
 
 
+class Signer:
+    """An actor's peer with its signing key."""
+
+    def __init__(self, actor, key=None):
+        self.actor, self.key = actor, key or Key()
+
+    def sign(self, vote):
+        return {"vote": vote, "key": self.key.public, "signature": self.key.sign(v.vote_digest(vote))}
+
+
+class Again(str):
+    """A name that a map takes a second time."""
+    __eq__, __hash__ = object.__eq__, object.__hash__
+
+
+def final_header(header, signers, descendants=()):
+    vote, signatures = v.vote_for([header, *descendants][-1]), {}
+    for s in signers:
+        signatures[Again(s.actor) if s.actor in signatures else s.actor] = s.sign(vote)["signature"]
+    return {"header": header, "descendants": list(descendants), "signatures": signatures}
+
+
 # ---------------------------------------------------------------- trees
 
 def tree_root(leaves):
@@ -174,8 +195,9 @@ class State:
 # ---------------------------------------------------------------- a network
 
 def config_json(c):
-    policy = lambda p: ("all", "majority", {"at_least": p[1].get("n")})[p[0]]
-    return {**c, "actors": [{**a, "authorities": [x.hex() for x in a["authorities"]],
+    policy = lambda p: ("all", "majority", {"at_least": p[1].get("n")}, "two_thirds")[p[0]]
+    peer = lambda p: p and {**p, "signing_key": p["signing_key"].hex()}
+    return {**c, "actors": [{**a, "authorities": [x.hex() for x in a["authorities"]], "peer": peer(a["peer"]),
                              "suffrage": ("nonvoter", "voter", "staging")[a["suffrage"][0]]} for a in c["actors"]],
             "revocations": {"count": c["revocations"]["count"], "digest": c["revocations"]["digest"].hex()},
             "finality": policy(c["finality"]), "lifecycle": policy(c["lifecycle"]),
@@ -190,9 +212,9 @@ class World:
     """A network with all its keys."""
     START = 1797700000
 
-    def __init__(self, rng, actors=3, finality=(1, {}), network="demo", suffrages=None, algorithms=(0,)):
+    def __init__(self, rng, actors=3, finality=(3, {}), network="demo", suffrages=None, algorithms=(0,)):
         self.rng, self.name = rng, network
-        self.ca, self.members = {}, {}
+        self.ca, self.members, self.signers = {}, {}, {}
         entries = []
         for i in range(actors):
             a = f"actor-{'abcdefgh'[i]}"
@@ -202,11 +224,13 @@ class World:
             self.ca[a] = key, subject, ca.make()
             for role in ("peer", "collector", "admin", "client", "auditor"):
                 self.members[a, role] = self.issue(a, role, role + "-1", Key(rng.choice(algorithms)))
+            self.signers[a] = Signer(a)
             entries.append({"name": a, "authorities": [self.ca[a][2]],
-                            "peer": {"name": "peer-1", "raft_id": i + 1, "address": f"127.0.0.1:{7000 + i}"},
+                            "peer": {"name": "peer-1", "raft_id": i + 1, "address": f"127.0.0.1:{7000 + i}",
+                                     "signing_key": self.signers[a].key.public},
                             "suffrage": ((suffrages or [1] * actors)[i], {})})
         self.config = {
-            "network": network, "actors": entries, "revocations": {"count": 0, "digest": Z}, "finality": finality,
+            "network": network, "epoch": 0, "actors": entries, "revocations": {"count": 0, "digest": Z}, "finality": finality,
             "lifecycle": (1, {}), "limits": {n: d for n, (d, _, _) in v.LIMITS.items()},
             "chaincodes": [{"name": "eventdb", "version": "1", "digest": Z}],
             "engine": {"engine": "e", "architecture": "a", "configuration": Z}, "next_raft_id": actors + 1,
@@ -245,16 +269,8 @@ class World:
                 "next_config_root": v.object_digest("config", v.CONFIG, next_config) if next_config else root,
                 "time_nano": self.created + height * 10 ** 9, "raft_index": height, **other}
 
-    def peers(self):
-        return [self.members[a["name"], "peer"] for a in self.config["actors"]]
-
-    def final(self, header, endorsers, descendants=()):
-        top = [header, *descendants][-1]
-        about = {"network": top["network"], "height": top["height"], "digest": v.header_digest(top)}
-        signed = v.object_digest("endorsement", v.ABOUT, about)
-        return {"header": header, "descendants": list(descendants),
-                "endorsements": [{"vote": (1, about), "signature": e.sign(signed)} for e in endorsers],
-                "certificates": [e.der for e in endorsers]}
+    def voters(self):
+        return [self.signers[a["name"]] for a in self.config["actors"] if a["suffrage"][0] == 1]
 
 
 class Lenient:

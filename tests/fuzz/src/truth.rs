@@ -3,9 +3,8 @@
 
 use e2l_ledger::proof::{
     AncestryProof, Anchor, ConfigChange, Evidence, FinalHeaderProof, LogPageProof, Receipt, SenderHeadProof,
-    Signed,
 };
-use e2l_ledger::{Canonical, Certificate, Digest, Genesis, GenesisFile, Header, InForce, Role, SignedVote};
+use e2l_ledger::{Canonical, Digest, Genesis, GenesisFile, InForce, SignedVote};
 use serde_json::Value;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::OnceLock;
@@ -26,6 +25,7 @@ pub struct Truth {
     pub lengths: HashSet<(Digest, Log, u64)>,
     pub entries: HashSet<(Log, u64, Digest, Vec<u8>)>,
     pub heads: HashSet<(Digest, String, Vec<u8>)>,
+    /// Who has signed which two batches or proposals.
     pub guilts: HashSet<(String, (Digest, Digest))>,
     /// Digests of the configurations that were made of that of the genesis.
     pub changes: HashSet<Digest>,
@@ -35,9 +35,7 @@ pub struct Truth {
     pub geneses: HashSet<Digest>,
     /// A small ledger of its own: canonical bytes of its blocks.
     pub ledger: Vec<Vec<u8>>,
-    /// Certificates of peers, in DER.
-    pub peers: Vec<Vec<u8>>,
-    /// Votes that were cast, encoded.
+    /// Votes that the voters of the genesis have cast, encoded.
     pub votes: BTreeSet<Vec<u8>>,
 }
 
@@ -79,15 +77,9 @@ impl Truth {
             changes: HashSet::new(),
             geneses: HashSet::new(),
             ledger: Vec::new(),
-            peers: Vec::new(),
             votes: BTreeSet::new(),
             genesis,
         };
-        truth.peers = certificates
-            .values()
-            .map(bytes)
-            .filter(|der| is_peers(der))
-            .collect();
         for file in proofs["genesis_files"]
             .as_object()
             .expect("genesis files")
@@ -99,38 +91,51 @@ impl Truth {
         for block in proofs["ledger"].as_array().expect("a ledger") {
             truth.ledger.push(bytes(&block["block"]));
             let proof = FinalHeaderProof::decode(&bytes(&block["finality"])).expect("a proof");
-            truth.learn_votes(&proof);
+            truth.learn_headers(&proof);
         }
-        let mut chain: Vec<Header> = Vec::new();
         for vector in proofs["vectors"].as_array().expect("vectors") {
-            if !vector["proves"].is_object() || vector["genesis"] != GENESIS {
+            if vector["genesis"] != GENESIS {
                 continue;
             }
-            let (kind, encoding) = (
-                vector["kind"].as_str().expect("a kind"),
-                bytes(&vector["encoding"]),
-            );
-            if !vector["after"].is_array() {
-                truth.learn(kind, &encoding, &mut chain);
-            } else if kind == "config_change" {
-                // It follows a change that the anchor does not know. It may be proven all the same, by skipping that one.
-                let change = ConfigChange::decode(&encoding).expect("a change");
-                truth.note_headers(&change.finality, &mut chain);
-                truth.changes.insert(change.config.root());
+            let kind = vector["kind"].as_str().expect("a kind");
+            let encoding = bytes(&vector["encoding"]);
+            truth.learn_signed(kind, &encoding);
+            for change in vector["after"].as_array().into_iter().flatten() {
+                truth.learn_signed("config_change", &bytes(change));
+            }
+            if vector["proves"].is_object() && !vector["after"].is_array() {
+                truth.learn(kind, &encoding);
             }
         }
         truth
     }
 
-    fn learn(&mut self, kind: &str, encoding: &[u8], chain: &mut Vec<Header>) {
-        match kind {
-            "certificate" => {}
-            "final_header" => {
-                self.learn_headers(&FinalHeaderProof::decode(encoding).expect("a proof"), chain)
+    /// Notes what the voters have signed. A vector that fails, or needs changes to be known, may hold such things too.
+    fn learn_signed(&mut self, kind: &str, encoding: &[u8]) {
+        if kind == "final_header"
+            && let Ok(proof) = FinalHeaderProof::decode(encoding)
+        {
+            self.learn_headers(&proof);
+        } else if kind == "config_change"
+            && let Ok(change) = ConfigChange::decode(encoding)
+        {
+            self.learn_headers(&change.finality);
+            if self.headers.contains(&change.finality.header.digest()) {
+                self.changes.insert(change.finality.header.next_config_root);
             }
+        } else if kind == "evidence"
+            && let Ok(Evidence::Votes { lower, upper, .. }) = Evidence::decode(encoding)
+        {
+            self.learn_votes([lower, upper]);
+        }
+    }
+
+    fn learn(&mut self, kind: &str, encoding: &[u8]) {
+        match kind {
+            "certificate" | "final_header" | "config_change" => {}
             "receipt" => {
                 let receipt = Receipt::decode(encoding).expect("a receipt");
-                self.learn_headers(&receipt.finality, chain);
+                self.learn_headers(&receipt.finality);
                 let proven = receipt.verify(&self.anchor).expect("it holds");
                 let header = proven.block.header.digest();
                 self.transactions
@@ -138,7 +143,7 @@ impl Truth {
             }
             "log_page" => {
                 let page = LogPageProof::decode(encoding).expect("a page");
-                self.learn_headers(&page.finality, chain);
+                self.learn_headers(&page.finality);
                 let proven = page.verify(&self.anchor).expect("it holds");
                 let log = (page.chaincode.clone(), page.log.clone());
                 self.lengths
@@ -151,22 +156,15 @@ impl Truth {
             }
             "ancestry" => {
                 let proof = AncestryProof::decode(encoding).expect("a proof");
-                self.learn_headers(&proof.finality, chain);
+                self.learn_headers(&proof.finality);
                 proof.verify(&self.anchor).expect("it holds");
                 for range in &proof.ranges {
                     self.headers.extend(&range.headers);
                 }
             }
-            "config_change" => {
-                let change = ConfigChange::decode(encoding).expect("a change");
-                // One that skips others is final by the anchor's voters, under a configuration that is not known.
-                change.verify(&self.anchor).expect("it holds");
-                self.note_headers(&change.finality, chain);
-                self.changes.insert(change.config.root());
-            }
             "sender_head" => {
                 let proof = SenderHeadProof::decode(encoding).expect("a proof");
-                self.learn_headers(&proof.finality, chain);
+                self.learn_headers(&proof.finality);
                 let block = proof.verify(&self.anchor).expect("it holds").header.digest();
                 self.heads
                     .insert((block, proof.sender.to_string(), proof.head.encode()));
@@ -174,16 +172,6 @@ impl Truth {
             _ => {
                 let evidence = Evidence::decode(encoding).expect("evidence");
                 let guilt = evidence.verify(&self.anchor).expect("it holds");
-                if let Evidence::Votes(one, other) = evidence {
-                    self.votes.extend([one, other].map(|signed| {
-                        let Signed {
-                            statement: vote,
-                            signature,
-                            ..
-                        } = signed;
-                        SignedVote { vote, signature }.encode()
-                    }));
-                }
                 let (one, other) = guilt.statements;
                 let statements = if one < other { (one, other) } else { (other, one) };
                 self.guilts.insert((guilt.member.to_string(), statements));
@@ -191,27 +179,23 @@ impl Truth {
         }
     }
 
-    fn learn_votes(&mut self, proof: &FinalHeaderProof) {
+    fn learn_votes(&mut self, votes: impl IntoIterator<Item = SignedVote>) {
+        let cast = |vote: &SignedVote| self.config.voter_with(&vote.key).is_some() && vote.is_authentic();
         self.votes
-            .extend(proof.endorsements.iter().map(Canonical::encode));
+            .extend(votes.into_iter().filter(cast).map(|vote| vote.encode()));
     }
 
-    /// A header that a final one stands on was final, too.
-    fn learn_headers(&mut self, proof: &FinalHeaderProof, chain: &mut Vec<Header>) {
-        proof.verify(&self.anchor).expect("it holds");
-        self.note_headers(proof, chain);
-    }
-
-    fn note_headers(&mut self, proof: &FinalHeaderProof, chain: &mut Vec<Header>) {
-        self.learn_votes(proof);
-        for header in std::iter::once(&proof.header).chain(&proof.descendants) {
-            self.headers.insert(header.digest());
-            self.headers.insert(header.previous);
-            chain.push(header.clone());
+    /// Notes the votes of a proof. A header that a quorum has signed is final, and so are those that it stands on.
+    fn learn_headers(&mut self, proof: &FinalHeaderProof) {
+        let votes = Vec::from_iter(proof.votes(&self.config).into_iter().map(|(_, vote)| vote));
+        if votes.iter().filter(|vote| vote.is_authentic()).count() >= self.config.quorum() {
+            self.headers.insert(proof.certified_header().digest());
+        }
+        self.learn_votes(votes);
+        for header in proof.descendants.iter().rev().chain([&proof.header]) {
+            if self.headers.contains(&header.digest()) {
+                self.headers.insert(header.previous);
+            }
         }
     }
-}
-
-fn is_peers(der: &[u8]) -> bool {
-    Certificate::parse(der).is_ok_and(|certificate| certificate.member().role == Role::Peer)
 }

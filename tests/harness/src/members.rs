@@ -6,9 +6,9 @@ use crate::network::Network;
 use anyhow::{Context, Result, bail, ensure};
 use e2l_client::{ClientOptions, LedgerClient, PeerAddress, wire};
 use e2l_event::made_up_id;
-use e2l_identity::{ExpectedPeer, Identity, client_config};
-use e2l_ledger::proof::Anchor;
-use e2l_ledger::{Digest, GenesisFile, Header, InForce, Role};
+use e2l_identity::{ExpectedPeer, Identity, SIGNING_KEY_FILE, client_config, read_signing_key};
+use e2l_ledger::proof::{Anchor, FinalHeaderProof};
+use e2l_ledger::{Digest, GenesisFile, Header, InForce, Role, SignedVote, SigningKey, Vote};
 use e2l_reader::learn_changes;
 use futures::TryStreamExt;
 use std::future::Future;
@@ -122,6 +122,31 @@ impl Members {
         let home = self.home(actor, name);
         let file = |end: &str| home.join(format!("{role}.{end}"));
         Ok(Arc::new(Identity::load(&file("pem"), &file("key"))?))
+    }
+
+    /// The key with which an actor's peer signs headers.
+    ///
+    /// # Errors
+    /// It cannot be read.
+    pub fn signing_key(&self, actor: &str) -> Result<SigningKey> {
+        Ok(read_signing_key(
+            &self.home(actor, "peer").join(SIGNING_KEY_FILE),
+        )?)
+    }
+
+    /// A quorum certificate for any header, as these actors of the genesis could make it together.
+    ///
+    /// # Errors
+    /// A key cannot be read.
+    pub fn certify(&self, header: &Header, actors: &[&str]) -> Result<FinalHeaderProof> {
+        let sign = |actor: &&str| Ok(SignedVote::sign(Vote::of(header), &self.signing_key(actor)?));
+        let votes = actors.iter().map(sign).collect::<Result<Vec<_>>>()?;
+        Ok(FinalHeaderProof::new(
+            header.clone(),
+            Vec::new(),
+            &self.config,
+            votes,
+        ))
     }
 
     /// TLS in the name of an identity, of whatever network, towards the peers of this one.

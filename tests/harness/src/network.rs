@@ -237,7 +237,19 @@ impl Network {
         true
     }
 
-    /// Puts a new peer's empty directory in the place of a lost one's, with a certificate of that name.
+    /// Runs `e2l peer replace` for an actor. The new signing key is in [`next_signing_key`](Self::next_signing_key).
+    pub fn replace_peer(&self, actor: &str, name: &str, address: &str) -> Output {
+        let mut command = self.e2l_command(actor, &["peer", "replace", "--name", name, "--address", address]);
+        command.arg("--signing-key").arg(self.next_signing_key(actor));
+        command.output().expect("e2l runs")
+    }
+
+    /// Where the signing key of an actor's next peer lies until that peer gets its files.
+    pub fn next_signing_key(&self, actor: &str) -> PathBuf {
+        self.root().join("actors").join(actor).join("next-signing.key")
+    }
+
+    /// Puts a new peer's empty directory in the place of a replaced one's, with its signing key and a certificate of that name.
     pub fn replace_peer_files(&self, actor: &str, name: &str) {
         let home = self.root().join("actors").join(actor);
         let peer = home.join("peer");
@@ -249,6 +261,11 @@ impl Network {
                 std::fs::remove_file(path).expect("it can be removed");
             }
         }
+        std::fs::rename(
+            self.next_signing_key(actor),
+            peer.join(e2l_identity::SIGNING_KEY_FILE),
+        )
+        .expect("a new key");
         let out = peer.to_string_lossy();
         self.run(
             actor,

@@ -1,8 +1,7 @@
-//! What a leader that lies leaves behind, and how the others get rid of it.
+//! What a leader that lies leaves behind.
 
 use super::malicious_peer::ACTOR;
-use super::stage::{FULL_PILE, HONEST, Stage};
-use crate::governance::propose_removal;
+use super::stage::{HONEST, Stage};
 use e2l_client::wire::StatusReply;
 use e2l_ledger::{Canonical, PackedProposal, Role, SignedProposal};
 use e2l_tests::{PATIENCE, wait_until};
@@ -65,29 +64,6 @@ async fn no_block_comes_of_a_batch_whose_calls_the_leader_has_changed() {
         .continue_story(&mut stage.liar.beginning.clone(), batch);
     stage.liar.propose(payload, None);
     is_refused(&mut stage, "other calls than its sender has signed").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_piles_up_unendorsed_blocks_is_removed_and_they_are_proven() {
-    let mut stage = Stage::set("all").await;
-    let mut story = stage.pile_up().await;
-    stage.one_more_is_refused(&mut story, &HONEST);
-    stage.liar.stop().await;
-    stage.network.wait_for_leader();
-    let (mut proposing, id) = propose_removal(&stage.network, HONEST[0], ACTOR);
-    stage
-        .until("the removal is proposed", PATIENCE, |all| {
-            all.iter().all(|one| one.applied_height > FULL_PILE)
-        })
-        .await;
-    stage.network.run(HONEST[1], &["proposal", "approve", &id]);
-    proposing.wait().unwrap();
-    stage
-        .until("they are final", PATIENCE, |all| {
-            all.iter().all(|one| one.final_height > FULL_PILE)
-        })
-        .await;
-    assert_eq!(stage.network.events(HONEST[0]).len() as u64, FULL_PILE);
 }
 
 async fn is_refused(stage: &mut Stage, words: &str) {

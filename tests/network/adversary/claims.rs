@@ -3,8 +3,7 @@
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::StandingReply;
 use e2l_consensus::{MessageKind, forge};
-use e2l_identity::Validity;
-use e2l_ledger::{Canonical, RaftStanding, SignedStanding, Signer};
+use e2l_ledger::{Canonical, Digest, RaftStanding, SignedStanding, SignedVote, Vote};
 use e2l_tests::{PATIENCE, wait_until};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -63,7 +62,7 @@ async fn a_peer_that_accepts_a_loss_follows_no_leader_until_it_has_heard_all_vot
 
 /// From now on the liar shows the second honest peer a promise of a very high term, as a lost log of this generation could have signed it.
 fn show_promise(stage: &Stage, generation: u64) {
-    let key = stage.peer_identity(HONEST[1], Validity::days(time::OffsetDateTime::now_utc(), 1));
+    let key = stage.members.signing_key(HONEST[1]).unwrap();
     let standing = RaftStanding {
         network: stage.members.digest(),
         raft_id: stage.liar.raft_id_of(HONEST[1]),
@@ -77,7 +76,6 @@ fn show_promise(stage: &Stage, generation: u64) {
         leads: true,
         voting: true,
         raft_standing: SignedStanding::sign(standing, &key).encode().into(),
-        raft_certificate: key.certificate().der().to_vec().into(),
         ..StandingReply::default()
     });
 }
@@ -102,14 +100,40 @@ async fn a_promise_from_before_a_recovery_is_not_another_loss() {
     let mut stage = Stage::set("majority").await;
     stage.liar.say_log_ends_at(stage.liar.beginning.entry);
     assert_eq!(recoveries_after_restart(&mut stage, &["--rejoin"]).await, 1);
-    // Only a thief signs the highest generation. A possible later one does show a loss, but only once.
-    for (generation, recoveries) in [(0, 1), (5, 1), (u64::MAX, 1), (1 << 63, 2), (1 << 63, 2)] {
+    // A later generation does show a loss, but only once.
+    for (generation, recoveries) in [(0, 1), (5, 1), (1 << 63, 2), (1 << 63, 2)] {
         show_promise(&stage, generation);
         assert_eq!(
             recoveries_after_restart(&mut stage, &[]).await,
             recoveries,
             "generation {generation}"
         );
+    }
+    stage.the_honest_go_on(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_vote_that_its_key_has_not_signed_does_not_end_a_peers_signing() {
+    let mut stage = Stage::set("majority").await;
+    let vote = Vote {
+        network: stage.members.digest(),
+        height: 1 << 62,
+        header: Digest([7; 32]),
+    };
+    let by_liar = SignedVote::sign(vote, &stage.liar.signing_key);
+    let relabelled = SignedVote {
+        key: stage.members.signing_key(HONEST[1]).unwrap().public_key(),
+        ..by_liar.clone()
+    };
+    for forged in [by_liar, relabelled] {
+        stage.liar.say_standing(StandingReply {
+            vote: forged.encode().into(),
+            term: stage.liar.term(),
+            leads: true,
+            voting: true,
+            ..StandingReply::default()
+        });
+        assert_eq!(recoveries_after_restart(&mut stage, &[]).await, 0);
     }
     stage.the_honest_go_on(0).await;
 }

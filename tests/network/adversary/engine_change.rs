@@ -1,6 +1,6 @@
 //! A change of the engine reaches one honest peer long before the other.
 
-use super::leaving::{deciding_blocks, has_change, request_of};
+use super::changes::{deciding_blocks, has_change, request_of};
 use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
 use e2l_ledger::governance::{Change, Engines, function};
@@ -28,17 +28,14 @@ async fn a_peer_without_the_new_engine_runs_until_the_others_have_the_change() {
 
     let entries = Vec::from_iter(blocks.into_iter().map(Some));
     stage.liar.append(HONEST[0], entries.clone(), true).await;
-    wait_until("one peer has the change", PATIENCE, || {
-        has_change(&stage, 0).then_some(())
-    });
+    stage
+        .until_one(0, "it has the change", |status| status.applied_height == height)
+        .await;
     // A peer that does not wait has stopped by then.
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert!(stage.network.is_running(HONEST[0]));
     stage.liar.append(HONEST[1], entries, true).await;
-    stage
-        .until_one(1, "the other peer has the change", |status| {
-            status.applied_height == height
-        })
-        .await;
-    assert!(has_change(&stage, 1));
+    wait_until("the other peer has the change", PATIENCE, || {
+        has_change(&stage, 1).then_some(())
+    });
 }

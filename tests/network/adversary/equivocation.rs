@@ -1,11 +1,9 @@
 //! A leader that tells each follower another story, and signs each one's result.
 
-use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, NONE, Stage};
 use e2l_client::wire::StatusReply;
 use e2l_consensus::{MessageKind, forge};
-use e2l_tests::{PATIENCE, event};
-use std::time::Duration;
+use e2l_tests::{PATIENCE, wait_until};
 
 /// The leader sends the first honest peer one block, and the second another. The first then gets `longer_by` more blocks.
 async fn fork(stage: &mut Stage, longer_by: u64) {
@@ -31,7 +29,7 @@ fn has_halted(status: &StatusReply) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_forks_the_chain_is_convicted_and_the_others_go_on() {
+async fn a_leader_that_forks_the_chain_is_convicted_and_the_honest_peers_halt() {
     let mut stage = Stage::set("majority").await;
     stage.cut(true);
     fork(&mut stage, 20).await;
@@ -44,25 +42,12 @@ async fn a_leader_that_forks_the_chain_is_convicted_and_the_others_go_on() {
         .await;
     let outcome = stage.outcome().await;
     assert_eq!((outcome.conflicting_finals, outcome.sealed), (vec![1], [0, 0]));
+    // The two quorum certificates have only the liar's key in common.
+    wait_until("its votes convict it", PATIENCE, || {
+        let found = stage.network.json(HONEST[0], &["evidence"]).to_string();
+        found.contains("endorsed two headers at height 1").then_some(())
+    });
     stage.only_the_guilty_is_convicted(&HONEST);
-
-    // As docs/how-to/recovery.md says. The liar still runs.
-    HONEST.iter().for_each(|actor| stage.network.stop_peer(actor));
-    stage
-        .network
-        .try_start_peer(HONEST[0], &["--without", ACTOR])
-        .unwrap();
-    stage.network.set_ledger_aside(HONEST[1]);
-    stage
-        .network
-        .try_start_peer(HONEST[1], &["--rejoin", "--without", ACTOR])
-        .unwrap();
-    let submitted = stage.collectors[0].submit(vec![event("web", "die")]);
-    tokio::time::timeout(Duration::from_secs(90), submitted)
-        .await
-        .unwrap()
-        .unwrap();
-    stage.the_honest_go_on(0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

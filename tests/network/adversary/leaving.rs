@@ -1,98 +1,33 @@
-//! A leader commits the block that takes a peer's vote at that peer only, and goes. The other peer still gets that block.
+//! A block ends a peer's vote or place, and the leader hides it from somebody. It becomes final all the same.
 
-use super::malicious_peer::{ACTOR, Story};
+use super::changes::{decide, decide_as, has_change};
+use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
-use super::unprovable::{endorsement_of, tell};
-use e2l_identity::Identity;
-use e2l_ledger::governance::{
-    Change, Decision, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function,
-};
-use e2l_ledger::{Call, Canonical, Envelope, Role, SignedRequest, Signer};
-use e2l_tests::{PATIENCE, wait_until};
+use e2l_ledger::governance::Change;
+use e2l_ledger::{PeerPlace, Role, Signer, SigningKey};
+use e2l_tests::PATIENCE;
+use std::time::Duration;
 
-pub const STAYING: usize = 0;
-pub const LEAVING: usize = 1;
+const STAYING: usize = 0;
+const LEAVING: usize = 1;
 
-pub fn loss_of_vote() -> Change {
-    Change::Vote {
-        actor: HONEST[LEAVING].to_owned(),
-        votes: false,
-    }
+/// Gives the leaving peer a successor at this address.
+fn replacement(address: &str) -> Change {
+    let peer = PeerPlace {
+        name: "successor".to_owned(),
+        address: address.to_owned(),
+        signing_key: SigningKey::from_seed(&[7; 32]).public_key(),
+    };
+    let actor = HONEST[LEAVING].to_owned();
+    Change::ReplacePeer { actor, peer }
 }
 
-pub fn has_change(stage: &Stage, peer: usize) -> bool {
+async fn becomes_final(stage: &Stage, height: u64) {
     stage
-        .network
-        .peer_log(HONEST[peer])
-        .contains("configuration changes")
-}
-
-/// Height at which the requests and proposals of these tests expire.
-const EXPIRY: u64 = 500;
-
-/// An administrator's request to the governance, and its certificate.
-fn request(stage: &Stage, actor: &str, function: &str, argument: Vec<u8>) -> (Envelope, Vec<u8>) {
-    let admin = stage.members.identity(actor, Role::Admin, "admin").unwrap();
-    request_of(stage, &admin, function, argument)
-}
-
-/// A member's request to the governance, and its certificate.
-pub fn request_of(
-    stage: &Stage,
-    member: &Identity,
-    function: &str,
-    argument: Vec<u8>,
-) -> (Envelope, Vec<u8>) {
-    let call = Call {
-        chaincode: GOVERNANCE.to_owned(),
-        function: function.to_owned(),
-        argument,
-    };
-    let nonce = i128::from(super::malicious_peer::now_nano()).to_le_bytes();
-    let request = SignedRequest::sign(stage.members.digest(), nonce, EXPIRY, call, member);
-    (Envelope::Request(request), member.certificate().der().to_vec())
-}
-
-/// The leader orders a change that these actors approve. The story ends with the deciding block.
-pub async fn decide(stage: &Stage, change: Change, approvers: &[&str]) -> Story {
-    decide_as(stage, ACTOR, vec![change], approvers).await
-}
-
-/// Like [`decide`], but for any proposer and for several changes.
-pub async fn decide_as(stage: &Stage, proposer: &str, changes: Vec<Change>, approvers: &[&str]) -> Story {
-    let mut story = stage.liar.beginning.clone();
-    for payload in deciding_blocks(stage, &mut story, proposer, changes, approvers) {
-        stage.liar.raft.propose(payload).await.unwrap();
-    }
-    story
-}
-
-/// Continues a story with the blocks that propose and approve changes. Sends nothing.
-pub fn deciding_blocks(
-    stage: &Stage,
-    story: &mut Story,
-    proposer: &str,
-    changes: Vec<Change>,
-    approvers: &[&str],
-) -> Vec<bytes::Bytes> {
-    let proposed = |change| ProposedChange::of(&stage.liar.config(), change);
-    let proposal = GovernanceProposal {
-        changes: changes.into_iter().map(proposed).collect(),
-        expires_at: EXPIRY,
-        note: String::new(),
-    };
-    let decision = Decision {
-        proposal: proposal.id(),
-    };
-    let proposing = Proposing {
-        proposal,
-        components: Vec::new(),
-    };
-    let mut requests = vec![request(stage, proposer, function::PROPOSE, proposing.encode())];
-    let approval = |actor: &&str| request(stage, actor, function::APPROVE, decision.encode());
-    requests.extend(approvers.iter().map(approval));
-    let block = |request| stage.liar.continue_story(story, request);
-    requests.into_iter().map(block).collect()
+        .until_one(STAYING, "the change is final", |status| {
+            status.final_height == height
+        })
+        .await;
 }
 
 /// The leader has the leaving peer execute a change that these actors approve, and goes. That peer is then restarted. Returns the height of
@@ -103,9 +38,11 @@ async fn decide_and_restart(stage: &mut Stage, change: Change, approvers: &[&str
     // The other peer must not fetch the block or elect a leader before the test has restarted this one.
     stage.cut(true);
     let story = decide(stage, change, approvers).await;
-    wait_until("it has executed the change", PATIENCE, || {
-        has_change(stage, LEAVING).then_some(())
-    });
+    stage
+        .until_one(LEAVING, "it is executed", |status| {
+            status.applied_height == story.height
+        })
+        .await;
     stage.liar.stop().await;
     stage.network.stop_peer(HONEST[LEAVING]);
     stage.cut(false);
@@ -116,7 +53,11 @@ async fn decide_and_restart(stage: &mut Stage, change: Change, approvers: &[&str
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_that_has_lost_its_vote_hands_that_block_on_after_a_restart() {
     let mut stage = Stage::set("majority").await;
-    let height = decide_and_restart(&mut stage, loss_of_vote(), &HONEST).await;
+    let loss = Change::Vote {
+        actor: HONEST[LEAVING].to_owned(),
+        votes: false,
+    };
+    let height = decide_and_restart(&mut stage, loss, &HONEST).await;
     stage
         .until("the change is final", PATIENCE, |all| {
             all.iter().all(|one| one.final_height == height)
@@ -129,27 +70,78 @@ async fn a_peer_that_has_lost_its_vote_hands_that_block_on_after_a_restart() {
 async fn a_removed_peer_starts_again_and_hands_its_removal_on() {
     let mut stage = Stage::set("majority").await;
     let removal = Change::RemoveActor(HONEST[LEAVING].to_owned());
-    decide_and_restart(&mut stage, removal, &[HONEST[STAYING]]).await;
-    wait_until("the other peer has the removal", PATIENCE, || {
-        has_change(&stage, STAYING).then_some(())
-    });
+    let height = decide_and_restart(&mut stage, removal, &[HONEST[STAYING]]).await;
+    becomes_final(&stage, height).await;
+}
+
+/// The leader hides a change from the leaving peer, endorses nothing, and goes. The change must still become final.
+async fn hide_from_leaver(stage: &mut Stage, proposer: &str, changes: Vec<Change>, approvers: &[&str]) {
+    stage.liar.sign_no_votes();
+    stage.liar.be_silent_to(HONEST[LEAVING]);
+    let story = decide_as(stage, proposer, changes, approvers).await;
+    stage
+        .until_one(STAYING, "it is executed", |status| {
+            status.applied_height == story.height
+        })
+        .await;
+    stage.liar.stop().await;
+    becomes_final(stage, story.height).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_loss_of_a_vote_is_not_final_by_an_endorsement_of_a_later_block() {
-    let mut stage = Stage::set("all").await;
-    stage.liar.sign_no_votes();
-    let mut story = decide(&stage, loss_of_vote(), &HONEST).await;
-    let change = story.height;
-    let of_change = endorsement_of(&stage, HONEST[STAYING], change);
-    stage.order(&mut story, 1).await;
-    let of_next = endorsement_of(&stage, HONEST[STAYING], change + 1);
-    // The leaving peer has not endorsed that block, so no height has the endorsements of all three.
-    tell(&stage, HONEST[STAYING], &stage.liar.identity, &of_next).await;
-    // Time to count it.
-    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
-    assert_eq!(stage.status(STAYING).await.final_height, 0);
-    tell(&stage, HONEST[STAYING], &stage.liar.identity, &of_change).await;
-    let are_final = |status: &e2l_client::wire::StatusReply| status.final_height == change + 1;
-    stage.until_one(STAYING, "both blocks are final", are_final).await;
+async fn a_removed_peer_endorses_its_removal_when_one_of_four_is_away() {
+    let mut stage = Stage::set_among(&["fourth"], &[]).await;
+    let removal = Change::RemoveActor(HONEST[LEAVING].to_owned());
+    hide_from_leaver(&mut stage, ACTOR, vec![removal], &[HONEST[STAYING], "fourth"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replaced_peer_endorses_the_block_that_also_revokes_its_key() {
+    let mut stage = Stage::set_among(&["fourth"], &[]).await;
+    let key = stage
+        .members
+        .identity(HONEST[LEAVING], Role::Peer, "peer")
+        .unwrap();
+    let revocation = Change::Revoke([key.certificate().key_digest()].into());
+    let changes = vec![replacement("127.0.0.1:1"), revocation];
+    hide_from_leaver(
+        &mut stage,
+        HONEST[LEAVING],
+        changes,
+        &[ACTOR, HONEST[STAYING], "fourth"],
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replaced_peer_stays_while_it_alone_has_its_final_replacement() {
+    let mut stage = Stage::set("majority").await;
+    stage.liar.be_silent_to(HONEST[STAYING]);
+    let heartbeats = stage.liar.heartbeats_to(HONEST[STAYING]);
+    let story = decide_as(&stage, HONEST[LEAVING], vec![replacement("127.0.0.1:1")], &[]).await;
+    // Longer than a replaced peer lingers.
+    tokio::time::sleep(Duration::from_secs(8)).await;
+    heartbeats.abort();
+    stage.liar.stop().await;
+    becomes_final(&stage, story.height).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_is_replaced_at_its_address_waits_for_a_voter_that_is_down() {
+    let mut stage = Stage::set("majority").await;
+    stage.network.stop_peer(HONEST[STAYING]);
+    let actor = HONEST[LEAVING];
+    let change = replacement(&stage.members.address(actor).unwrap());
+    let height = decide_as(&stage, actor, vec![change], &[]).await.height;
+    stage
+        .until_one(LEAVING, "it is final there", |status| {
+            status.final_height == height
+        })
+        .await;
+    stage.liar.stop().await;
+    // Longer than a replaced peer lingers.
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    assert!(stage.network.is_running(actor));
+    stage.network.start_peer(HONEST[STAYING]);
+    becomes_final(&stage, height).await;
 }

@@ -1,10 +1,8 @@
 //! A peer that orders with our own Raft, and lies: to each follower another proposal, and to each its own votes back.
 
-mod changes;
 mod lines;
 mod no_ledger;
 mod service;
-mod trust;
 
 use bytes::Bytes;
 use e2l_client::wire::peering_client::PeeringClient;
@@ -19,12 +17,12 @@ use e2l_consensus::{
     Application, ApplicationError, Committed, Incoming, MESSAGE_FORMAT, MessageKind, OrderedAt, RaftNode,
     RaftOptions, Refusal, SnapshotPoint, Transport, TransportError, forge,
 };
-use e2l_identity::{ExpectedPeer, Identity, client_config, server_config};
+use e2l_identity::{ExpectedPeer, Identity, StaticTrust, client_config, server_config};
 use e2l_ledger::{
-    Block, Canonical, Digest, Envelope, GenesisFile, Limits, PackedEnvelope, PackedProposal, ProposalHeader,
-    RaftStanding, Role, SignedProposal, SignedStanding, SignedVote, Signer, Vote,
+    Canonical, Digest, Envelope, GenesisFile, Limits, PackedEnvelope, PackedProposal, ProposalHeader,
+    RaftStanding, Role, SignedProposal, SignedStanding, SignedVote, Signer, SigningKey, Vote,
 };
-use e2l_tests::{Members, PATIENCE, announce, eventually};
+use e2l_tests::{Members, PATIENCE, announce, eventually, wait_until};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream, StreamExt};
@@ -38,7 +36,6 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::sync::oneshot;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
-use trust::OwnTrust;
 
 /// The actor whose peer it is: first by name, so that its peer founds the network and leads it first.
 pub const ACTOR: &str = "developer";
@@ -90,29 +87,24 @@ struct Lies {
     stalls: AtomicBool,
     /// Blocks that it shows to whoever asks for any.
     blocks: Mutex<Vec<GetBlockReply>>,
-    /// Proofs of changes, each with the actor that receives it. They are shown once, in this order.
-    changes: Mutex<Vec<(String, Bytes)>>,
-    /// The proof that answers every `SenderHead` request.
-    head: Mutex<Option<Bytes>>,
     /// What it says of its log instead of its usual claims, and how often it has.
     standing: Mutex<Option<(StandingReply, usize)>>,
 }
 
 impl Lies {
     /// Whatever a peer has signed, this one signs for it, and for it alone.
-    fn answer(&self, actor: &str, announced: AnnounceRequest, signer: &Identity) -> AnnounceReply {
+    fn answer(&self, actor: &str, announced: AnnounceRequest, key: &SigningKey) -> AnnounceReply {
         let mute = self.mute.load(Ordering::SeqCst);
         let heard = announced.votes.iter().filter(|_| !mute);
         let heard = heard.map(|vote| SignedVote::decode(vote).unwrap().vote);
         // A peer takes one vote of an answer. The highest covers all below.
         let votes = heard
-            .max_by_key(Vote::height)
-            .map(|vote| SignedVote::sign(vote, signer).encode().into());
+            .max_by_key(|vote| vote.height)
+            .map(|vote| SignedVote::sign(vote, key).encode().into());
         let reply = AnnounceReply {
             applied_height: announced.applied_height,
             final_height: announced.final_height,
             votes: votes.into_iter().collect(),
-            certificate: signer.certificate().der().to_vec().into(),
             ..AnnounceReply::default()
         };
         if !announced.votes.is_empty() {
@@ -125,6 +117,7 @@ impl Lies {
 pub struct MaliciousPeer {
     pub raft: Arc<RaftNode>,
     pub identity: Arc<Identity>,
+    pub signing_key: SigningKey,
     pub raft_id: u64,
     pub beginning: Story,
     /// Actors by Raft id.
@@ -133,7 +126,7 @@ pub struct MaliciousPeer {
     /// Where the honest peers listen, by actor.
     pub addresses: BTreeMap<String, String>,
     lies: Arc<Lies>,
-    trusted: Arc<OwnTrust>,
+    trusted: Arc<StaticTrust>,
     lines: Arc<Lines>,
     stop: Option<oneshot::Sender<()>>,
     _directory: tempfile::TempDir,
@@ -149,6 +142,7 @@ impl MaliciousPeer {
         addresses: &BTreeMap<String, String>,
     ) -> Option<Self> {
         let identity = members.identity(ACTOR, Role::Peer, "peer").unwrap();
+        let signing_key = members.signing_key(ACTOR).unwrap();
         let config = members.config();
         let voters = config
             .voters()
@@ -156,7 +150,7 @@ impl MaliciousPeer {
         let voters: BTreeMap<u64, String> = voters.collect();
         let raft_id = *voters.iter().find(|(_, actor)| *actor == ACTOR).unwrap().0;
         let lies = Arc::new(Lies::default());
-        let trusted = Arc::new(OwnTrust(Mutex::new(config.clone())));
+        let trusted = Arc::new(StaticTrust(config.clone()));
         let mut channels = BTreeMap::new();
         for (id, actor) in voters.iter().filter(|(id, _)| **id != raft_id) {
             let tls = client_config(&identity, trusted.clone(), ExpectedPeer::Any).unwrap();
@@ -185,10 +179,9 @@ impl MaliciousPeer {
         let routes = Routes::new(peering_server(Service {
             network: members.digest(),
             raft: raft.clone(),
-            identity: identity.clone(),
+            signing_key: signing_key.clone(),
             lies: lies.clone(),
-        }))
-        .add_service(changes::Changes(lies.clone()));
+        }));
         let (stop, stopped) = oneshot::channel::<()>();
         let until = async {
             let _ = stopped.await;
@@ -200,6 +193,7 @@ impl MaliciousPeer {
         let mut peer = Self {
             raft,
             identity,
+            signing_key,
             raft_id,
             beginning: Story {
                 entry: 1,
@@ -350,20 +344,6 @@ impl MaliciousPeer {
         *self.lies.blocks.lock().unwrap() = blocks;
     }
 
-    /// Queues this proof as the answer to one of an actor's `ConfigChanges` requests.
-    pub fn show_change(&self, actor: &str, change: Bytes) {
-        self.lies.changes.lock().unwrap().push((actor.to_owned(), change));
-    }
-
-    /// Answers every `SenderHead` request with this proof.
-    pub fn show_head(&self, proof: Bytes) {
-        *self.lies.head.lock().unwrap() = Some(proof);
-    }
-
-    pub fn has_shown_changes(&self) -> bool {
-        self.lies.changes.lock().unwrap().is_empty()
-    }
-
     /// Says from now on that it leads, and that its log ends at this entry.
     pub fn say_log_ends_at(&self, last: u64) {
         let reply = StandingReply {
@@ -425,7 +405,7 @@ impl MaliciousPeer {
         })
     }
 
-    /// Tells an actor's peer of a vote in the name of another peer, whose key it has.
+    /// Tells an actor's peer of a vote in the name of another peer, whose TLS identity it has.
     pub async fn announce(&self, actor: &str, signer: &Identity, vote: &SignedVote) {
         let address = &self.addresses[actor];
         let tls = client_config(signer, self.trusted.clone(), ExpectedPeer::Any).unwrap();
@@ -435,11 +415,25 @@ impl MaliciousPeer {
 
             final_height: 0,
             votes: vec![vote.encode().into()],
-            certificate: signer.certificate().der().to_vec().into(),
             ..AnnounceRequest::default()
         };
         let mut stub = PeeringClient::new(connect_lazy(&target));
         announce(&mut stub, request).await.unwrap();
+    }
+
+    /// Signs a vote, and tells it to an actor's peer alone.
+    pub async fn endorse(&self, actor: &str, vote: Vote) {
+        let signed = SignedVote::sign(vote, &self.signing_key);
+        self.announce(actor, &self.identity, &signed).await;
+    }
+
+    /// Waits until it has heard an honest peer's vote for a height.
+    pub fn vote_of(&self, actor: &str, height: u64) -> Vote {
+        wait_until("it has endorsed the block", PATIENCE, || {
+            let heard = self.heard_from(actor)?.votes;
+            let mut votes = heard.iter().map(|vote| SignedVote::decode(vote).unwrap().vote);
+            votes.find(|vote| vote.height == height)
+        })
     }
 
     /// Envelopes that honest peers have forwarded to it.
@@ -484,7 +478,6 @@ impl MaliciousPeer {
         let request = FetchBlocksRequest {
             from_height: height,
             limit: 1,
-            unproven: false,
             proofs_only: false,
         };
         let mut fetched = self.stub(actor).fetch_blocks(request).await.unwrap().into_inner();

@@ -1,9 +1,9 @@
 //! Messages that a malicious leader makes up, or sends again.
 
 use super::stage::{HONEST, Stage};
-use e2l_client::wire::{AnnounceRequest, StatusReply};
+use e2l_client::wire::StatusReply;
 use e2l_consensus::{MessageKind, forge};
-use e2l_tests::{PATIENCE, announce};
+use e2l_tests::PATIENCE;
 use std::time::Duration;
 
 /// A pointer for nothing keeps a peer waiting at most so long.
@@ -77,13 +77,6 @@ async fn forged_and_replayed_messages_change_nothing() {
                 status.message()
             );
         }
-        // Another's votes, as if they were this peer's.
-        let votes: AnnounceRequest = stage.liar.heard_from(other_actor).unwrap();
-        let refused = announce(&mut stage.liar.stub(actor), votes).await.unwrap_err();
-        assert!(
-            refused.message().contains("not by a voting peer of developer"),
-            "{refused}"
-        );
         // Everything once more, in order and the other way round: whatever is answered, nothing comes of it.
         let sent = stage.liar.sent_to(actor);
         assert!(sent.len() > 3);

@@ -3,10 +3,9 @@
 use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::GetBlockReply;
-use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{
-    Block, Canonical, Digest, Endorsement, Envelope, Header, Limits, PackedProposal, Role, SignedProposal,
-    SignedVote, Signer, TransactionResult, ValidationCode, Vote, transactions_root,
+    Block, Canonical, Digest, Envelope, Header, Limits, PackedProposal, Role, SignedProposal, SignedVote,
+    TransactionResult, ValidationCode, transactions_root,
 };
 use e2l_tests::{PATIENCE, eventually};
 
@@ -54,7 +53,7 @@ async fn victim_executes(stage: &Stage, height: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_outvoted_peer_names_the_first_transaction_and_endorses_nothing_more() {
+async fn an_outvoted_peer_names_the_first_transaction_and_halts() {
     let mut stage = Stage::set("majority").await;
     let (absent, victim) = (HONEST[0], HONEST[1]);
     stage.network.stop_peer(absent);
@@ -74,35 +73,16 @@ async fn an_outvoted_peer_names_the_first_transaction_and_endorses_nothing_more(
         &genesis,
     );
     let tx_id = block.results[0].id;
-    let header = block.header.clone();
-    let signers = [ACTOR, absent].map(|actor| stage.members.identity(actor, Role::Peer, "peer").unwrap());
-    let endorsements: Vec<SignedVote> = signers
-        .iter()
-        .map(|signer| {
-            let vote = Vote::Endorsement(Endorsement {
-                network: header.network,
-                height: 1,
-                header: header.digest(),
-            });
-            SignedVote::sign(vote, &**signer)
-        })
-        .collect();
-    let finality = FinalHeaderProof {
-        header,
-        descendants: Vec::new(),
-        endorsements: endorsements.clone(),
-        certificates: signers
-            .iter()
-            .map(|one| one.certificate().der().to_vec())
-            .collect(),
-    };
+    let finality = stage.members.certify(&block.header, &[ACTOR, absent]).unwrap();
     stage.liar.show_blocks(vec![GetBlockReply {
         block: block.encode().into(),
         finality: finality.encode().into(),
         ..GetBlockReply::default()
     }]);
-    stage.liar.announce(victim, &signers[0], &endorsements[0]).await;
-    stage.liar.announce(victim, &signers[1], &endorsements[1]).await;
+    for (actor, vote) in finality.votes(stage.members.config()) {
+        let identity = stage.members.identity(&actor, Role::Peer, "peer").unwrap();
+        stage.liar.announce(victim, &identity, &vote).await;
+    }
 
     let expected = format!("the first transaction that differs is {tx_id} at index 0: here VALID");
     eventually("the victim says what differs", PATIENCE, || async {
@@ -119,21 +99,21 @@ async fn an_outvoted_peer_names_the_first_transaction_and_endorses_nothing_more(
     let batch = stage.batch(0);
     let payload = stage.liar.continue_story(&mut story, batch);
     stage.liar.propose(payload, None);
-    victim_executes(&stage, 2).await;
-    // Time to announce an endorsement.
+    // Time to execute that, and to announce an endorsement.
     tokio::time::sleep(std::time::Duration::from_secs(1)).await;
     let heard = stage.liar.heard_from(victim).unwrap().votes;
     assert!(
         heard
             .iter()
-            .all(|vote| SignedVote::decode(vote).unwrap().vote.height() == 1)
+            .all(|vote| SignedVote::decode(vote).unwrap().vote.height == 1)
     );
-    assert_eq!(stage.status(1).await.final_height, 0);
+    let status = stage.status(1).await;
+    assert_eq!((status.applied_height, status.final_height), (1, 0));
 
     // After a fork, a liar can make both honest peers seem outvoted. They must keep their ledgers.
     stage.network.stop_peer(victim);
     let started = stage.network.try_start_peer(victim, &[]);
     assert!(!stage.members.home(victim, "peer").join("data/damaged").exists());
     started.unwrap();
-    victim_executes(&stage, 2).await;
+    assert!(stage.status(1).await.applied_height >= 1);
 }

@@ -14,9 +14,6 @@ use std::time::Duration;
 
 pub const HONEST: [&str; 2] = ["provider", "user"];
 
-/// Most unfinal blocks that followers take of one leader: `max_unfinal_blocks`, and what an honest leader may add to change the network.
-pub const FULL_PILE: u64 = 64 + 320;
-
 /// No heights.
 pub const NONE: [u64; 0] = [];
 
@@ -116,20 +113,10 @@ impl Stage {
         self.between.iter().for_each(|between| between.cut(cut));
     }
 
-    /// Bytes that an honest peer has sent to those who have called its published address.
-    pub fn answered_bytes(&self, honest: usize) -> u64 {
-        self.between[honest].answered_bytes()
-    }
-
     /// The next batch of a collector, and its certificate: what a collector has given to the leader.
     pub fn batch(&mut self, collector: usize) -> (Envelope, Vec<u8>) {
-        self.batch_of(collector, vec![event("web", "start")])
-    }
-
-    /// Like [`batch`](Self::batch), but with these events.
-    pub fn batch_of(&mut self, collector: usize, events: Vec<e2l_event::Event>) -> (Envelope, Vec<u8>) {
         let collector = &mut self.collectors[collector];
-        let batch = collector.batch(events);
+        let batch = collector.batch(vec![event("web", "start")]);
         (
             Envelope::Batch(batch),
             collector.identity.certificate().der().to_vec(),
@@ -143,30 +130,6 @@ impl Stage {
             let payload = self.liar.continue_story(story, batch);
             let committed = tokio::time::timeout(e2l_tests::PATIENCE, self.liar.raft.propose(payload));
             committed.await.expect("it is committed in time").unwrap();
-        }
-    }
-
-    /// The leader orders [`FULL_PILE`] blocks and endorses none. Returns when both honest peers have executed them.
-    pub async fn pile_up(&mut self) -> Story {
-        self.liar.sign_no_votes();
-        let mut story = self.liar.beginning.clone();
-        self.order(&mut story, FULL_PILE).await;
-        let have_them = |all: &[wire::StatusReply; 2]| all.iter().all(|one| one.applied_height == FULL_PILE);
-        self.until("both have them", e2l_tests::PATIENCE, have_them).await;
-        story
-    }
-
-    /// The leader proposes one block more than the pile may have, and these actors' peers refuse it.
-    pub fn one_more_is_refused(&mut self, story: &mut Story, by: &[&str]) {
-        let batch = self.batch(0);
-        self.liar.propose(self.liar.continue_story(story, batch), None);
-        for actor in by {
-            wait_until("one more is refused", e2l_tests::PATIENCE, || {
-                self.network
-                    .peer_log(actor)
-                    .contains("wait to be final already")
-                    .then_some(())
-            });
         }
     }
 
@@ -217,22 +180,6 @@ impl Stage {
     pub fn another_identity(&self, member: Member, validity: Validity) -> Identity {
         let network = &self.members.config().network;
         issue(&self.authority(&member.actor), network, member, validity)
-    }
-
-    /// Replaces the key and certificate in the files of an actor's peer.
-    pub fn renew_peer(&self, actor: &str, validity: Validity) {
-        self.renew_peer_by(&self.authority(actor), actor, validity);
-    }
-
-    /// Like [`renew_peer`](Self::renew_peer), but with this authority.
-    pub fn renew_peer_by(&self, authority: &Authority, actor: &str, validity: Validity) {
-        let (network, member) = (&self.members.config().network, Member::peer(actor, "peer"));
-        let issued = authority.issue(network, &member, validity, &[]).unwrap();
-        let home = self.members.home(actor, "peer");
-        for name in ["peer.pem", "peer.key"] {
-            std::fs::remove_file(home.join(name)).unwrap();
-        }
-        issued.write(&home, "peer").unwrap();
     }
 
     fn authority(&self, actor: &str) -> Authority {
@@ -354,6 +301,23 @@ impl Stage {
     pub async fn both_finalize(&self, height: u64) {
         let heights = |all: &[wire::StatusReply; 2]| all.iter().all(|one| one.final_height == height);
         self.until("both have it", e2l_tests::PATIENCE, heights).await;
+    }
+
+    /// Waits until this is the newest block of both honest peers.
+    pub async fn both_execute(&self, height: u64) {
+        let heights = |all: &[wire::StatusReply; 2]| all.iter().all(|one| one.applied_height == height);
+        self.until("both have executed it", e2l_tests::PATIENCE, heights)
+            .await;
+    }
+
+    /// Both honest peers execute up to this height, and no further.
+    pub async fn both_stop_at(&self, height: u64) {
+        self.both_execute(height).await;
+        // Time to execute what Raft has committed.
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        for honest in 0..HONEST.len() {
+            assert_eq!(self.status(honest).await.applied_height, height);
+        }
     }
 
     async fn both_have(&mut self, height: u64) {

@@ -1,6 +1,6 @@
 //! Blocks and terms that are dated wrongly, and a peer whose clock is ahead.
 
-use super::leaving::deciding_blocks;
+use super::changes::deciding_blocks;
 use super::malicious_peer::{ACTOR, Story, now_nano};
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::StatusReply;

@@ -1,11 +1,13 @@
 //! A leader that keeps back what it should pass on.
 
 use super::stage::{HONEST, Stage};
+use e2l_client::Verifier;
 use e2l_client::wire::StatusReply;
 use e2l_collector::spool::{Directory, Owner, Reopening, Spool};
 use e2l_ledger::{Call, Envelope, SenderHead, Signer};
 use e2l_tests::{CollectorProcess, PATIENCE, TestCollector, event, wait_until};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -186,4 +188,25 @@ async fn callers_that_wait_for_a_batch_count_against_their_quota() {
     let first = tokio::time::timeout(2 * PATIENCE, futures::future::select_all(answers)).await;
     let answer = format!("{:?}", first.expect("a refusal").0);
     assert!(answer.contains("too many bytes"), "{answer}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_waiting_batch_of_a_revoked_key_is_ignored() {
+    let stage = Stage::set("majority").await;
+    let mut collector = stage.collectors[0].clone();
+    let certificate = collector.identity.certificate().clone();
+    let kept_back = tokio::spawn(async move { collector.submit(vec![event("db", "start")]).await });
+    stage
+        .until_one(0, "the batch waits", |status| status.pool_envelopes == 1)
+        .await;
+    let anchor = Arc::new(stage.members.anchor());
+    let verifier = Verifier::new(stage.members.reader(HONEST[0]).unwrap(), anchor.clone());
+    let waiting = || async { verifier.sender_place(certificate.member()).await.unwrap().waiting };
+    assert!(waiting().await.is_some());
+    // Only the reader knows of the revocation, so the peer still shows the batch.
+    let mut config = (*anchor.newest()).clone();
+    config.revoke(&[certificate.key_digest()].into());
+    anchor.know(9, config);
+    assert_eq!(waiting().await, None);
+    kept_back.abort();
 }

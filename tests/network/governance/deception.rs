@@ -5,7 +5,7 @@ use e2l_identity::read_certificate;
 use e2l_ledger::governance::{
     Change, GovernanceProposal, NewActor, ProposalRecord, ProposalStatus, ProposedChange,
 };
-use e2l_ledger::{Canonical, ChaincodeDefinition, Domain, Policy, Role, Signer};
+use e2l_ledger::{Canonical, ChaincodeDefinition, Domain, Policy, Role, Signer, SigningKey};
 use e2l_tests::{LyingPeer, Members, Network, Newcomer, PATIENCE, said, wait_until};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -121,11 +121,7 @@ fn a_certificate_with_a_false_name_does_not_get_anothers_key_revoked() {
     let members = Members::of(&network).unwrap();
     // The ledger knows a key's holder once the key has signed something.
     network.run("user", &["proposal", "create", "labels", "team"]);
-    wait_until("all peers have endorsed that", PATIENCE, || {
-        let status = network.json("user", &["peer", "status"]);
-        (status.get(0).unwrap_or(&status)["sealed_height"].as_u64()? > 0).then_some(())
-    });
-    // At least one of these peers has not led.
+    // At least one of these peers has not led. Its key is known from its TLS handshake.
     for (actor, member) in [("user", "admin"), ("user", "peer"), ("developer", "peer")] {
         let file = network.root().join("lost.pem");
         std::fs::write(&file, certificate_with_anothers_key(&members, actor, member)).unwrap();
@@ -188,6 +184,7 @@ fn a_removed_actor_returns_only_with_a_new_peer_name() {
             peer: Some(e2l_ledger::PeerPlace {
                 name: name.to_owned(),
                 address: "127.0.0.1:1".to_owned(),
+                signing_key: SigningKey::from_seed(&[7; 32]).public_key(),
             }),
             votes: true,
         };

@@ -132,7 +132,7 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
     });
     is_complete(&network.events("developer"), EVENTS);
 
-    // A receipt from under the newest configuration stands on the genesis alone, and does not need the first change.
+    // A receipt from under the newest configuration stands on the genesis alone, and carries both changes.
     let events = network.events("user");
     let newest = events.last().unwrap()["tx_id"].as_str().unwrap().to_owned();
     let receipt = network.root().join("receipt.json");
@@ -141,7 +141,7 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
     let verify = ["verify", text(&receipt), "--genesis", text(&genesis)];
     assert!(network.e2l("user", &verify).status.success());
     let mut file: Value = serde_json::from_str(&std::fs::read_to_string(&receipt).unwrap()).unwrap();
-    assert_eq!(file["configurations"].as_array().unwrap().len(), 1);
+    assert_eq!(file["configurations"].as_array().unwrap().len(), 2);
     file["configurations"].as_array_mut().unwrap().remove(0);
     std::fs::write(&receipt, file.to_string()).unwrap();
     let output = network.e2l("user", &verify);
@@ -173,7 +173,7 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
 fn a_peer_that_was_away_while_the_configuration_changed_catches_up() {
     let mut network = Network::start(2);
     network.stop_peer("user");
-    // Majority is enough for finality; the lifecycle policy waits for the third.
+    // Two thirds are enough for finality; the lifecycle policy waits for the third.
     let id = network.run(
         "provider",
         &["chaincode", "propose", text(component()), "--name", "second"],

@@ -159,7 +159,6 @@ const STEPS: [&[&str]; 4] = [
     &["block_max_transactions=200"],
     &["block_max_bytes=65536"],
     &[
-        "max_unfinal_blocks=1",
         "clock_drift_ms=1000",
         "collection_window_ms=1000",
         "request_lifetime_blocks=10000",
@@ -186,7 +185,6 @@ const STEPS: [&[&str]; 4] = [
         "batch_max_transactions=1000",
         "batch_max_bytes=4194304",
         "argument_max_bytes=524288",
-        "max_unfinal_blocks=128",
         "clock_drift_ms=10000",
         "collection_window_ms=120000",
         "request_lifetime_blocks=200000",

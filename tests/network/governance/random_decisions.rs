@@ -9,7 +9,7 @@ use e2l_ledger::governance::{
     Change, Decision, GOVERNANCE, GovernanceProposal, NewActor, ProposedChange, Proposing, function,
 };
 use e2l_ledger::{
-    Call, Canonical, Digest, Envelope, NetworkConfig, PeerPlace, Role, SignedRequest, StateKey,
+    Call, Canonical, Digest, Envelope, NetworkConfig, PeerPlace, Role, SignedRequest, SigningKey, StateKey,
 };
 use e2l_tests::{Members, Network, assert_python_audit};
 use fastrand::Rng;
@@ -112,6 +112,8 @@ fn change(random: &mut Rng, config: &NetworkConfig) -> Change {
     let peer = PeerPlace {
         name: format!("peer-{}", random.u8(..3)),
         address: format!("{unique}.invalid:1"),
+        // Some come twice, which the governance refuses.
+        signing_key: SigningKey::from_seed(&[random.u8(..8); 32]).public_key(),
     };
     let validity = Validity::days(time::OffsetDateTime::now_utc(), 1);
     let authority = Authority::create(&unique, validity)

@@ -98,7 +98,7 @@ fn the_holder_of_a_revoked_key_is_told_the_cause() {
     let id = network.run("provider", &["cert", "revoke", text(&peer)]);
     e2l_tests::wait_until("approvers are warned", e2l_tests::PATIENCE, || {
         let shown = network.run("user", &["proposal", "show", &id]);
-        shown.contains("has endorsed a recent block").then_some(())
+        shown.contains("is running with this key").then_some(())
     });
     network.approve(&["user", "developer"], &id);
     for (actor, alarm) in [

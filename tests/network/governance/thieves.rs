@@ -106,26 +106,3 @@ async fn an_actor_gets_a_new_authority_although_a_thief_keeps_rejecting_it() {
     rejecting.abort();
     assert_active(&network, &id);
 }
-
-#[test]
-#[ignore = "long"]
-fn a_peer_is_replaced_although_its_last_move_is_not_final() {
-    let addresses = e2l_tests::free_addresses();
-    let mut network = Network::laid_out(&addresses, 1, &["--finality", "all"]);
-    network.start_peers();
-    let address = Members::of(&network).unwrap().address("user").unwrap();
-    network.stop_peer("user");
-    let moved = network.e2l(
-        "user",
-        &["--timeout", "5s", "peer", "move", "--force", "127.0.0.1:9"],
-    );
-    assert_eq!(
-        moved.status.code(),
-        Some(3),
-        "it is in a block, but not final: {moved:?}"
-    );
-    network.run(
-        "user",
-        &["peer", "replace", "--name", "peer-2", "--address", &address],
-    );
-}

@@ -216,11 +216,10 @@ async fn numbers_at_their_ends_harm_nobody() {
         assert_eq!(events, found, "from {from_height}, newest {newest}");
     }
     for (from_height, limit, found) in [(u64::MAX, u32::MAX, 0), (0, u32::MAX, 1), (1, 0, 0), (2, 1, 0)] {
-        for (unproven, proofs_only) in [(false, false), (false, true), (true, false), (true, true)] {
+        for proofs_only in [false, true] {
             let blocks = wire::FetchBlocksRequest {
                 from_height,
                 limit,
-                unproven,
                 proofs_only,
             };
             let reply = ask(&caller, "Peering/FetchBlocks", &blocks).await;

@@ -1,14 +1,14 @@
 //! A peer that lies to the others, with its good certificate.
 
 use super::caller::Caller;
-use super::stage::{Stage, issue, member, valid};
+use super::stage::{Stage, issue, valid};
 use bytes::Bytes;
 use e2l_client::wire;
 use e2l_client::wire::refusal::Reason;
 use e2l_consensus::MESSAGE_FORMAT;
-use e2l_identity::{Authority, Identity};
+use e2l_identity::Authority;
 use e2l_ledger::{
-    Call, Canonical, Digest, Endorsement, Envelope, PackedEnvelope, Role, SignedRequest, SignedVote, Signer,
+    Call, Canonical, Digest, Envelope, PackedEnvelope, Role, SignedRequest, SignedVote, Signer, SigningKey,
     StateKey, Vote,
 };
 use e2l_tests::{Network, TestCollector, event};
@@ -138,11 +138,10 @@ async fn raft_messages_in_anothers_name_or_without_sense_are_refused() {
     stage.goes_on(0).await;
 }
 
-/// Announces votes with a certificate; what the peer says.
-async fn announce(caller: &Caller, signer: &Identity, votes: Vec<Vec<u8>>) -> (Code, String) {
+/// Announces votes; what the peer says.
+async fn announce(caller: &Caller, votes: Vec<Vec<u8>>) -> (Code, String) {
     let message = wire::AnnounceRequest {
         votes: votes.into_iter().map(Bytes::from).collect(),
-        certificate: signer.certificate().der().to_vec().into(),
         ..Default::default()
     };
     let status = caller.call("Peering/Announce", &message).await.unwrap().status;
@@ -153,91 +152,59 @@ async fn announce(caller: &Caller, signer: &Identity, votes: Vec<Vec<u8>>) -> (C
 async fn votes_that_are_not_the_callers_do_not_count() {
     let mut stage = Stage::set().await;
     let [liar, other, target] = Network::actors();
-    let identity = |actor| stage.members.identity(actor, Role::Peer, "peer").unwrap();
-    let (mine, others) = (identity(liar), identity(other));
-    let admin = stage.members.identity(liar, Role::Admin, "admin").unwrap();
-    let second = stage.issue(liar, Role::Peer, "peer-2", valid());
-    let namesake = Authority::create(liar, valid()).unwrap();
-    let namesake = issue(
-        &namesake,
-        &stage.members.config().network,
-        member(liar, Role::Peer, "peer"),
-        valid(),
-    );
-    let vote = |network, signer: &Identity| {
-        let endorsement = Endorsement {
-            network,
-            height: 1,
-            header: Digest([7; 32]),
-        };
-        SignedVote::sign(Vote::Endorsement(endorsement), signer)
-    };
+    let [mine, others] = [liar, other].map(|actor| stage.members.signing_key(actor).unwrap());
+    let identity = stage.members.identity(liar, Role::Peer, "peer").unwrap();
+    let caller = stage.caller(&identity, target).await;
     let network = stage.members.digest();
+    // If it counted, it would contradict the true vote for this height.
+    let vote = |network, key: &SigningKey| {
+        let (height, header) = (1, Digest([7; 32]));
+        SignedVote::sign(
+            Vote {
+                network,
+                height,
+                header,
+            },
+            key,
+        )
+    };
+    // An unknown key is only ignored: the caller may know a newer configuration.
+    let unknown = vote(network, &SigningKey::from_seed(&[7; 32]));
+    let (code, text) = announce(&caller, vec![unknown.encode()]).await;
+    assert_eq!(code, Code::Ok, "{text}");
     let mut flipped = vote(network, &mine);
-    flipped.signature.bytes[3] ^= 1;
-    let cases: [(&str, &Identity, Vec<Vec<u8>>, &str); 9] = [
-        (
-            "another peer's",
-            &others,
-            vec![vote(network, &others).encode()],
-            "not by a voting peer of provider",
-        ),
-        (
-            "an admin's",
-            &admin,
-            vec![vote(network, &admin).encode()],
-            "they are signed by provider/admin/admin",
-        ),
-        (
-            "an unknown peer's",
-            &second,
-            vec![vote(network, &second).encode()],
-            "not by a voting peer",
-        ),
-        (
-            "a namesake's",
-            &namesake,
-            vec![vote(network, &namesake).encode()],
-            "vouches for provider/peer/peer",
-        ),
-        (
-            "another key's",
-            &mine,
-            vec![vote(network, &others).encode()],
-            "height 1: the signature names certificate",
-        ),
-        (
-            "altered",
-            &mine,
-            vec![flipped.encode()],
-            "height 1: the signature does not match",
-        ),
+    flipped.signature[3] ^= 1;
+    let relabelled = SignedVote {
+        key: others.public_key(),
+        ..vote(network, &mine)
+    };
+    let mismatch = "the signature of the vote for height 1 does not match";
+    let cases = [
+        ("in another key's name", vec![relabelled.encode()], mismatch),
+        ("altered", vec![flipped.encode()], mismatch),
         (
             "another network's",
-            &mine,
             vec![vote(Digest::ZERO, &mine).encode()],
             "a vote is for network",
         ),
         (
             "garbage",
-            &mine,
             vec![vec![1; 50]],
             "signed vote: not the canonical encoding",
         ),
         (
             "too many",
-            &mine,
             vec![vec![1]; 1025],
             "1025 votes in one message, at most 1024 are accepted",
         ),
     ];
-    let caller = stage.caller(&mine, target).await;
-    for (what, signer, votes, says) in cases {
-        let (code, text) = announce(&caller, signer, votes).await;
+    for (what, votes, says) in cases {
+        let (code, text) = announce(&caller, votes).await;
         assert_eq!(code, Code::InvalidArgument, "{what}: {text}");
         assert!(text.contains(says), "{what}: `{text}` does not say `{says}`");
         stage.is_unmoved(what).await;
     }
+    assert_eq!(stage.network.json(target, &["evidence"]), serde_json::json!([]));
     stage.goes_on(0).await;
 }
 

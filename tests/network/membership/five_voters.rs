@@ -1,5 +1,6 @@
-//! Five voters can lose two peers at once.
+//! Five voters can lose two peers at once if a majority makes a block final.
 
+use super::proposal;
 use e2l_tests::{Members, Network, PATIENCE, event, free_addresses, free_ports, wait_until};
 
 const LOST: [&str; 2] = ["fourth", "fifth"];
@@ -9,7 +10,14 @@ async fn without_two() -> Network {
     let addresses = free_ports::<2>()
         .map(|port| format!("127.0.0.1:{port}"))
         .join(",");
-    let further = ["--actors", &LOST.join(","), "--addresses", &addresses];
+    let further = [
+        "--actors",
+        &LOST.join(","),
+        "--addresses",
+        &addresses,
+        "--finality",
+        "majority",
+    ];
     let mut network = Network::laid_out(&free_addresses(), 1, &further);
     LOST.iter().for_each(|actor| network.start_peer(actor));
     network.start_peers();
@@ -58,10 +66,7 @@ async fn a_new_peer_counts_the_endorsements_of_the_one_that_it_replaces() {
     let config = Members::of(&network).unwrap().config().clone();
     let address = &config.actor("user").unwrap().peer.as_ref().unwrap().address;
     // Only three endorse this block, and the old peer is one of them.
-    network.run(
-        "user",
-        &["peer", "replace", "--name", "peer-2", "--address", address],
-    );
+    proposal(&network.replace_peer("user", "peer-2", address));
     wait_until("the old peer stops", PATIENCE, || {
         (!network.is_running("user")).then_some(())
     });

@@ -1,6 +1,6 @@
 //! A peer moves to another address, and the other programs find it there.
 
-use super::{other, proposed, status};
+use super::{other, proposal, proposed, status};
 use e2l_ledger::governance::NewActor;
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Approval, Canonical, GenesisFile, Role};
@@ -47,7 +47,7 @@ fn collectors_and_commands_find_peers_that_have_moved() {
     let mut network = Network::start(2);
     let addresses = free_addresses();
     collect(&network, 1);
-    // A majority needs the peer that has moved.
+    // A quorum needs the peer that has moved.
     move_peer(&mut network, "user", &addresses[0]);
     assert_eq!(status(&network, "user")["actor"], "user");
     network.stop_peer("developer");
@@ -211,11 +211,8 @@ fn a_peer_restores_its_ledger_from_a_successor_at_the_same_address() {
     let mut network = Network::start(1);
     let address = Members::of(&network).unwrap().address("developer").unwrap();
     network.kill_peer("developer");
+    proposal(&network.replace_peer("developer", "peer-2", &address));
     network.replace_peer_files("developer", "peer-2");
-    network.run(
-        "developer",
-        &["peer", "replace", "--name", "peer-2", "--address", &address],
-    );
     network.start_peer("developer");
     network.decide(&["proposal", "create", "labels", "team"]);
     network.wait_until_final(network.view("provider").unwrap().final_height);
@@ -274,7 +271,7 @@ fn a_network_directory_finds_a_moved_peer_by_the_actors_profile() {
 /// Another peer may answer during the check, and leave after the move.
 #[test]
 fn a_move_is_tried_although_all_peers_answer() {
-    for finality in ["majority", "all"] {
+    for finality in ["two-thirds", "all"] {
         let mut network = Network::laid_out(&free_addresses(), 1, &["--finality", finality]);
         network.start_peers();
         let [new, ..] = free_addresses();
@@ -282,10 +279,15 @@ fn a_move_is_tried_although_all_peers_answer() {
         let said = e2l_tests::said(&refused);
         assert!(!refused.status.success() && said.contains("`listen`"), "{said}");
 
-        network.stop_peer("user");
-        network.listen_at("user", &new);
-        network.start_peer("user");
-        network.run("user", &["peer", "move", &new]);
+        if finality == "all" {
+            // The others call the old address until the move is final, and that needs this peer.
+            move_peer(&mut network, "user", &new);
+        } else {
+            network.stop_peer("user");
+            network.listen_at("user", &new);
+            network.start_peer("user");
+            network.run("user", &["peer", "move", &new]);
+        }
         collect(&network, 1);
     }
 }
@@ -350,12 +352,6 @@ fn old_addresses_are_not_called_while_the_own_peer_sends_changes() {
     assert!(old.accept().is_err(), "the old address was called");
 }
 
-fn where_all_endorse() -> Network {
-    let mut network = Network::laid_out(&free_addresses(), 1, &["--finality", "all"]);
-    network.start_peers();
-    network
-}
-
 #[test]
 fn a_correct_move_leaves_no_alarm() {
     let (mut network, [new, ..]) = (Network::start(1), free_addresses());
@@ -368,29 +364,4 @@ fn a_correct_move_leaves_no_alarm() {
     wait_until("the moved peer has no alarm", PATIENCE, || {
         (status(&network, "user")["alarms"] == serde_json::json!([])).then_some(())
     });
-}
-
-#[test]
-fn a_move_that_is_not_final_can_be_taken_back() {
-    let mut network = where_all_endorse();
-    let first = Members::of(&network).unwrap().address("user").unwrap();
-    network.stop_peer("developer");
-    network.wait_for_leader();
-    for address in [&first.replace("127.0.0.1", "localhost"), &first] {
-        let height = || status(&network, "user")["applied_height"].as_u64().unwrap();
-        let before = height();
-        let mut command = network
-            .e2l_command("user", &["peer", "move", "--force", address])
-            .stderr(std::process::Stdio::null())
-            .spawn()
-            .unwrap();
-        wait_until("the move is executed", PATIENCE, || {
-            (height() > before).then_some(())
-        });
-        command.kill().unwrap();
-        command.wait().unwrap();
-    }
-    network.start_peer("developer");
-    collect(&network, 1);
-    assert_eq!(other(&network, "provider", "user").unwrap()["address"], first);
 }

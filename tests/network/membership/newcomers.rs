@@ -117,12 +117,18 @@ async fn a_peer_with_blocks_and_an_empty_raft_log_is_elected() {
     approved(&network, &["user"], &id);
     let members = Members::of(&network).unwrap();
     let (name, address) = ("peer-2".to_owned(), members.address("provider").unwrap());
-    let refused = said(&network.e2l(
-        "provider",
-        &["peer", "replace", "--name", &name, "--address", &address],
-    ));
+    let refused = said(&network.replace_peer("provider", &name, &address));
     assert!(refused.contains("only voter"), "{refused}");
-    replace_unchecked(&members, PeerPlace { name, address }).await;
+    let signing_key = e2l_identity::create_signing_key(&network.next_signing_key("provider")).unwrap();
+    replace_unchecked(
+        &members,
+        PeerPlace {
+            name,
+            address,
+            signing_key,
+        },
+    )
+    .await;
     wait_until("the old peer ends", PATIENCE, || {
         (!network.is_running("provider")).then_some(())
     });

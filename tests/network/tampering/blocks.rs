@@ -22,9 +22,8 @@ const COLUMNS: [(&str, bool); 8] = [
     ("logs", false),
     ("meta", false),
 ];
-/// What a peer keeps in `meta` beside what a start relies on. Certificates come again with every vote, and may have
-/// been written anew before the background check came by.
-const KEPT: [&[u8]; 4] = [b"incident/", b"evidence/", b"quarantine/", b"certificate/"];
+/// What a peer keeps in `meta` beside what a start relies on.
+const KEPT: [&[u8]; 3] = [b"incident/", b"evidence/", b"quarantine/"];
 /// Edits before the files are opened again.
 const AT_ONCE: u64 = 60;
 /// How long mending may take.
@@ -90,7 +89,8 @@ fn editable(stage: &Stage, intruder: &Intruder, column: &str) -> Vec<RawRecord> 
         .collect()
 }
 
-fn is_kept(key: &[u8]) -> bool {
+/// Whether a record of `meta` is an incident, evidence, or kept aside.
+pub fn is_kept(key: &[u8]) -> bool {
     KEPT.iter().any(|kind| key.starts_with(kind))
 }
 
@@ -217,9 +217,8 @@ impl Expected {
                     !found.contains(altered),
                     "an altered record of {column} is still there"
                 );
-                let is_certificate = altered.key.starts_with(b"certificate/");
                 assert!(
-                    is_certificate || aside.contains(altered.value.as_slice()),
+                    aside.contains(altered.value.as_slice()),
                     "an altered record of {column} was thrown away: {:02x?}",
                     altered.key
                 );

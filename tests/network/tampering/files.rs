@@ -54,7 +54,7 @@ fn ledger(stage: &Stage, what: &str) -> usize {
     let mender = stage.mender(open);
     let read = stage.truth.compare(&mender, height);
     if height < stage.height {
-        let known = mender.own_votes().iter().map(e2l_ledger::Vote::height).max();
+        let known = mender.own_votes().iter().map(|vote| vote.height).max();
         assert_eq!(known, Some(stage.height), "{what}: the others know what is lost");
         stop(mender);
         return 1;

@@ -124,7 +124,7 @@ impl Truth {
                 assert_eq!(proven.header, block.header);
                 for vote in &reply.endorsements {
                     let vote = SignedVote::decode(vote).unwrap().vote;
-                    assert_eq!(vote.height(), height, "a vote about another height is served");
+                    assert_eq!(vote.height, height, "a vote about another height is served");
                 }
             }
             Ok(None) => panic!("block {height} is said not to be"),

@@ -2,7 +2,6 @@
 
 use crate::edits::Older;
 use crate::reading::Truth;
-use e2l_ledger::Vote;
 use e2l_peer::PeerOptions;
 use e2l_peer::inside::{Mender, OpenLedger, open_ledger};
 use e2l_store::{Intruder, RawRecord, wait_until_closed};
@@ -41,8 +40,6 @@ pub struct Stage {
     /// The Raft log's.
     pub raft_records: Records,
     older: HashMap<&'static str, Older>,
-    /// What the other peers have with this peer's signature.
-    pub own_votes: Vec<Vote>,
 }
 
 impl Stage {
@@ -81,7 +78,7 @@ impl Stage {
         let mut options = PeerOptions::load(&home.join("peer.toml")).unwrap();
         options.data_dir = directory.path().join("scratch");
         let older = records_of(&directory, "older", "ledger", &Intruder::COLUMNS);
-        let mut stage = Self {
+        let stage = Self {
             truth: runtime.block_on(Truth::of(&members, &collector.member(), height)),
             records: records_of(&directory, "pristine", "ledger", &Intruder::COLUMNS),
             raft_records: records_of(&directory, "pristine", "raft", &RAFT_COLUMNS),
@@ -89,7 +86,6 @@ impl Stage {
                 .into_iter()
                 .map(|(name, records)| (name, by_key(records)))
                 .collect(),
-            own_votes: Vec::new(),
             _network: network,
             directory,
             options,
@@ -97,9 +93,8 @@ impl Stage {
         };
         stage.renew();
         let mender = stage.mender(stage.open());
-        stage.own_votes = mender.own_votes();
         assert!(
-            stage.own_votes.len() >= 2,
+            !mender.own_votes().is_empty(),
             "the others know what this peer has signed"
         );
         stop(mender);

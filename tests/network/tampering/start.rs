@@ -1,6 +1,7 @@
 //! Edits of what a peer rests on: the state, the newest block, what the store knows of itself. A start finds each, sets
-//! the ledger aside and begins a new one; or what is lost is no more than a crash may lose, and the other peers know it.
+//! the ledger aside and begins a new one; or what is lost is no more than a crash may lose.
 
+use crate::blocks::is_kept;
 use crate::edits::{Edited, Kinds, edit};
 use crate::stage::{Stage, close};
 use e2l_ledger::Canonical;
@@ -59,12 +60,6 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
     edits
 }
 
-/// Incidents, evidence, certificates and what is kept aside: see `blocks`.
-fn is_kept(key: &[u8]) -> bool {
-    let kinds: [&[u8]; 4] = [b"incident/", b"evidence/", b"quarantine/", b"certificate/"];
-    kinds.iter().any(|kind| key.starts_with(kind))
-}
-
 /// Nothing of the old ledger is used, and it is evidence.
 pub fn is_set_aside(stage: &Stage, open: &OpenLedger) {
     assert_eq!(
@@ -76,16 +71,17 @@ pub fn is_set_aside(stage: &Stage, open: &OpenLedger) {
     assert_eq!(kept, 1, "the old ledger is evidence");
 }
 
-/// A record of the store's own was removed, or is an older valid one: what is shown is true all the same, and what
-/// this peer has signed since is in the others' hands, who are asked before it signs again.
+/// A record of the store's own was removed, or is an older valid one: what is shown is true all the same.
 fn is_no_loss(stage: &Stage, open: &OpenLedger, edited: &Edited) {
     let names: Vec<String> = edited
         .keys
         .iter()
         .map(|key| String::from_utf8_lossy(key).into_owned())
         .collect();
+    // A receipt is not read for an older block, and not needed for one that has a quorum certificate.
+    let are_receipts = names.iter().all(|name| name.starts_with("tip receipt"));
     assert!(
-        matches!(edited.kind, "deletion" | "rollback"),
+        are_receipts || matches!(edited.kind, "deletion" | "rollback"),
         "a {} of {names:?} is not found",
         edited.kind
     );
@@ -93,16 +89,6 @@ fn is_no_loss(stage: &Stage, open: &OpenLedger, edited: &Edited) {
         !names.iter().any(|name| NEEDED.contains(&name.as_str())),
         "{names:?} is not missed"
     );
-    let signed = open.node.store.signed();
-    for vote in &stage.own_votes {
-        let record = "signed/endorsement";
-        let is_behind = signed.is_none_or(|(height, _)| height < vote.height());
-        assert_eq!(
-            is_behind,
-            names.iter().any(|name| name == record),
-            "what is lost of {record} is what the others know more of"
-        );
-    }
     for height in 1..=stage.height {
         let (block, proof) = sound_block(&open.node, height).unwrap().unwrap();
         assert!(

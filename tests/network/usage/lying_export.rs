@@ -2,8 +2,8 @@
 
 use super::Scene;
 use super::proven_export::{export, manifest, verify};
-use e2l_ledger::Canonical;
 use e2l_ledger::proof::{ConfigChange, LogPageProof};
+use e2l_ledger::{Canonical, Digest};
 use e2l_tests::{Lie, LyingPeer, Members, said};
 use std::collections::HashMap;
 use std::path::Path;
@@ -68,7 +68,7 @@ fn a_peer_that_hides_changes_does_not_spoil_an_export() {
         }
     }));
     assert_eq!(
-        update_fails(&scene, &export, "does not show all changes"),
+        update_fails(&scene, &export, "changes of the configuration"),
         Some(3)
     );
 }
@@ -123,7 +123,7 @@ fn a_change_that_was_not_verified_is_not_stored() {
         if change.config.labels.contains("team") {
             *first = Some(change);
         } else if let Some(mut copy) = first.take() {
-            copy.finality.certificates.push(vec![0; 1 << 20]);
+            copy.revoked = vec![Digest::ZERO; 1 << 15];
             *bytes = copy.encode();
         }
     }));

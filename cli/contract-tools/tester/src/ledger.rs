@@ -10,7 +10,8 @@ use e2l_execution::{
 };
 use e2l_ledger::{
     ActorConfig, ChaincodeDefinition, Digest, Domain, EngineProfile, Genesis, InForce, InspectedProposal,
-    Limits, Member, NetworkConfig, PeerConfig, Policy, QuotaUse, Role, StateKey, Suffrage, ValidationCode,
+    Limits, Member, NetworkConfig, PeerConfig, Policy, PublicKey, QuotaUse, Role, StateKey, Suffrage,
+    ValidationCode,
 };
 use e2l_runtime::{Failure, Runtime, engine_profile};
 use e2l_store::{BlockWrite, LedgerStore, StoreOptions};
@@ -154,7 +155,6 @@ impl TestLedger {
             logs: done.writes.logs,
             packed: done.packed,
             raft_applied: b"",
-            endorsement: None,
         })?;
         if let Some(next) = done.next_config {
             self.config = next;
@@ -213,6 +213,8 @@ fn config(members: &Members, name: &str, version: String, digest: Digest) -> Net
             name: leader().name,
             raft_id: 1,
             address: "127.0.0.1:1".to_owned(),
+            // Nothing is endorsed here.
+            signing_key: PublicKey([0; 32]),
         }),
         suffrage: if actor == HOST {
             Suffrage::Voter
@@ -223,9 +225,10 @@ fn config(members: &Members, name: &str, version: String, digest: Digest) -> Net
     let engine = engine_profile();
     NetworkConfig {
         network: NETWORK.to_owned(),
+        epoch: 0,
         actors: actors.collect(),
         revocations: Default::default(),
-        finality: Policy::Majority,
+        finality: Policy::TwoThirds,
         lifecycle: Policy::All,
         limits: Limits::default(),
         chaincodes: vec![ChaincodeDefinition {

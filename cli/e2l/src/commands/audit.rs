@@ -8,7 +8,7 @@ use crate::output::{Cell, Column, Listing, Style, Table};
 use crate::progress::Progress;
 use crate::session::Session;
 use e2l_client::{ClientError, LedgerClient, VerifyError};
-use e2l_ledger::proof::{Anchor, Auditor, FinalHeaderProof, ProofError};
+use e2l_ledger::proof::{Anchor, Auditor, FinalHeaderProof};
 use e2l_ledger::{Block, Canonical, Digest};
 use e2l_reader::{Checkpoint, learn_changes};
 use futures::StreamExt;
@@ -76,7 +76,6 @@ const FIELDS: [&str; 7] = [
 /// # Errors
 /// Exit 1 when a ledger is false or two differ, 2 when a peer does not answer.
 pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
-    session.keep_change_proofs();
     let anchor = session.anchor();
     let known = session
         .checkpoint()
@@ -128,7 +127,7 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     if let Some(difference) = differs {
         return Err(CliError::refused(
             difference,
-            "both are endorsed by a majority: `e2l evidence` at both peers names who signed both",
+            "both are endorsed by a quorum: `e2l evidence` at both peers names who signed both",
         ));
     }
     verdict(session, &all, args.replay)?;
@@ -272,38 +271,13 @@ async fn walk(
     let mut progress = Progress::new(&audited.actor, "block", tip);
     while let Some(reply) = blocks.next().await {
         let reply = reply.map_err(unreachable)?;
-        let taken = passing.take(auditor, audited, &reply.block, &reply.finality);
-        taken
-            .map_err(|finding| waits_for_change(anchor, &reply.block, &reply.finality).unwrap_or(finding))?;
+        passing.take(auditor, audited, &reply.block, &reply.finality)?;
         progress.show(auditor.height());
     }
     if let Some(export) = &passing.1 {
         export.write_failed_proposals(client).await?;
     }
     Ok(())
-}
-
-/// An honest proof can run past a change that is not final yet. It is then neither true nor false.
-fn waits_for_change(anchor: &Anchor, block: &[u8], proof: &[u8]) -> Option<Finding> {
-    let proof = FinalHeaderProof::decode(proof).ok()?;
-    Block::decode(block)
-        .ok()
-        .filter(|block| block.header == proof.header && block.is_complete())?;
-    anchor.config_of(&proof.header).ok()?;
-    proof.check_chain().ok()?;
-    let is_unknown = matches!(
-        proof.verify(anchor),
-        Err(ProofError::Configuration {
-            changed_later: true,
-            ..
-        })
-    );
-    (is_unknown && !proof.descendants.is_empty()).then(|| {
-        Finding::Unreachable(format!(
-            "its proof of block {} names a later change of the configuration that it has not proven",
-            proof.header.height
-        ))
-    })
 }
 
 /// Audits the ledger of a directory.

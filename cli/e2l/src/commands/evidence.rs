@@ -22,7 +22,6 @@ const FIELDS: [&str; 3] = ["guilty", "what", "statements"];
 /// # Errors
 /// No peer answers, a piece does not hold, or a file cannot be written.
 pub async fn run(session: &Session, args: &EvidenceArgs) -> CliResult<()> {
-    session.keep_change_proofs();
     let verifier = session.verifier()?;
     let found = verifier.evidence().await?;
     let mut table = Table::new([

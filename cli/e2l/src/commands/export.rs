@@ -80,7 +80,6 @@ fn day(text: &str) -> Result<Day, String> {
 /// # Errors
 /// No peer answers, what it answers is not proven, or a file cannot be written.
 pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
-    session.keep_change_proofs();
     if args
         .since
         .zip(args.until)

@@ -57,9 +57,6 @@ pub struct HistoryArgs {
 /// # Errors
 /// Nothing of that name is on the ledger, or several are; the answer is incomplete; no peer answers.
 pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
-    if args.out.is_some() {
-        session.keep_change_proofs();
-    }
     let chaincode = chaincode(session, args).await?;
     read_limit::check_actors(session, args.collector.as_deref())?;
     let mut reader = Reader::new(session, &chaincode, !args.no_verify);

@@ -1,6 +1,6 @@
 //! `e2l network init`: from names to a network that is ready to start; `e2l network join`: an actor that is to join one.
 
-use crate::commands::proposal::{authority_digest, parse_policy};
+use crate::commands::proposal::{authority_digest, parse_finality, parse_policy};
 use crate::contract_file::ContractFile;
 use crate::deploy::{JoinOptions, NetworkOptions, create, prepare_to_join};
 use crate::error::{CliError, CliResult};
@@ -9,7 +9,7 @@ use crate::network_dir::{NEW_ACTOR_FILE, NetworkDir, read_genesis, read_pins, wr
 use crate::output::{Cell, Column, Format, Listing, Style, Table, shell_quote};
 use crate::peer_address::peer_address;
 use crate::say;
-use e2l_ledger::{Limits, Policy, validate_name};
+use e2l_ledger::{Limits, NetworkConfig, Policy, validate_name};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -75,13 +75,13 @@ pub struct InitArgs {
     /// The peers' addresses, host:port, one per actor in their order
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', value_parser = peer_address)]
     pub addresses: Vec<String>,
-    /// Endorsements that make a block final: all, majority, or a number of actors
+    /// Voters whose signatures make a block final: two-thirds, majority or all
     ///
-    /// With all there is no exception for a malicious leader in a cut network, and one absent peer stops it. With a number
-    /// below a majority so few actors alone can say what is final.
-    #[arg(long, value_name = "POLICY", value_parser = parse_policy, default_value = "majority")]
+    /// A larger quorum needs more liars to fork the ledger, and lets fewer peers be down. With all, a peer that is gone for good stops
+    /// the ledger.
+    #[arg(long, value_name = "POLICY", value_parser = parse_finality, default_value = "two-thirds")]
     pub finality: Policy,
-    /// Approvals that change contracts and configuration: all, majority, or a number of actors
+    /// Approvals that change contracts and configuration: all, two-thirds, majority, or a number of actors
     #[arg(long, value_name = "POLICY", value_parser = parse_policy, default_value = "all")]
     pub lifecycle: Policy,
     /// Chaincode component that is active from the first block on [default: $E2L_CHAINCODE, else the events contract that e2l brings]
@@ -173,6 +173,9 @@ fn join(args: &JoinArgs) -> CliResult<()> {
     for der in actor.authorities.iter() {
         say!("  {}", authority_digest(der));
     }
+    if let Some(peer) = &actor.peer {
+        say!("and which signing key:\n  {}", peer.signing_key);
+    }
     say!("Start the peer; it waits until it is admitted:");
     say!("  e2l-peer --config {}", shell_quote(home.join("peer/peer.toml")));
     Ok(())
@@ -189,8 +192,7 @@ fn options(args: &InitArgs) -> CliResult<NetworkOptions> {
             format!("use one of: {}", args.actors.join(", ")),
         ));
     }
-    check_policy("--finality", args.finality, args.actors.len())?;
-    check_policy("--lifecycle", args.lifecycle, args.actors.len())?;
+    check_lifecycle(args.lifecycle, args.actors.len())?;
     Ok(NetworkOptions {
         labels: args.label.iter().cloned().collect(),
         name: args.name.clone(),
@@ -209,14 +211,14 @@ fn options(args: &InitArgs) -> CliResult<NetworkOptions> {
 }
 
 /// Refuses what all actors together could not meet: the genesis's own check comes when all keys are made.
-fn check_policy(option: &str, policy: Policy, actors: usize) -> CliResult<()> {
+fn check_lifecycle(policy: Policy, actors: usize) -> CliResult<()> {
     let required = policy.required(actors);
     if required <= actors {
         return Ok(());
     }
     Err(CliError::usage(
-        format!("{option} wants {required} actors, and --actors names {actors}"),
-        format!("give all, majority, or a number from 1 to {actors}"),
+        format!("--lifecycle wants {required} actors, and --actors names {actors}"),
+        format!("give all, two-thirds, majority, or a number from 1 to {actors}"),
     ))
 }
 
@@ -249,6 +251,16 @@ fn addresses(args: &InitArgs) -> CliResult<Vec<String>> {
         ),
         "give one address per actor, in their order",
     ))
+}
+
+/// What the finality policy tolerates. Any two quorums share `2q - n` voters, and all of those must sign both sides of a fork.
+fn tolerance(config: &NetworkConfig) -> String {
+    let (voters, quorum) = (config.voters().count(), config.quorum());
+    format!(
+        "voters: {voters}, quorum: {quorum}, liars needed to fork: {}, peers that may be down: {}",
+        (2 * quorum).saturating_sub(voters),
+        voters.saturating_sub(quorum)
+    )
 }
 
 fn print(network: &NetworkDir, format: Format) -> CliResult<()> {
@@ -287,6 +299,7 @@ fn print(network: &NetworkDir, format: Format) -> CliResult<()> {
         config.network,
         network.genesis().genesis.digest()
     );
+    say!("{}", tolerance(config));
     say!("Give each actor its directory (ca.key stays offline).\nEach starts its own processes:");
     say!("  e2l-peer --config DIRECTORY/peer/peer.toml");
     say!("  e2l-collector --config DIRECTORY/collector-1/collector.toml");

@@ -13,8 +13,8 @@ use crate::error::{CliError, CliResult};
 use crate::peer_address::peer_address;
 use crate::session::Session;
 use crate::settings::{Place, Settings};
+use e2l_ledger::Role;
 use e2l_ledger::governance::{Change, NewActor};
-use e2l_ledger::{PeerPlace, Role};
 use std::path::{Path, PathBuf};
 
 /// What to ask of peers.
@@ -57,7 +57,7 @@ pub enum PeerCommand {
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Replace the actor's own peer by a new one with an empty disk; needs no other actor's approval
+    /// Replace the actor's own peer by a new one with an empty disk and a new signing key; needs no other actor's approval
     ///
     /// First issue the new peer's certificate under another name: `e2l cert issue --role peer`. If the old peer still runs, let it
     /// stop by itself. Revoke its key when the new peer has caught up. The steps are in docs/how-to/governance.md.
@@ -68,6 +68,9 @@ pub enum PeerCommand {
         /// Where it listens, host:port
         #[arg(long, value_name = "ADDRESS", value_parser = peer_address)]
         address: String,
+        /// The new peer's signing.key. It is created unless it exists; never use the old peer's
+        #[arg(long, value_name = "FILE")]
+        signing_key: PathBuf,
         #[command(flatten)]
         life: Lifetime,
     },
@@ -124,6 +127,9 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
             for der in actor.authorities.iter() {
                 session.note(&format!("authority {}", authority_digest(der)));
             }
+            if let Some(peer) = &actor.peer {
+                session.note(&format!("signing key {}", peer.signing_key));
+            }
             propose(session, Change::AddActor(actor), Vec::new(), life).await
         }
         PeerCommand::Remove {
@@ -132,13 +138,12 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
             absent,
             life,
         } => propose_removal(session, leaving, revoke, *absent, life).await,
-        PeerCommand::Replace { name, address, life } => {
-            let peer = PeerPlace {
-                name: name.clone(),
-                address: address.clone(),
-            };
-            replace::run(session, peer, life).await
-        }
+        PeerCommand::Replace {
+            name,
+            address,
+            signing_key,
+            life,
+        } => replace::run(session, name, address, signing_key, life).await,
         PeerCommand::Move { address, force, life } => relocate::run(session, address, *force, life).await,
     }
 }

@@ -80,7 +80,7 @@ fn check_complete(anchor: &Anchor, pin: &Pin, uncovered: Option<Bounds>) -> CliR
     if revoked < needed {
         return Err(CliError::not_proven(
             format!(
-                "the pinned blocks revoke {revoked} of at least {needed} old keys, so the abandoned chain's votes or requests still count"
+                "the pinned blocks revoke {revoked} of at least {needed} old keys, so the abandoned chain's proposals or requests still count"
             ),
             "replace and revoke the keys of all peers and admins, then run this command again. If you pin in parts, go on",
         ));
@@ -90,8 +90,8 @@ fn check_complete(anchor: &Anchor, pin: &Pin, uncovered: Option<Bounds>) -> CliR
 
 /// The highest of these blocks that revokes a key.
 fn last_revocation(anchor: &Anchor, heights: RangeInclusive<u64>) -> Option<u64> {
-    let epochs = anchor.epochs();
-    let revoking = epochs
+    let versions = anchor.versions();
+    let revoking = versions
         .windows(2)
         .filter(|pair| pair[1].config.revocations.count > pair[0].config.revocations.count);
     revoking
@@ -119,9 +119,9 @@ async fn read_pin(peer: &Verifier, Bounds { from, until_nano }: Bounds) -> CliRe
     // A leader may have dated the abandoned blocks ahead by this much.
     let drift_ms = peer
         .anchor()
-        .epochs()
+        .versions()
         .into_iter()
-        .map(|epoch| epoch.config.limits.clock_drift_ms)
+        .map(|version| version.config.limits.clock_drift_ms)
         .fold(0, u64::max);
     let until = until_nano.saturating_add_unsigned(drift_ms.saturating_mul(1_000_000));
     let mut last = first_after(peer, until).await?;
@@ -140,7 +140,7 @@ async fn read_pin(peer: &Verifier, Bounds { from, until_nano }: Bounds) -> CliRe
             "pin them in parts: give an earlier --until first, and begin the next pin where that one ends",
         ));
     }
-    // Peers ignore the votes of a revoked key once its revocation is pinned.
+    // Peers ignore the proposals of a revoked key once its revocation is pinned.
     if let Some(height) = last_revocation(peer.anchor(), last.height..=from + MAX_BLOCKS - 1) {
         last = peer.block(height).await?.0.header;
     }

@@ -73,7 +73,6 @@ impl TransactionStart {
 /// # Errors
 /// The peer knows no such final transaction, which is no proof that there is none; or what it sends does not prove it.
 pub async fn run(session: &Session, args: &ReceiptArgs) -> CliResult<()> {
-    session.keep_change_proofs();
     let id = args.id.whole(session).await?;
     let received = session.verifier()?.receipt(&id).await;
     let (receipt, proven) = received.map_err(|error| not_received(&id.to_string(), error))?;

@@ -15,7 +15,7 @@ use e2l_client::LedgerClient;
 use e2l_client::wire::GetLogPageRequest;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Canonical, StateKey};
-use e2l_reader::{Heights, Source, Unproven, learn_changes};
+use e2l_reader::{Heights, Source, Unproven};
 use futures::{StreamExt, TryStreamExt};
 use serde::Deserialize;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -234,10 +234,7 @@ async fn checkpoint(
         if proof.header != trusted.header {
             return Err(Unproven::Unlinked(height).into());
         }
-        // The console runs for long, so its own anchor keeps no proofs of changes.
-        let anchor = console.session().fresh_anchor();
-        learn_changes(client(&console), &anchor).await?;
-        ProofFile::of_final_header(&proof, &anchor)
+        ProofFile::of_final_header(&proof, console.session().anchor())
     };
     file.await.map(Json).map_err(failed)
 }

@@ -3,6 +3,7 @@
 use crate::demo::fleet::{Fleet, FleetEvent};
 use crate::demo::watch::Sight;
 use crate::output::{Style, Terminal};
+use e2l_ledger::Policy;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
@@ -80,10 +81,10 @@ impl Narrator {
             all += 1;
             running += usize::from(slot.pid().is_some());
         }
-        if running > all / 2 {
+        if Policy::TwoThirds.is_met(running, all) {
             return format!("{running} of {all} peers go on. ");
         }
-        format!("Only {running} of {all} peers run: nothing becomes final until a majority is back. ")
+        format!("Only {running} of {all} peers run: nothing becomes final until two thirds run. ")
     }
 
     /// What there is to say about a look at the peers.

@@ -128,7 +128,7 @@ fn open_or_create(directory: &Path, again: bool) -> CliResult<(NetworkDir, File)
         addresses: free_addresses(actors.len())?,
         collectors: [(ACTORS[0].to_owned(), 1)].into(),
         actors,
-        finality: Policy::Majority,
+        finality: Policy::TwoThirds,
         lifecycle: Policy::All,
         limits: Limits::default(),
         // The actors deploy it together, as they would any other.

@@ -56,7 +56,7 @@ struct Target {
     index: u32,
     event: Event,
     lie: &'static str,
-    /// Canonical bytes of its block, as a majority endorsed it.
+    /// Canonical bytes of its block, as a quorum endorsed it.
     block: Vec<u8>,
 }
 
@@ -308,7 +308,7 @@ fn words(answer: &Answer) -> (Style, [String; 2]) {
         Answer::Lie => (
             Style::Bad,
             [
-                "it shows ANOTHER block than the one that a majority endorsed".to_owned(),
+                "it shows ANOTHER block than the one that a quorum endorsed".to_owned(),
                 "without verification (--no-verify) this would have been believed".to_owned(),
             ],
         ),

@@ -63,6 +63,12 @@ impl MemoryLedger {
         state.ordered.push(ordered);
     }
 
+    /// Returns a function that takes the ledger back to where it stands now.
+    pub fn savepoint(self: &Arc<Self>) -> impl FnOnce() + use<> {
+        let (ledger, state) = (self.clone(), self.state.lock().clone());
+        move || *ledger.state.lock() = state
+    }
+
     /// The longest ledger of the group.
     fn longest(&self) -> State {
         let archive = self.archive.lock().clone();

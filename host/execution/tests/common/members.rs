@@ -3,8 +3,8 @@
 use super::contracts;
 use e2l_identity::{Authority, Validity};
 use e2l_ledger::{
-    ActorConfig, Algorithm, Certificate, ChaincodeDefinition, Digest, EngineProfile, Genesis, Limits, Member,
-    NetworkConfig, PeerConfig, Policy, Role, Signature, Signer, Suffrage,
+    ActorConfig, Algorithm, Certificate, ChaincodeDefinition, Digest, Domain, EngineProfile, Genesis, Limits,
+    Member, NetworkConfig, PeerConfig, Policy, PublicKey, Role, Signature, Signer, Suffrage,
 };
 use ed25519_dalek::pkcs8::DecodePrivateKey;
 use ed25519_dalek::{Signer as _, SigningKey};
@@ -100,6 +100,11 @@ impl Members {
     }
 }
 
+/// A public signing key for each name. An actor's first peer has that of the actor's name.
+pub fn signing_key(name: &str) -> PublicKey {
+    e2l_ledger::SigningKey::from_seed(Domain::Value.hash(name.as_bytes()).as_bytes()).public_key()
+}
+
 fn genesis(known: [(&str, &[u8]); 3], limits: Limits) -> Genesis {
     let mut actors: Vec<ActorConfig> = (1..)
         .zip(known)
@@ -110,6 +115,7 @@ fn genesis(known: [(&str, &[u8]); 3], limits: Limits) -> Genesis {
                 name: "peer".into(),
                 raft_id,
                 address: format!("127.0.0.1:{raft_id}"),
+                signing_key: signing_key(name),
             }),
             suffrage: Suffrage::Voter,
         })
@@ -122,6 +128,7 @@ fn genesis(known: [(&str, &[u8]); 3], limits: Limits) -> Genesis {
     });
     let config = NetworkConfig {
         network: NETWORK.into(),
+        epoch: 0,
         actors,
         chaincodes: chaincodes.collect(),
         engine: EngineProfile {
@@ -129,7 +136,7 @@ fn genesis(known: [(&str, &[u8]); 3], limits: Limits) -> Genesis {
             architecture: "any".into(),
             configuration: Digest::ZERO,
         },
-        finality: Policy::Majority,
+        finality: Policy::TwoThirds,
         limits,
         revocations: Default::default(),
         lifecycle: Policy::All,

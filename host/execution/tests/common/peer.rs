@@ -242,7 +242,6 @@ impl Peer {
             logs: done.writes.logs,
             packed: done.packed,
             raft_applied: b"applied",
-            endorsement: None,
         };
         self.store.write_block(&write).unwrap();
         if let Some(config) = done.next_config {

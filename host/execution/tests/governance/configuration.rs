@@ -47,13 +47,13 @@ fn what_would_make_no_sense_cannot_be_proposed() {
         }
         let proposal = stage.proposal([], 40);
         assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::BadPayload);
-        let proposal = stage.proposal([limits(|limits| limits.max_unfinal_blocks = 5)], 2_000_000);
+        let proposal = stage.proposal([limits(|limits| limits.preparation_steps = 5)], 2_000_000);
         assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::BadPayload);
         for number in 1..=8 {
-            let proposal = stage.proposal([limits(|limits| limits.max_unfinal_blocks = number)], 40);
+            let proposal = stage.proposal([limits(|limits| limits.preparation_steps = number)], 40);
             assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::Valid);
         }
-        let proposal = stage.proposal([limits(|limits| limits.max_unfinal_blocks = 9)], 40);
+        let proposal = stage.proposal([limits(|limits| limits.preparation_steps = 9)], 40);
         assert_eq!(
             stage.propose(&proposal, Vec::new()).0,
             ValidationCode::TooManyProposals

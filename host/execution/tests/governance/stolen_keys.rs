@@ -1,10 +1,10 @@
 //! A thief must leave nothing behind that hinders its victim.
 
 use super::decide;
-use crate::common::members::{ACTOR, Identity, Members};
+use crate::common::members::{ACTOR, Identity, Members, signing_key};
 use crate::common::stage::Stage;
 use crate::common::{count, deep};
-use e2l_ledger::governance::Change;
+use e2l_ledger::governance::{Change, NewActor};
 use e2l_ledger::{Digest, Envelope, Limits, PeerPlace, Signer, StateKey, ValidationCode};
 
 /// A network in which a collector of `ACTOR` and one of another actor have written.
@@ -60,11 +60,16 @@ fn dropping_an_authority_resets_the_quotas_of_its_actor() {
 }
 
 fn replace(name: &str) -> Change {
+    replace_with_key(name, name)
+}
+
+fn replace_with_key(name: &str, key: &str) -> Change {
     Change::ReplacePeer {
         actor: "user".to_owned(),
         peer: PeerPlace {
             name: name.to_owned(),
             address: "new.example:7051".to_owned(),
+            signing_key: signing_key(key),
         },
     }
 }
@@ -90,6 +95,39 @@ fn a_new_peer_cannot_take_the_name_of_an_earlier_one() {
             let (code, why) = stage.propose(&stage.proposal(changes, 40), Vec::new());
             assert_eq!(code, ValidationCode::BadConfiguration, "{why}");
             assert!(why.contains("an earlier peer was named"), "{why}");
+        }
+        decide(&mut stage, vec![replace("third")], Vec::new());
+    });
+}
+
+#[test]
+fn no_signing_key_enters_the_configuration_twice() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut stage = Stage::new(&members);
+        decide(&mut stage, vec![replace("second")], Vec::new());
+        let newcomer = |key| {
+            Change::AddActor(NewActor {
+                name: "newcomer".to_owned(),
+                authorities: members.genesis.config.actor("user").unwrap().authorities.to_vec(),
+                peer: Some(PeerPlace {
+                    name: "peer".to_owned(),
+                    address: "newcomer.example:7051".to_owned(),
+                    signing_key: signing_key(key),
+                }),
+                votes: false,
+            })
+        };
+        for changes in [
+            // The key of the replaced peer, and that of the present one.
+            vec![replace_with_key("third", "user")],
+            vec![replace_with_key("third", "second")],
+            vec![newcomer("user")],
+            vec![replace("third"), newcomer("second")],
+        ] {
+            let (code, why) = stage.propose(&stage.proposal(changes, 40), Vec::new());
+            assert_eq!(code, ValidationCode::BadConfiguration, "{why}");
+            assert!(why.contains("an earlier peer had the signing key"), "{why}");
         }
         decide(&mut stage, vec![replace("third")], Vec::new());
     });

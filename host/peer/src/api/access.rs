@@ -76,7 +76,7 @@ pub fn permit(node: &Node, certificate: &Certificate, action: Action) -> Result<
     Err(refusal_status(&refusal(Reason::Forbidden, message)))
 }
 
-/// The Raft id of a calling peer. It must be its actor's peer in the newest executed configuration.
+/// The Raft id of a calling peer. It must be its actor's peer in the configuration in force.
 ///
 /// # Errors
 /// As [`authorize`] and [`peer_in`].
@@ -85,16 +85,14 @@ pub fn current_peer(node: &Node, certificate: &Certificate) -> Result<u64, Statu
     peer_in(node, &node.config(), certificate.member())
 }
 
-/// Like [`current_peer`], but also accepts an [outgoing](Node::outgoing_config) voter. Use it for the calls that a peer needs to get and
-/// endorse a block, and not for those that order blocks.
+/// Like [`current_peer`], but also accepts a peer that an unfinal change admits. It may bring that change's quorum certificate.
 ///
 /// # Errors
 /// As [`current_peer`].
-pub fn endorsing_peer(node: &Node, certificate: &Certificate) -> Result<u64, Status> {
-    current_peer(node, certificate).or_else(|refused| {
-        let config = node.outgoing_config(certificate).ok_or(refused)?;
-        peer_in(node, &config, certificate.member())
-    })
+pub fn announcing_peer(node: &Node, certificate: &Certificate) -> Result<u64, Status> {
+    permit(node, certificate, Action::Peer)?;
+    let peer_of = |config: &InForce| peer_in(node, config, certificate.member());
+    peer_of(&node.config()).or_else(|_| peer_of(&node.agreement.executed_config()))
 }
 
 /// The Raft id of a member in a configuration.

@@ -1,6 +1,6 @@
 //! What another peer tells of its votes, and the answers: one stream as long as the link holds.
 
-use super::access::endorsing_peer;
+use super::access::announcing_peer;
 use crate::evidence::{MAX_PASSED_ON, receive};
 use crate::node::Node;
 use crate::outlook::outlook;
@@ -19,7 +19,7 @@ use tonic::{Status, Streaming};
 
 /// Signatures in a message that are checked where others are served; more take a thread of their own.
 const FEW: usize = 16;
-/// How often the same vote is repeated. With its certificate it takes about 1 KB.
+/// How often the same vote is repeated.
 const REPEAT: Duration = Duration::from_secs(3);
 
 /// One peer's announcements.
@@ -29,7 +29,7 @@ pub(super) struct Announcements {
     pub(super) log: Arc<LogLimit>,
     /// Of the peer that speaks.
     pub(super) certificate: Certificate,
-    /// The number of the newest vote in an answer of this stream, and when it was last sent.
+    /// The height of the newest vote in an answer of this stream, and when it was last sent.
     pub(super) repeated: Option<(u64, Instant)>,
 }
 
@@ -72,9 +72,9 @@ impl Announcements {
     fn answer(&mut self, announced: &AnnounceRequest) -> Result<AnnounceReply, Status> {
         let node = &self.node;
         // It was checked when the stream began, but it may have expired, or its peer may have left.
-        endorsing_peer(node, &self.certificate)?;
+        announcing_peer(node, &self.certificate)?;
         let actor = &self.certificate.member().actor;
-        take_votes(node, actor, &announced.certificate, &announced.votes).map_err(|error| {
+        take_votes(node, &announced.votes).map_err(|error| {
             if let Some(suppressed) = self.log.admit("votes") {
                 tracing::warn!(peer = %actor, %error, suppressed, "votes are not acceptable");
             }
@@ -85,7 +85,7 @@ impl Announcements {
         receive(node, &announced.evidence).map_err(unreadable)?;
         let mut reply = AnnounceReply {
             applied_height: node.newest().header.height,
-            final_height: node.with_finality(|finality| finality.final_height()),
+            final_height: node.agreement.final_height(),
             outlook: Some(outlook(node, &self.raft.leadership().borrow())),
             clock_nano: now_nano(),
             ..AnnounceReply::default()
@@ -100,11 +100,13 @@ impl Announcements {
         if self.repeated.is_some() && !announced.votes.is_empty() && node.heard_peers.is_linked(actor) {
             return;
         }
-        let newest = node.votes.newest();
-        let is_recent = |(last, at): (u64, Instant)| last == newest.last && at.elapsed() < REPEAT;
+        let Some((height, vote)) = node.agreement.outbox().newest() else {
+            return;
+        };
+        let is_recent = |(last, at): (u64, Instant)| last == height && at.elapsed() < REPEAT;
         if !self.repeated.is_some_and(is_recent) {
-            self.repeated = Some((newest.last, Instant::now()));
-            (reply.votes, reply.certificate) = (newest.votes, newest.certificate);
+            self.repeated = Some((height, Instant::now()));
+            reply.votes = vec![vote];
         }
     }
 }

@@ -53,14 +53,13 @@ pub(super) fn on_ledger(node: &Node, pooled: &Pooled) -> Result<Settled, Unsound
         },
         |(_, answer)| answer,
     );
-    if node.with_finality(|finality| finality.final_height()) < height {
+    if node.agreement.final_height() < height {
         let receiver = node.waiters.register_executed(height, answer);
         // It may have become final while we looked.
-        node.settle();
+        node.answer_waiters();
         return Ok(Settled::Later(receiver));
     }
-    let (endorsed_by, voters) =
-        node.with_finality(|finality| (finality.endorsed_by(height), finality.voters(height)));
+    let (endorsed_by, voters) = node.agreement.endorsers(height);
     Ok(Settled::Now(Box::new(
         answer.map(|settled| complete(settled, &endorsed_by, voters)),
     )))
@@ -109,7 +108,7 @@ fn readable<T>(found: Result<Option<T>, StoreError>) -> Result<Option<T>, StoreE
 }
 
 fn block_with(node: &Node, height: u64, header: &BatchHeader) -> Result<Option<Block>, Unsound> {
-    let is_final = height <= node.with_finality(|finality| finality.final_height());
+    let is_final = height <= node.agreement.final_height();
     let block = if is_final {
         sound_block(node, height)?.map(|(block, _)| block)
     } else {

@@ -380,8 +380,8 @@ fn of_block(node: &Node, filter: &EventFilter, height: u64) -> Result<FoundEvent
     let Some((block, _)) = sound_block(node, height)? else {
         return Err(crate::node::missing(height).into());
     };
-    let (actors, sealed) =
-        node.with_finality(|finality| (finality.endorsed_by(height), finality.is_sealed(height)));
+    let (actors, voters) = node.agreement.endorsers(height);
+    let sealed = actors.len() == voters;
     let endorsers = Endorsers { actors, sealed };
     let config = node.anchor.config_at(height);
     Ok(block_events(&block, filter, &config.limits, &endorsers))

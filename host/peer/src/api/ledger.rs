@@ -25,7 +25,7 @@ use e2l_client::wire::{
     GetStateReply, GetStateRequest, IncidentsReply, IncidentsRequest, QueryReply, QueryRequest,
     SenderHeadReply, SenderHeadRequest, StatusReply, StatusRequest, SubmitReply, SubmitRequest,
 };
-use e2l_client::{blocking, caller, refusal, refusal_status, spawn_for_call};
+use e2l_client::{blocking, refusal, refusal_status, spawn_for_call};
 use e2l_consensus::RaftNode;
 use e2l_execution::QueryCall;
 use e2l_ledger::{Canonical, Digest, Envelope, InvalidName, Member, SenderHead, StateKey};
@@ -441,10 +441,7 @@ impl Ledger for LedgerApi {
         &self,
         request: Request<ConfigChangesRequest>,
     ) -> Result<Response<ConfigChangesReply>, Status> {
-        // An outgoing voter may have to catch up before it can endorse.
-        if self.node.outgoing_config(&caller(&request)?).is_none() {
-            authorize(&self.node, &request, Action::Ask)?;
-        }
+        authorize(&self.node, &request, Action::Ask)?;
         let (node, after) = (self.node.clone(), request.into_inner().after);
         let found = blocking(move || config_changes(&node, after)).await;
         let found = found.map_err(|error| internal(&error))?;
@@ -548,8 +545,8 @@ pub(crate) fn block_reply(node: &Node, height: u64) -> Result<Option<GetBlockRep
         return Ok(None);
     };
     let votes = node.store.votes(height)?.into_iter();
-    // What does not hold, or cannot be checked now, is the background check's business.
-    let votes = votes.filter(|(actor, vote)| vote_holds(node, height, actor, vote).unwrap_or(false));
+    // What does not hold is the background check's business.
+    let votes = votes.filter(|(actor, vote)| vote_holds(node, height, actor, vote));
     let votes = votes.take(MAX_VOTES);
     let endorsements = votes.map(|(_, vote)| vote.encode().into()).collect();
     Ok(Some(GetBlockReply {

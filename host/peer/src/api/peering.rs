@@ -1,13 +1,12 @@
 //! The `Peering` service: what peers say to each other.
 
-use super::access::{current_peer, endorsing_peer};
+use super::access::{announcing_peer, current_peer};
 use super::announcements::Announcements;
 use super::ledger::{block_reply, unsound};
 use crate::admission::{self, Brought};
 use crate::evidence::check_ledger_batch;
 use crate::node::Node;
 use crate::pool::{MAX_FORWARDED, Pooled, Taken};
-use crate::proofs::NoProof;
 use crate::soundness::{Unsound, verified_proof};
 use crate::standing;
 use e2l_client::wire::peering_server::Peering;
@@ -187,9 +186,7 @@ impl Peering for PeeringApi {
                     false => Status::failed_precondition(error.to_string()),
                 }
             })?;
-        self.node
-            .standing
-            .hear(authenticated, &standing, Some(caller.digest()));
+        self.node.standing.hear(authenticated, &standing);
         Ok(Response::new(RaftReply {
             body,
             standing: self.node.raft_standing(),
@@ -227,7 +224,7 @@ impl Peering for PeeringApi {
         &self,
         request: Request<Streaming<AnnounceRequest>>,
     ) -> Result<Response<Self::AnnounceStream>, Status> {
-        endorsing_peer(&self.node, &caller(&request)?)?;
+        announcing_peer(&self.node, &caller(&request)?)?;
         let announcements = Announcements {
             node: self.node.clone(),
             raft: self.raft.clone(),
@@ -242,23 +239,15 @@ impl Peering for PeeringApi {
         &self,
         request: Request<FetchBlocksRequest>,
     ) -> Result<Response<Self::FetchBlocksStream>, Status> {
-        endorsing_peer(&self.node, &caller(&request)?)?;
+        current_peer(&self.node, &caller(&request)?)?;
         let FetchBlocksRequest {
             from_height,
             limit,
-            unproven,
             proofs_only,
         } = request.into_inner();
         let first = from_height.max(1);
-        let newest = match unproven {
-            true => self.node.newest().header.height,
-            false => self.node.with_finality(|finality| finality.final_height()),
-        };
-        let read = match (unproven, proofs_only) {
-            (true, _) => unproven_reply,
-            (false, true) => proof_reply,
-            (false, false) => block_reply,
-        };
+        let newest = self.node.agreement.final_height();
+        let read = if proofs_only { proof_reply } else { block_reply };
         let last = newest.min(
             first
                 .saturating_add(u64::from(limit.min(MAX_BLOCKS)))
@@ -295,28 +284,15 @@ impl Peering for PeeringApi {
 
     async fn standing(&self, request: Request<StandingRequest>) -> Result<Response<StandingReply>, Status> {
         let certificate = caller(&request)?;
-        let raft_id = endorsing_peer(&self.node, &certificate)?;
-        let reply = standing::reply(&self.node, &self.raft, (&certificate.member().actor, raft_id));
-        Ok(Response::new(
-            reply.map_err(|error| Status::internal(error.to_string()))?,
-        ))
+        let raft_id = current_peer(&self.node, &certificate)?;
+        let caller = (certificate.member().actor.as_str(), raft_id);
+        Ok(Response::new(standing::reply(&self.node, &self.raft, caller)))
     }
 }
 
-/// A block that is checked against this peer's own headers only.
-fn unproven_reply(node: &Node, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
-    Ok(node.store.view().block(height)?.map(|block| GetBlockReply {
-        block: block.encode().into(),
-        ..GetBlockReply::default()
-    }))
-}
-
-/// The proof of a final block, without the block. `None` if the endorsements here make no proof.
+/// The proof of a final block, without the block.
 fn proof_reply(node: &Node, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
-    let proof = match verified_proof(node, height) {
-        Err(Unsound::Unproven(NoProof::NotEndorsed(_))) => return Ok(None),
-        proof => proof?,
-    };
+    let proof = verified_proof(node, height)?;
     Ok(Some(GetBlockReply {
         finality: proof.encode().into(),
         ..GetBlockReply::default()

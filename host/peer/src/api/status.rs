@@ -22,7 +22,7 @@ pub fn status(node: &Node, raft: &RaftNode) -> StatusReply {
     let peers = config.voters().filter(|(actor, _)| actor.name != me.actor);
     let peers = peers.map(|(actor, peer)| {
         let heard = node.heard_peers.get(&actor.name);
-        let endorsed_height = node.with_finality(|f| f.reached(&actor.name));
+        let endorsed_height = node.agreement.reached(&peer.signing_key);
         PeerStatus {
             actor: actor.name.clone(),
             address: peer.address.clone(),
@@ -40,8 +40,8 @@ pub fn status(node: &Node, raft: &RaftNode) -> StatusReply {
         peer: me.name.clone(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         applied_height: newest.height,
-        final_height: node.with_finality(|finality| finality.final_height()),
-        sealed_height: node.with_finality(|finality| finality.sealed_height()),
+        final_height: node.agreement.final_height(),
+        sealed_height: node.agreement.sealed_height(),
         header: newest.digest().0.to_vec().into(),
         state_root: newest.state_root.0.to_vec().into(),
         time_nano: newest.time_nano,
@@ -71,10 +71,7 @@ fn final_transactions(node: &Node) -> u64 {
     if let Some(finalized) = node.finalized() {
         return finalized.at.transactions;
     }
-    let (newest, final_height) = (
-        node.newest(),
-        node.with_finality(|finality| finality.final_height()),
-    );
+    let (newest, final_height) = (node.newest(), node.agreement.final_height());
     // A header that cannot be read was not counted either.
     let unfinal =
         (final_height + 1..=newest.header.height).filter_map(|height| newest.view.header(height).ok()?);

@@ -6,22 +6,29 @@ use e2l_store::{StoreError, View};
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// A peer executes by the one, and trusts by the other: a change can be proven to it before it comes to execute it.
+/// A change can be proven to a peer before it has executed it. So it orders by one configuration, and may trust by a later one.
 pub struct Configs {
+    anchor: Arc<Anchor>,
     next: watch::Sender<Arc<InForce>>,
     trusted: watch::Sender<Arc<InForce>>,
 }
 
 impl Configs {
-    /// Begins with the configuration of the next height.
-    pub(super) fn new(next: Arc<InForce>) -> Self {
+    /// Begins with the newest configuration of an anchor, which knows all changes up to the final block.
+    pub(super) fn new(anchor: Arc<Anchor>) -> Self {
         Self {
-            trusted: watch::Sender::new(next.clone()),
-            next: watch::Sender::new(next),
+            trusted: watch::Sender::new(anchor.newest()),
+            next: watch::Sender::new(anchor.newest()),
+            anchor,
         }
     }
 
-    /// The configuration of the next height.
+    /// The genesis, and every change that is known to be final.
+    pub fn anchor(&self) -> &Anchor {
+        &self.anchor
+    }
+
+    /// The configuration of the height after the final one.
     pub(super) fn next(&self) -> Arc<InForce> {
         self.next.borrow().clone()
     }
@@ -31,12 +38,15 @@ impl Configs {
         self.next.subscribe()
     }
 
-    /// The next height has another configuration.
-    pub(super) fn on_executed(&self, next: InForce) {
-        self.next.send_replace(Arc::new(next));
+    /// The block that brings this configuration has become final here. `from` is the height after it.
+    pub fn on_final(&self, from: u64, config: &Arc<InForce>) {
+        tracing::info!(from, root = %config.root(), "the network's configuration changes");
+        self.anchor.know(from, InForce::clone(config));
+        self.next.send_replace(config.clone());
+        self.on_proven();
     }
 
-    /// The newest configuration that is known, executed or proven: it says who is trusted now.
+    /// The newest configuration that is known to be final: it says who is trusted now.
     pub fn trusted(&self) -> Arc<InForce> {
         self.trusted.borrow().clone()
     }
@@ -46,9 +56,10 @@ impl Configs {
         self.trusted.subscribe()
     }
 
-    /// This is the newest configuration that is known, perhaps as it was before.
-    pub(super) fn on_proven(&self, newest: Arc<InForce>) {
+    /// The anchor may have learned a change.
+    pub fn on_proven(&self) {
         self.trusted.send_if_modified(|known| {
+            let newest = self.anchor.newest();
             let news = !Arc::ptr_eq(known, &newest);
             *known = newest;
             news

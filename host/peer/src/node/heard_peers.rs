@@ -16,11 +16,15 @@ pub struct Heard {
     pub linked: bool,
     /// When it last answered or said something, nanoseconds since the Unix epoch; 0 for never.
     pub at_nano: i64,
+    /// The height that it says it has executed; 0 while it does not answer.
+    pub applied_height: u64,
+    /// The height that it says is final; 0 while it does not answer.
+    pub final_height: u64,
     /// What it last said of its work and its leader, and when.
     outlook: Option<(Instant, Outlook)>,
 }
 
-/// By actor, for the status and announcements: finality has its own clock.
+/// By actor.
 #[derive(Default)]
 pub struct HeardPeers(Mutex<BTreeMap<String, Heard>>);
 
@@ -49,10 +53,18 @@ impl HeardPeers {
         entry.outlook = said.map(|said| (Instant::now(), said));
     }
 
-    /// The link to an actor's peer came up or went down.
-    pub(super) fn on_link(&self, actor: &str, linked: bool) {
+    /// What an actor's peer says of its heights, applied and final. Both are 0 while it does not answer.
+    pub fn heights(&self, actor: &str) -> (u64, u64) {
+        let heard = self.get(actor).unwrap_or_default();
+        (heard.applied_height, heard.final_height)
+    }
+
+    /// An actor's peer has answered with its heights, applied and final. `None` if it does not answer.
+    pub fn on_link(&self, actor: &str, heights: Option<(u64, u64)>) {
+        let linked = heights.is_some();
         let mut heard = self.0.lock();
         let entry = heard.entry(actor.to_owned()).or_default();
+        (entry.applied_height, entry.final_height) = heights.unwrap_or_default();
         let changed = std::mem::replace(&mut entry.linked, linked) != linked;
         if linked {
             entry.at_nano = now_nano();

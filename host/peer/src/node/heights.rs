@@ -38,9 +38,8 @@ pub struct Finalized {
 /// views of all.
 pub struct Heights {
     store: LedgerStore,
-    started_at: u64,
     newest: RwLock<Executed>,
-    /// The newest final height and those above it, except those that [`Self::on_proven`] has freed.
+    /// The newest final height and those above it.
     open: Mutex<BTreeMap<u64, Executed>>,
     finalized: watch::Sender<Option<Finalized>>,
     /// Final heights below the newest, the newest last.
@@ -72,18 +71,12 @@ impl Heights {
         };
         Ok(Self {
             store,
-            started_at: tip.height,
             open: Mutex::new(BTreeMap::from([(tip.height, newest.clone())])),
             newest: RwLock::new(newest),
             finalized: watch::Sender::new(None),
             past: Mutex::default(),
             uncounted: Mutex::new(uncounted),
         })
-    }
-
-    /// The newest height when this process began.
-    pub fn started_at(&self) -> u64 {
-        self.started_at
     }
 
     /// The newest height executed here.
@@ -96,15 +89,6 @@ impl Heights {
         let height = executed.header.height;
         *self.newest.write() = executed.clone();
         self.open.lock().insert(height, executed);
-    }
-
-    /// Frees the snapshots that lie far below a block that is proven to be final.
-    ///
-    /// This peer counts the proof's endorsements only when it has executed the endorsed height, and a lying source chooses that height.
-    /// Each snapshot would meanwhile keep all values on disk that later blocks overwrite.
-    pub(crate) fn on_proven(&self, height: u64) {
-        let mut open = self.open.lock();
-        *open = open.split_off(&height.saturating_sub(KEPT_FINAL as u64));
     }
 
     /// A height is final: puts those below it aside. `None` if that was known, or if there is no snapshot of it.
@@ -154,16 +138,6 @@ impl Heights {
     /// Follows the newest final height.
     pub(super) fn watch_finalized(&self) -> watch::Receiver<Option<Finalized>> {
         self.finalized.subscribe()
-    }
-
-    /// How many blocks above a final height the leaders with these Raft ids have ordered. Blocks from before this process began
-    /// are not counted.
-    pub fn ordered_by(&self, leaders: &BTreeSet<u64>, final_height: u64) -> u64 {
-        let open = self.open.lock();
-        let above = open.range(final_height.saturating_add(1)..);
-        above
-            .filter(|(_, block)| leaders.contains(&block.ordered.leader))
-            .count() as u64
     }
 
     /// A final height, if it is the newest or one of the last before.

@@ -2,12 +2,10 @@
 
 use super::read_genesis;
 use crate::node::know_configs;
-use crate::proofs::{Stored, counts_at};
+use crate::proofs::stored_proof;
 use e2l_client::pipe::{Frame, write_frame};
-use e2l_ledger::proof::{
-    Anchor, ConfigChange, Endorsements, FinalHeaderProof, all_changes, prove_change, prove_final,
-};
-use e2l_ledger::{Canonical, Certificate, Digest, Domain, StateMap};
+use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof};
+use e2l_ledger::{Canonical, Domain, StateMap};
 use e2l_store::{LedgerStore, StoreError, StoreOptions, View, copy_for_reading};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -119,14 +117,13 @@ impl Reader {
         for change in self.changes(&view) {
             write_frame(pipe, &Frame::ConfigChange(change.encode()))?;
         }
-        let mut below = None;
         for height in 1..=view.height() {
             let missing = || Stop::Finding(format!("block {height} is missing"));
             let block = view.block(height)?.ok_or_else(missing)?;
             if let Some(fault) = view.index_fault(&block)? {
                 return Err(Stop::Finding(format!("index of block {height}: {fault}")));
             }
-            let Some(proof) = self.proof(&view, height, below.take())? else {
+            let Some(proof) = self.proof(&view, height)? else {
                 // The newest block often lacks its endorsements when a peer stops.
                 if height == view.height() {
                     continue;
@@ -145,7 +142,6 @@ impl Reader {
             };
             write_frame(pipe, &Frame::Block(block.encode()))?;
             write_frame(pipe, &Frame::Proof(proof.encode()))?;
-            below = Some(proof);
         }
         for log in view.logs_after(None, usize::MAX)? {
             view.check_log(&log)?;
@@ -153,20 +149,22 @@ impl Reader {
         Ok(())
     }
 
-    /// Proofs of the changes of the configuration. They come first: a block may be endorsed above a change.
+    /// Proofs of the changes of the configuration, up to the first one that has none. What cannot be read is told with its block.
     fn changes(&self, view: &View) -> Vec<ConfigChange> {
-        let epochs = self.anchor.epochs().into_iter().filter(|epoch| epoch.from > 0);
-        // What cannot be read is told with its block.
-        let proven = epochs.filter_map(|epoch| {
-            let finality = prove_change(
-                &Stored(&self.store, view),
-                &self.anchor,
-                epoch.from - 1,
-                |height, digest| self.endorsements(view, height, digest),
-            );
-            Some((epoch, finality.ok()??))
+        let versions = self.anchor.versions();
+        let pairs = versions.iter().zip(versions.iter().skip(1));
+        let changes = pairs.map_while(|(before, next)| {
+            let finality = self.proof(view, next.from - 1).ok()??;
+            Some(ConfigChange::new(&before.config, &next.config, finality))
         });
-        all_changes(&self.anchor, proven.collect())
+        changes.collect()
+    }
+
+    /// The proof of a height. The auditor checks its signatures.
+    fn proof(&self, view: &View, height: u64) -> Result<Option<FinalHeaderProof>, StoreError> {
+        stored_proof(&self.store, view, &self.anchor.config_at(height), height, |_| {
+            true
+        })
     }
 
     fn check_state(&self, view: &View) -> Result<(), Stop> {
@@ -181,45 +179,5 @@ impl Reader {
             "the state hashes to {found}, the header of height {} says {}",
             header.height, header.state_root
         )))
-    }
-
-    /// The proof of a height. `below` is the proof of the height below it.
-    fn proof(
-        &self,
-        view: &View,
-        height: u64,
-        below: Option<FinalHeaderProof>,
-    ) -> Result<Option<FinalHeaderProof>, Stop> {
-        // Under the same configuration, a new search would end at the same endorsements.
-        if let Some(mut proof) = below
-            && !proof.descendants.is_empty()
-            && proof.header.next_config_root == proof.header.config_root
-        {
-            proof.header = proof.descendants.remove(0);
-            return Ok(Some(proof));
-        }
-        let found = prove_final(
-            &Stored(&self.store, view),
-            &self.anchor,
-            height..u64::MAX,
-            |height, digest| self.endorsements(view, height, digest),
-        )?;
-        Ok(found)
-    }
-
-    /// Stored endorsements whose certificates count for the block. A liar can get others stored too. The auditor checks the signatures.
-    fn endorsements(&self, view: &View, height: u64, header: &Digest) -> Result<Endorsements, StoreError> {
-        let mut found = Endorsements::new();
-        let counts = counts_at(&self.anchor, view, height)?;
-        for (actor, vote) in self.store.votes(height)? {
-            if vote.vote.header() != *header {
-                continue;
-            }
-            let der = self.store.certificate(&vote.signature.certificate)?;
-            if let Some(certificate) = der.and_then(|der| Certificate::parse(&der).ok()).filter(&counts) {
-                found.insert(actor, (vote, certificate));
-            }
-        }
-        Ok(found)
     }
 }

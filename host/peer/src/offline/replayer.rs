@@ -102,7 +102,6 @@ impl Replayer {
             logs: execution.writes.logs,
             packed: execution.packed,
             raft_applied: &[],
-            endorsement: None,
         })?;
         self.tip = execution.block.header;
         if let Some(config) = execution.next_config {

@@ -4,7 +4,7 @@ use super::entry::{Entry, Load, Pooled, Room};
 use super::queue::{Gone, Queue};
 use super::requests::{CutRequests, Requests};
 use super::turns::Turns;
-use e2l_ledger::{Digest, Envelope, Member};
+use e2l_ledger::{Digest, Member};
 use std::collections::HashMap;
 
 /// See the module.
@@ -69,8 +69,8 @@ impl Inner {
     }
 
     /// See [`Requests::cut`].
-    pub fn cut_requests(&mut self, room: &mut Room, wanted: impl Fn(&Envelope) -> bool) -> CutRequests {
-        let cut = self.requests.cut(room, wanted);
+    pub fn cut_requests(&mut self, room: &mut Room) -> CutRequests {
+        let cut = self.requests.cut(room);
         self.unproposed -= cut.load;
         cut
     }

@@ -13,7 +13,6 @@ pub use entry::{Load, Pooled};
 
 use e2l_client::refusal;
 use e2l_client::wire::{Refusal, refusal::Reason};
-use e2l_ledger::governance::GOVERNANCE;
 use e2l_ledger::{
     Block, Canonical, Digest, Envelope, EnvelopeSource, Inspection, Member, PackedEnvelope, SenderHead,
     SignedBatch,
@@ -236,22 +235,14 @@ impl Pool {
         inner.batches_first = !inner.batches_first;
         if inner.batches_first {
             let mut cut = inner.cut_batches(&mut room);
-            cut.extend(inner.cut_requests(&mut room, |_| true).requests);
+            cut.extend(inner.cut_requests(&mut room).requests);
             return cut;
         }
-        let mut cut = inner.cut_requests(&mut room, |_| true);
+        let mut cut = inner.cut_requests(&mut room);
         if !cut.is_full {
             cut.requests.extend(inner.cut_batches(&mut room));
         }
         cut.requests
-    }
-
-    /// Cuts like [`cut`](Self::cut), but takes only calls to the governance, and only from actors that are `due`.
-    pub fn cut_governance(&self, term: u64, limit: Load, due: impl Fn(&str) -> bool) -> Vec<Pooled> {
-        let mut inner = self.inner.lock();
-        inner.propose_in(term);
-        let wanted = |envelope: &Envelope| is_governance(envelope) && due(&envelope.sender().actor);
-        inner.cut_requests(&mut Room::new(limit), wanted).requests
     }
 
     /// What could be proposed in `term`.
@@ -449,10 +440,6 @@ impl Pool {
         let batches: usize = inner.queues.values().map(Queue::len).sum();
         ((batches + inner.requests.len()) as u64, inner.held as u64)
     }
-}
-
-fn is_governance(envelope: &Envelope) -> bool {
-    matches!(envelope, Envelope::Request(request) if request.call.chaincode == GOVERNANCE)
 }
 
 /// Those entries whose place a block gives to another statement.

@@ -1,8 +1,8 @@
 //! The waiting requests of admins and peers. Actors take turns, and so do the keys of each, with their oldest requests first.
 
 use super::entry::{Entry, Load, Pooled, Room};
+use e2l_ledger::Digest;
 use e2l_ledger::governance::CALLS_PER_BLOCK;
-use e2l_ledger::{Digest, Envelope};
 use std::collections::{BTreeMap, HashMap};
 
 /// One request.
@@ -84,15 +84,13 @@ impl Requests {
         Some(request)
     }
 
-    /// Takes the `wanted` requests that are not proposed, as long as there is room, and marks them proposed.
+    /// Takes the requests that are not proposed, as long as there is room, and marks them proposed.
     ///
     /// The actor that has waited longest begins, because one request may fill a block. An actor's requests beyond [`CALLS_PER_BLOCK`] wait
     /// for the next block.
-    pub fn cut(&mut self, room: &mut Room, wanted: impl Fn(&Envelope) -> bool) -> CutRequests {
+    pub fn cut(&mut self, room: &mut Room) -> CutRequests {
         let waiting = self.waiting.values_mut();
-        let mut waiting: Vec<&mut Request> = waiting
-            .filter(|request| !request.proposed && wanted(&request.entry.pooled.envelope))
-            .collect();
+        let mut waiting: Vec<&mut Request> = waiting.filter(|request| !request.proposed).collect();
         let mut cut = CutRequests::default();
         loop {
             let turn = |request: &Request| {

@@ -69,6 +69,7 @@ pub fn genesis(network: &str) -> Genesis {
         created_nano: 1_000,
         config: NetworkConfig {
             network: network.into(),
+            epoch: 0,
             actors: Vec::new(),
             chaincodes: Vec::new(),
             engine: EngineProfile {
@@ -306,7 +307,6 @@ impl Prepared {
                 logs: self.logs,
                 packed: Vec::new(),
                 raft_applied: b"applied",
-                endorsement: None,
             })
             .unwrap();
         self.block

@@ -665,9 +665,6 @@ pub struct AnnounceRequest {
     /// Canonical encodings of signed votes.
     #[prost(bytes = "bytes", repeated, tag = "1")]
     pub votes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    /// DER of the certificate that signed them.
-    #[prost(bytes = "bytes", tag = "2")]
-    pub certificate: ::prost::bytes::Bytes,
     #[prost(uint64, tag = "3")]
     pub applied_height: u64,
     #[prost(uint64, tag = "4")]
@@ -699,8 +696,6 @@ pub struct AnnounceReply {
     /// The receiver's own newest vote, so that a peer that was away hears it at once. It is left out if it was sent lately.
     #[prost(bytes = "bytes", repeated, tag = "3")]
     pub votes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    #[prost(bytes = "bytes", tag = "4")]
-    pub certificate: ::prost::bytes::Bytes,
     /// The receiver's: a peer that nobody can call learns it only so.
     #[prost(message, optional, tag = "5")]
     pub outlook: ::core::option::Option<Outlook>,
@@ -714,10 +709,7 @@ pub struct FetchBlocksRequest {
     pub from_height: u64,
     #[prost(uint32, tag = "2")]
     pub limit: u32,
-    /// Asks for executed blocks, final or not. They come without proofs and votes.
-    #[prost(bool, tag = "3")]
-    pub unproven: bool,
-    /// Asks for the proofs of final blocks, without blocks and votes. It has no effect with `unproven`.
+    /// Asks for the proofs of final blocks, without blocks and votes.
     #[prost(bool, tag = "4")]
     pub proofs_only: bool,
 }
@@ -743,11 +735,9 @@ pub struct StandingRequest {}
 pub struct StandingReply {
     #[prost(uint64, tag = "1")]
     pub final_height: u64,
-    /// The caller's own newest votes, as the receiver heard them, and the certificates they are signed with.
-    #[prost(bytes = "bytes", repeated, tag = "3")]
-    pub votes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    #[prost(bytes = "bytes", repeated, tag = "4")]
-    pub certificates: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The caller's own newest vote, as the receiver heard it; empty if there is none.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub vote: ::prost::bytes::Bytes,
     #[prost(uint64, tag = "5")]
     pub term: u64,
     /// Whether the receiver leads in that term.
@@ -763,11 +753,9 @@ pub struct StandingReply {
     #[prost(bool, tag = "10")]
     pub voting: bool,
     /// The farthest that the caller has told the receiver, since that one was started, of how far it is in ordering: canonical encoding
-    /// of its signed Raft standing, and the certificate it is signed with.
+    /// of its signed Raft standing.
     #[prost(bytes = "bytes", tag = "12")]
     pub raft_standing: ::prost::bytes::Bytes,
-    #[prost(bytes = "bytes", tag = "13")]
-    pub raft_certificate: ::prost::bytes::Bytes,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ConfigChangesRequest {
@@ -777,8 +765,8 @@ pub struct ConfigChangesRequest {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ConfigChangesReply {
-    /// The canonical bytes of each change. Verify them in the order of this list, which may differ from the order of their heights.
-    /// The list can skip changes. To get more, set `after` to the first height of the newest configuration that you know without a gap.
+    /// The canonical bytes of each change. They are in order, without a gap.
+    /// To get more, set `after` to the first height of the newest configuration that you know.
     #[prost(bytes = "bytes", repeated, tag = "1")]
     pub changes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }

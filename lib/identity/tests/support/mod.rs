@@ -5,8 +5,8 @@ pub mod link;
 
 use e2l_identity::{Authority, Identity, Issued, StaticTrust, Trust, Validity};
 use e2l_ledger::{
-    ActorConfig, Digest, EngineProfile, InForce, Limits, Member, NetworkConfig, PeerConfig, Policy, Role,
-    Suffrage,
+    ActorConfig, Digest, EngineProfile, InForce, Limits, Member, NetworkConfig, PeerConfig, Policy,
+    PublicKey, Role, Suffrage,
 };
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
@@ -70,18 +70,20 @@ impl Two {
     pub fn new() -> Self {
         let provider = Authority::create("provider", valid()).unwrap();
         let user = Authority::create("user", valid()).unwrap();
-        let actor = |authority: &Authority, name: &str, raft_id| ActorConfig {
+        let actor = |authority: &Authority, name: &str, raft_id: u64| ActorConfig {
             name: name.to_owned(),
             authorities: vec![authority.certificate_der().to_vec()].into(),
             peer: Some(PeerConfig {
                 name: "peer".to_owned(),
                 raft_id,
                 address: "127.0.0.1:1".to_owned(),
+                signing_key: PublicKey([raft_id as u8; 32]),
             }),
             suffrage: Suffrage::Voter,
         };
         let config = NetworkConfig {
             network: NETWORK.to_owned(),
+            epoch: 0,
             actors: vec![actor(&provider, "provider", 1), actor(&user, "user", 2)],
             revocations: Default::default(),
             finality: Policy::Majority,

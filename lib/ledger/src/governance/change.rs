@@ -37,7 +37,7 @@ pub enum Change {
     AddActor(NewActor),
     /// Removes an actor: from the next height on nothing that it signs is accepted.
     RemoveActor(String),
-    /// Gives an actor a new peer, in place of the one it has: one with an empty disk, and another Raft id.
+    /// Gives an actor a new peer, in place of the one it has: one with an empty disk, another signing key and another Raft id.
     ReplacePeer {
         /// The actor.
         actor: String,
@@ -163,7 +163,7 @@ impl Change {
             Self::RemoveActor(actor) => {
                 found(config, actor)?;
                 config.actors.retain(|known| known.name != *actor);
-                config.lower_policies();
+                config.lower_lifecycle();
             }
             Self::ReplacePeer { actor, peer } => {
                 check_address(&peer.address)?;

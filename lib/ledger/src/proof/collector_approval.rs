@@ -1,4 +1,4 @@
-use super::epoch::Epoch;
+use super::ConfigVersion;
 use super::receipt::{Receipt, VerifiedTransaction};
 use super::state_value::StateValueProof;
 use super::{Anchor, ProofError};
@@ -32,8 +32,8 @@ impl Canonical for CollectorApproval {
 
 /// The configurations before and since the last change of the collectors' component; `None` if it is the genesis's, which
 /// every actor has signed.
-pub fn last_collector_change(epochs: &[Epoch]) -> Option<(&Epoch, &Epoch)> {
-    let pairs = epochs.windows(2).rev();
+pub fn last_collector_change(versions: &[ConfigVersion]) -> Option<(&ConfigVersion, &ConfigVersion)> {
+    let pairs = versions.windows(2).rev();
     let mut changes =
         pairs.filter(|pair| pair[0].config.collector_component() != pair[1].config.collector_component());
     changes.next().map(|pair| (&pair[0], &pair[1]))
@@ -46,8 +46,8 @@ impl CollectorApproval {
     /// # Errors
     /// The first check that fails.
     pub fn verify(&self, anchor: &Anchor) -> Result<(), ProofError> {
-        let epochs = anchor.epochs();
-        let Some((before, since)) = last_collector_change(&epochs) else {
+        let versions = anchor.versions();
+        let Some((before, since)) = last_collector_change(&versions) else {
             return Ok(());
         };
         self.record.verify(anchor)?;

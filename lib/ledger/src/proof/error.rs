@@ -34,8 +34,8 @@ pub enum ProofError {
         /// Height of the block.
         height: u64,
     },
-    /// A header above does not name the one below.
-    #[error("header {height} does not follow the header below it")]
+    /// A header does not name the one below, or has another configuration.
+    #[error("header {height} does not follow the header below it under the same configuration")]
     Chain {
         /// Height of the upper header.
         height: u64,

@@ -1,14 +1,16 @@
-use super::{Anchor, ProofError};
+use super::{Anchor, FinalHeaderProof, ProofError, WINDOW};
 use crate::batch::BatchHeader;
+use crate::block::Header;
 use crate::canonical::Canonical;
 use crate::certificate::Certificate;
+use crate::config::NetworkConfig;
 use crate::hash::Digest;
 use crate::member::{Member, Role};
 use crate::proposal::ProposalHeader;
-use crate::signature::Signature;
-use crate::vote::Vote;
+use crate::signature::{Signature, SignatureError};
+use crate::signing_key::PublicKey;
+use crate::vote::SignedVote;
 use borsh::{BorshDeserialize, BorshSerialize};
-use std::collections::BTreeSet;
 
 /// A statement with its signature and its signer's certificate.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -23,10 +25,6 @@ pub struct Signed<T> {
 
 impl Canonical for Signed<ProposalHeader> {
     const WHAT: &'static str = "signed proposal header";
-}
-
-impl Canonical for Signed<Vote> {
-    const WHAT: &'static str = "signed vote with its certificate";
 }
 
 impl Canonical for Signed<BatchHeader> {
@@ -60,8 +58,15 @@ impl Signed<BatchHeader> {
 /// Two statements of one signer about one place that cannot both be honest.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Evidence {
-    /// A peer endorsed two headers at one height.
-    Votes(Signed<Vote>, Signed<Vote>),
+    /// A peer's key has signed two chains.
+    Votes {
+        /// Its vote on one chain.
+        lower: SignedVote,
+        /// Its vote on another chain, for the same height or one above.
+        upper: SignedVote,
+        /// The headers of that other chain above the height of `lower`, up to the one of `upper`. At most [`WINDOW`].
+        headers: Vec<Header>,
+    },
     /// A leader signed two proposals for one term and height.
     Proposals(Signed<ProposalHeader>, Signed<ProposalHeader>),
     /// A collector signed two batches with one incarnation and sequence number.
@@ -86,32 +91,54 @@ pub struct Guilt {
 impl Evidence {
     /// Checks that both statements were signed by one member of the network, about one place, and differ.
     ///
-    /// A certificate that has expired or was revoked since convicts all the same: revoking it must not undo
-    /// what was signed.
+    /// A key that has expired, or was revoked or replaced since, convicts all the same: that must not undo what was signed.
     ///
     /// # Errors
     /// The first check that fails.
     pub fn verify(&self, anchor: &Anchor) -> Result<Guilt, ProofError> {
         match self {
-            Self::Votes(first, second) => check_votes(anchor, first, second),
+            Self::Votes {
+                lower,
+                upper,
+                headers,
+            } => check_votes(anchor, lower, upper, headers),
             Self::Proposals(first, second) => check_proposals(anchor, first, second),
             Self::Batches(first, second) => check_batches(anchor, first, second),
         }
     }
 
-    /// Heights whose configurations it takes to judge it: for each certificate the first whose authorities have issued it.
-    pub fn heights(&self, anchor: &Anchor) -> BTreeSet<u64> {
+    /// The height up to which a verifier must know the configurations to judge it.
+    pub fn height(&self, anchor: &Anchor) -> u64 {
         let certificates = match self {
-            Self::Votes(one, other) => [&one.certificate, &other.certificate],
+            Self::Votes { lower, .. } => return holder(anchor, &lower.key).map_or(0, |(from, _)| from),
             Self::Proposals(one, other) => [&one.certificate, &other.certificate],
             Self::Batches(one, other) => [&one.certificate, &other.certificate],
         };
-        let certificates = certificates
-            .into_iter()
-            .filter_map(|der| Certificate::parse(der).ok());
-        certificates
-            .filter_map(|certificate| issued_from(&certificate, anchor))
-            .collect()
+        let issued = |der: &Vec<u8>| issued_from(&Certificate::parse(der).ok()?, anchor);
+        certificates.into_iter().filter_map(issued).max().unwrap_or(0)
+    }
+
+    /// The evidence against each key that has signed both of two valid proofs, which show different headers to be final at one height.
+    /// `config` is in force at that height. With `n` voters and a quorum of `q`, there are at least `2q − n` pieces.
+    pub fn of_conflict(
+        one: &FinalHeaderProof,
+        other: &FinalHeaderProof,
+        config: &NetworkConfig,
+    ) -> Vec<Self> {
+        let (low, high) = match one.descendants.len() <= other.descendants.len() {
+            true => (one, other),
+            false => (other, one),
+        };
+        let (headers, uppers) = (&high.descendants[low.descendants.len()..], high.votes(config));
+        let pieces = low.votes(config).into_iter().filter_map(|(_, lower)| {
+            let (_, upper) = uppers.iter().find(|(_, upper)| upper.key == lower.key)?;
+            Some(Self::Votes {
+                lower,
+                upper: upper.clone(),
+                headers: headers.to_vec(),
+            })
+        });
+        pieces.collect()
     }
 }
 
@@ -166,31 +193,68 @@ fn check_issued_ever(certificate: &Certificate, anchor: &Anchor) -> Result<(), P
 
 /// First height of the first configuration that is known and whose authorities have issued the certificate.
 fn issued_from(certificate: &Certificate, anchor: &Anchor) -> Option<u64> {
-    let epochs = anchor.trust_epochs();
-    let mut issued = epochs
+    let versions = anchor.trust_versions();
+    let mut issued = versions
         .iter()
-        .filter(|epoch| certificate.check_issued(&epoch.config).is_ok());
-    issued.next().map(|epoch| epoch.from)
+        .filter(|version| certificate.check_issued(&version.config).is_ok());
+    issued.next().map(|version| version.from)
 }
 
-fn check_votes(anchor: &Anchor, first: &Signed<Vote>, second: &Signed<Vote>) -> Result<Guilt, ProofError> {
-    let (a, b) = (&first.statement, &second.statement);
-    if a.height() != b.height() {
+/// The peer that has a signing key, and the first height at which the configuration has it.
+fn holder(anchor: &Anchor, key: &PublicKey) -> Option<(u64, Member)> {
+    anchor.versions().iter().find_map(|version| {
+        let (actor, peer) = version
+            .config
+            .voters()
+            .find(|(_, peer)| peer.signing_key == *key)?;
+        Some((version.from, Member::peer(&actor.name, &peer.name)))
+    })
+}
+
+fn check_votes(
+    anchor: &Anchor,
+    lower: &SignedVote,
+    upper: &SignedVote,
+    headers: &[Header],
+) -> Result<Guilt, ProofError> {
+    if lower.key != upper.key {
+        return Err(innocent("two keys have signed them"));
+    }
+    let (_, member) = holder(anchor, &lower.key).ok_or_else(|| innocent("no voter has had their key"))?;
+    let (height, between) = (lower.vote.height, headers.len() as u64);
+    if between > WINDOW || height.checked_add(between) != Some(upper.vote.height) {
         return Err(innocent(format!(
-            "they are about heights {} and {}",
-            a.height(),
-            b.height()
+            "they are about heights {height} and {}, and come with {between} headers",
+            upper.vote.height
         )));
     }
-    let digests = (a.digest(), b.digest());
-    let statements = [
-        (first, a.network(), &digests.0),
-        (second, b.network(), &digests.1),
-    ];
+    let mut ancestor = upper.vote.header;
+    for (header, above) in headers.iter().rev().zip((1..=between).rev()) {
+        if header.digest() != ancestor || header.height != height + above {
+            return Err(ProofError::Chain {
+                height: header.height,
+            });
+        }
+        ancestor = header.previous;
+    }
+    if ancestor == lower.vote.header {
+        return Err(innocent("they are about one chain"));
+    }
+    for signed in [lower, upper] {
+        if signed.vote.network != *anchor.network() {
+            return Err(ProofError::OtherNetwork {
+                found: signed.vote.network,
+                expected: *anchor.network(),
+            });
+        }
+        if !signed.is_authentic() {
+            return Err(ProofError::signature(&member, SignatureError::Mismatch));
+        }
+    }
     Ok(Guilt {
-        member: signer(anchor, Role::Peer, statements)?,
-        what: format!("endorsed two headers at height {}", a.height()),
-        statements: digests,
+        member,
+        what: format!("endorsed two headers at height {height}"),
+        statements: (lower.vote.digest(), upper.vote.digest()),
     })
 }
 

@@ -1,6 +1,6 @@
 //! Verified changes of the configuration, in the form in which a program saves them for its next start.
 
-use super::{Anchor, Epoch, ProofError};
+use super::{Anchor, ConfigVersion, ProofError};
 use crate::config::NetworkConfig;
 use crate::hash::Digest;
 use crate::in_force::InForce;
@@ -11,7 +11,6 @@ use borsh::{BorshDeserialize, BorshSerialize};
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct KnownChange {
     from: u64,
-    previous_root: Option<Digest>,
     /// An empty list of authorities means that they have not changed. No valid configuration has such a list.
     config: NetworkConfig,
     /// Keys that were revoked since the change before it in the list, in order.
@@ -19,8 +18,8 @@ pub struct KnownChange {
 }
 
 impl KnownChange {
-    fn between(below: &InForce, epoch: &Epoch) -> Self {
-        let mut config = epoch.config.config().clone();
+    fn between(below: &InForce, version: &ConfigVersion) -> Self {
+        let mut config = version.config.config().clone();
         for actor in &mut config.actors {
             if below
                 .actor(&actor.name)
@@ -30,14 +29,13 @@ impl KnownChange {
             }
         }
         Self {
-            from: epoch.from,
-            previous_root: epoch.previous_root,
+            from: version.from,
             config,
-            revoked: epoch.config.revoked_since(below.revocations.count),
+            revoked: version.config.revoked_since(below.revocations.count),
         }
     }
 
-    fn into_epoch(mut self, below: &InForce) -> Result<Epoch, ProofError> {
+    fn into_config(mut self, below: &InForce) -> Result<InForce, ProofError> {
         for actor in &mut self.config.actors {
             if actor.authorities.is_empty()
                 && let Some(known) = below.actor(&actor.name)
@@ -46,21 +44,18 @@ impl KnownChange {
             }
         }
         let in_force = below.followed_by(self.config, &self.revoked);
-        let in_force = in_force.ok_or(ProofError::NotIncluded {
+        in_force.ok_or(ProofError::NotIncluded {
             what: "list of revoked keys",
             height: self.from.saturating_sub(1),
-        })?;
-        let mut epoch = Epoch::trusted(self.from, in_force);
-        epoch.previous_root = self.previous_root;
-        Ok(epoch)
+        })
     }
 }
 
 impl Anchor {
     /// All known changes in order, without their proofs.
     pub fn known_changes(&self) -> Vec<KnownChange> {
-        let known = |pair: &[Epoch]| KnownChange::between(&pair[0].config, &pair[1]);
-        self.epochs().windows(2).map(known).collect()
+        let known = |pair: &[ConfigVersion]| KnownChange::between(&pair[0].config, &pair[1]);
+        self.versions().windows(2).map(known).collect()
     }
 
     /// Trusts again what [`known_changes`](Self::known_changes) has returned for the same genesis.
@@ -70,9 +65,9 @@ impl Anchor {
     pub fn restore(&self, changes: Vec<KnownChange>) -> Result<(), ProofError> {
         let mut below = 0;
         for change in changes {
-            let epoch = change.into_epoch(&self.config_at(below))?;
-            below = epoch.from;
-            self.insert(epoch);
+            let from = change.from;
+            self.know(from, change.into_config(&self.config_at(below))?);
+            below = from;
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 use super::members::{Identity, Members, START};
 use e2l_ledger::proof::{
-    AncestryProof, FinalHeaderProof, HeaderRange, LogPageProof, PageEntry, Receipt, SenderHeadProof,
-    StateValueProof, prove_range,
+    AncestryProof, Anchor, ConfigChange, FinalHeaderProof, HeaderRange, LogPageProof, PageEntry, Receipt,
+    SenderHeadProof, StateValueProof, prove_range,
 };
 use e2l_ledger::*;
 use std::collections::BTreeMap;
@@ -17,6 +17,14 @@ pub fn event_log(container: &str) -> Vec<u8> {
         id: &event::made_up_id(container),
     };
     history.log()
+}
+
+/// An empty ledger, an anchor of its genesis, and the peers of the developer, the provider and the user.
+pub fn new_network() -> (Ledger, Anchor, [Identity; 3]) {
+    let ledger = Ledger::new();
+    let anchor = Anchor::new(&ledger.members.genesis).unwrap();
+    let peers = ["developer", "provider", "user"].map(|actor| ledger.members.peer(actor));
+    (ledger, anchor, peers)
 }
 
 /// Blocks made by hand: every call's argument names a container, to whose log it is appended; batches advance their
@@ -302,30 +310,30 @@ impl Ledger {
         let headers: Vec<Header> = blocks.iter().map(|block| block.header.clone()).collect();
         let (header, descendants) = headers.split_first().unwrap();
         let newest = descendants.last().unwrap_or(header);
-        let vote = |endorser: &&Identity| {
-            let vote = Vote::Endorsement(Endorsement {
-                network: self.members.network(),
-                height: newest.height,
-                header: newest.digest(),
-            });
-            SignedVote::sign(vote, *endorser)
+        let sign = |endorser: &&Identity| {
+            let actor = endorser.certificate().member().actor.clone();
+            (actor, endorser.vote(newest).signature)
         };
         FinalHeaderProof {
             header: header.clone(),
             descendants: descendants.to_vec(),
-            endorsements: endorsers.iter().map(vote).collect(),
-            certificates: endorsers
-                .iter()
-                .map(|one| one.certificate().der().to_vec())
-                .collect(),
+            signatures: endorsers.iter().map(sign).collect(),
         }
     }
 
-    /// The receipt of a request that is alone in its block, or the first of it.
+    /// Adds a block that edits the configuration. Returns the change, certified by these endorsers.
+    pub fn change(&mut self, endorsers: &[&Identity], edit: impl FnOnce(&mut InForce)) -> ConfigChange {
+        let (before, mut next) = (self.config.clone(), self.config.clone());
+        edit(&mut next);
+        self.add_change(&next);
+        ConfigChange::new(&before, &next, self.finality(self.blocks.len() as u64, endorsers))
+    }
+
+    /// The receipt of a request that is alone in its block, or the first of it, with the block's own quorum certificate.
     pub fn receipt(&self, height: u64, sender: &Identity, endorsers: &[&Identity]) -> Receipt {
         let certificate = sender.certificate().der().to_vec();
         let block = &self.blocks[height as usize - 1];
-        Receipt::new(block, 0, certificate, self.finality(height, endorsers)).unwrap()
+        Receipt::new(block, 0, certificate, self.finality_by(height, height, endorsers)).unwrap()
     }
 
     /// What the state holds under a key as of the newest block.

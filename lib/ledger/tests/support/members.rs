@@ -20,6 +20,52 @@ enum Key {
 pub struct Identity {
     certificate: Certificate,
     key: Key,
+    signing_key: SigningKey,
+}
+
+impl Identity {
+    /// The key with which it signs headers. All certificates of one member share it.
+    pub fn signing_key(&self) -> &SigningKey {
+        &self.signing_key
+    }
+
+    /// Its signed vote for a header.
+    pub fn vote(&self, header: &Header) -> SignedVote {
+        SignedVote::sign(Vote::of(header), &self.signing_key)
+    }
+}
+
+/// The signing key of a peer.
+pub fn signing_key(peer: &Member) -> SigningKey {
+    SigningKey::from_seed(&secret(&format!("signing key of {peer}")).to_bytes())
+}
+
+/// A peer that is to be admitted, with its signing key.
+pub fn place(actor: &str, name: &str, address: &str) -> PeerPlace {
+    PeerPlace {
+        name: name.to_owned(),
+        address: address.to_owned(),
+        signing_key: signing_key(&Member::peer(actor, name)).public_key(),
+    }
+}
+
+/// Adds a voting actor to a configuration, and returns its peer.
+pub fn add_voter(config: &mut NetworkConfig, actor: &str) -> Identity {
+    let peer = issued_by("developer", Member::peer(actor, "peer"), 2125);
+    config.actors.push(ActorConfig {
+        name: actor.to_owned(),
+        authorities: config.actors[0].authorities.clone(),
+        peer: Some(PeerConfig {
+            name: "peer".to_owned(),
+            raft_id: config.next_raft_id,
+            address: format!("127.0.0.1:{}", config.next_raft_id),
+            signing_key: peer.signing_key.public_key(),
+        }),
+        suffrage: Suffrage::Voter,
+    });
+    config.actors.sort_by(|one, other| one.name.cmp(&other.name));
+    config.next_raft_id += 1;
+    peer
 }
 
 impl Signer for Identity {
@@ -119,6 +165,7 @@ impl Authority {
         Identity {
             certificate: Certificate::parse(&der).unwrap(),
             key,
+            signing_key: signing_key(&member),
         }
     }
 }
@@ -184,14 +231,16 @@ impl Members {
                     name: "peer".to_owned(),
                     raft_id,
                     address: format!("127.0.0.1:{raft_id}"),
+                    signing_key: signing_key(&Member::peer(name, "peer")).public_key(),
                 }),
                 suffrage: Suffrage::Voter,
             });
         let config = NetworkConfig {
             network: NETWORK.to_owned(),
+            epoch: 0,
             actors: actors.collect(),
             revocations: Revocations::default(),
-            finality: Policy::Majority,
+            finality: Policy::TwoThirds,
             lifecycle: Policy::All,
             limits: Limits::default(),
             chaincodes: vec![ChaincodeDefinition {
@@ -268,7 +317,7 @@ impl Members {
         self.certificates.get(format!("odd: {what}"), issue)
     }
 
-    /// Someone whose certificate only looks as if the actor's authority had issued it.
+    /// Someone whose certificate only looks as if the actor's authority had issued it. Its signing key is nobody's.
     pub fn impostor(&self, actor: &str, role: Role, name: &str) -> Identity {
         let member = Member {
             actor: actor.to_owned(),
@@ -278,7 +327,10 @@ impl Members {
         let none = Certificates::default();
         let mut authority = Authority::new(actor, &none);
         authority.key = key_pair(&secret("a key that no actor has"));
-        authority.issue(member, 2125, &none)
+        Identity {
+            signing_key: SigningKey::from_seed(&[0; 32]),
+            ..authority.issue(member, 2125, &none)
+        }
     }
 
     pub fn peer(&self, actor: &str) -> Identity {

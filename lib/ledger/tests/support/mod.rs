@@ -10,5 +10,7 @@
 mod ledger;
 mod members;
 
-pub use ledger::{Ledger, event_log};
-pub use members::{Certificates, Identity, Members, NETWORK, START, authority, issued_by};
+pub use ledger::{Ledger, event_log, new_network};
+pub use members::{
+    Certificates, Identity, Members, NETWORK, START, add_voter, authority, issued_by, place, signing_key,
+};

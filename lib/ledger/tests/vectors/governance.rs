@@ -1,5 +1,6 @@
 //! Vectors of proposals to change the network: their encodings, and what becomes of a configuration.
 
+use crate::support::{place, signing_key};
 use e2l_ledger::governance::{
     CannotApply, Change, Decision, GovernanceProposal, GovernanceVote, NewActor, OpenProposal, Preparation,
     PreparationPhase, Preparations, ProposalIndex, ProposalRecord, ProposalStatus, ProposedChange, Proposing,
@@ -24,6 +25,7 @@ fn with_an_observer(config: &InForce) -> InForce {
             name: "peer".into(),
             raft_id: next_raft_id,
             address: "127.0.0.1:7052".into(),
+            signing_key: signing_key(&Member::peer("user", "peer")).public_key(),
         }),
         suffrage: Suffrage::Nonvoter,
     });
@@ -55,7 +57,7 @@ fn changes(config: &InForce) -> Vec<Change> {
         Change::AddActor(NewActor {
             name: "auditor".into(),
             authorities: config.actors[0].authorities.to_vec(),
-            peer: Some(place("peer", "127.0.0.1:7053")),
+            peer: Some(place("auditor", "peer", "127.0.0.1:7053")),
             votes: true,
         }),
         Change::Vote {
@@ -68,7 +70,7 @@ fn changes(config: &InForce) -> Vec<Change> {
         },
         Change::ReplacePeer {
             actor: "provider".into(),
-            peer: place("peer-two", "127.0.0.1:7061"),
+            peer: place("provider", "peer-two", "127.0.0.1:7061"),
         },
         Change::Policies {
             finality: Policy::All,
@@ -82,13 +84,6 @@ fn changes(config: &InForce) -> Vec<Change> {
         Change::Labels(BTreeSet::from(["cost-centre".into(), "com.example.team".into()])),
         Change::RemoveActor("user".into()),
     ]
-}
-
-fn place(name: &str, address: &str) -> PeerPlace {
-    PeerPlace {
-        name: name.into(),
-        address: address.into(),
-    }
 }
 
 fn proposal(config: &InForce, changes: Vec<Change>) -> GovernanceProposal {
@@ -218,7 +213,24 @@ fn refused(config: &InForce) -> Value {
             "a peer that stands for all addresses",
             vec![Change::ReplacePeer {
                 actor: "user".into(),
-                peer: place("peer-two", "[::]:7061"),
+                peer: place("user", "peer-two", "[::]:7061"),
+            }],
+        ),
+        (
+            "a peer with the signing key of another",
+            vec![Change::ReplacePeer {
+                actor: "provider".into(),
+                peer: PeerPlace {
+                    name: "peer-two".into(),
+                    ..place("user", "peer", "127.0.0.1:7061")
+                },
+            }],
+        ),
+        (
+            "finality by a number of voters",
+            vec![Change::Policies {
+                finality: Policy::AtLeast(1),
+                lifecycle: Policy::All,
             }],
         ),
         (

@@ -1,9 +1,10 @@
 //! Vectors of proofs: true ones with what they prove, and forged ones with how they fail.
 
-use crate::support::{Certificates, Identity, Ledger, Members, event_log};
+use crate::support::{Certificates, Identity, Ledger, Members, add_voter, event_log, place};
+use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{
     AncestryProof, Anchor, ConfigChange, Evidence, FinalHeader, FinalHeaderProof, LogPageProof, ProofError,
-    Receipt, SenderHeadProof, Signed,
+    Receipt, SenderHeadProof, Signed, WINDOW,
 };
 use e2l_ledger::*;
 use rcgen::{
@@ -14,13 +15,12 @@ use std::collections::BTreeSet;
 
 /// What a verifier finds: what is proven, or the name of the failure and whether it leaves the matter open.
 pub fn verdict(kind: &str, bytes: &[u8], anchor: &Anchor) -> Value {
-    let found =
-        match kind {
-            "final_header" => read(bytes, |proof: FinalHeaderProof| {
-                proof.verify(anchor).map(|found| block(&found))
-            }),
-            "receipt" => read(bytes, |proof: Receipt| {
-                proof.verify(anchor).map(|found| json!({
+    let found = match kind {
+        "final_header" => read(bytes, |proof: FinalHeaderProof| {
+            proof.verify(anchor).map(|found| block(&found))
+        }),
+        "receipt" => read(bytes, |proof: Receipt| {
+            proof.verify(anchor).map(|found| json!({
             "transaction": found.result.id,
             "index": found.index,
             "code": found.result.code as u8,
@@ -28,59 +28,62 @@ pub fn verdict(kind: &str, bytes: &[u8], anchor: &Anchor) -> Value {
             "call": found.call.map(|call| json!([call.chaincode, call.function, hex::encode(call.argument)])),
             "block": block(&found.block),
         }))
-            }),
-            "log_page" => read(bytes, |proof: LogPageProof| {
+        }),
+        "log_page" => {
+            read(bytes, |proof: LogPageProof| {
                 proof.verify(anchor).map(|found| json!({
                 "length": found.length,
                 "positions": proof.log_entries().map(|entry| entry.position).collect::<Vec<_>>(),
                 "values": proof.log_entries().map(|entry| hex::encode(&entry.value)).collect::<Vec<_>>(),
                 "block": block(&found.block),
             }))
-            }),
-            "ancestry" => read(bytes, |proof: AncestryProof| {
-                proof.verify(anchor).map(|found| {
-                    let ranges = proof
-                        .ranges
-                        .iter()
-                        .map(|range| json!([range.from, range.headers]));
-                    json!({ "headers": ranges.collect::<Vec<_>>(), "block": block(&found) })
-                })
-            }),
-            "sender_head" => read(bytes, |proof: SenderHeadProof| {
-                proof.verify(anchor).map(|found| {
-                    json!({
-                        "sender": proof.sender.to_string(),
-                        "incarnation": proof.head.incarnation,
-                        "sequence": proof.head.sequence,
-                        "batch": proof.head.digest,
-                        "failed": proof.head.failed,
-                        "block": block(&found),
-                    })
-                })
-            }),
-            "certificate" => Ok(Certificate::parse(bytes).map_err(ProofError::from).map(|found| {
+            })
+        }
+        "ancestry" => read(bytes, |proof: AncestryProof| {
+            proof.verify(anchor).map(|found| {
+                let ranges = proof
+                    .ranges
+                    .iter()
+                    .map(|range| json!([range.from, range.headers]));
+                json!({ "headers": ranges.collect::<Vec<_>>(), "block": block(&found) })
+            })
+        }),
+        "sender_head" => read(bytes, |proof: SenderHeadProof| {
+            proof.verify(anchor).map(|found| {
                 json!({
-                    "network": found.network(),
-                    "member": found.member().to_string(),
-                    "key": found.key_digest(),
-                    "valid": [found.not_before(), found.not_after()],
+                    "sender": proof.sender.to_string(),
+                    "incarnation": proof.head.incarnation,
+                    "sequence": proof.head.sequence,
+                    "batch": proof.head.digest,
+                    "failed": proof.head.failed,
+                    "block": block(&found),
                 })
-            })),
-            "config_change" => read(bytes, |proof: ConfigChange| {
-                proof
-                    .verify(anchor)
-                    .map(|header| json!({ "height": header.height, "config_root": proof.config.root() }))
-            }),
-            "evidence" => read(bytes, |proof: Evidence| {
-                proof.verify(anchor).map(|found| {
-                    json!({
-                        "guilty": found.member.to_string(),
-                        "statements": [found.statements.0, found.statements.1],
-                    })
+            })
+        }),
+        "certificate" => Ok(Certificate::parse(bytes).map_err(ProofError::from).map(|found| {
+            json!({
+                "network": found.network(),
+                "member": found.member().to_string(),
+                "key": found.key_digest(),
+                "valid": [found.not_before(), found.not_after()],
+            })
+        })),
+        "config_change" => {
+            read(bytes, |proof: ConfigChange| {
+                let learned = anchor.learn(&proof);
+                learned.map(|()| json!({ "height": proof.finality.header.height, "config_root": proof.config.root() }))
+            })
+        }
+        "evidence" => read(bytes, |proof: Evidence| {
+            proof.verify(anchor).map(|found| {
+                json!({
+                    "guilty": found.member.to_string(),
+                    "statements": [found.statements.0, found.statements.1],
                 })
-            }),
-            other => panic!("no such kind of proof: {other}"),
-        };
+            })
+        }),
+        other => panic!("no such kind of proof: {other}"),
+    };
     match found {
         Ok(Ok(proves)) => json!({ "proves": proves }),
         Ok(Err(error)) => json!({ "failure": name(&error), "undecided": error.is_undecided() }),
@@ -144,7 +147,12 @@ pub fn compute(known: &Value) -> Value {
     vectors.heads();
     vectors.ancestry();
     vectors.evidence();
+    vectors.forks();
+    vectors.window();
+    vectors.quorums();
     vectors.changes();
+    vectors.order_of_changes();
+    vectors.replaced_peer();
     let certificates = vectors.ledger.members.certificates.all();
     let certificates = certificates
         .iter()
@@ -159,9 +167,7 @@ pub fn compute(known: &Value) -> Value {
 
 /// A small ledger of its own, under the first genesis: each block with the proof that it is final.
 fn ledger(vectors: &Vectors) -> Value {
-    let mut ledger = Ledger::of(Members::with(Certificates::known(
-        vectors.ledger.members.certificates.all(),
-    )));
+    let mut ledger = vectors.empty_ledger();
     ledger.add(&[&["web", "db"], &["web"]]);
     ledger.add(&[&["web"]]);
     ledger.add(&[&["db", "web"], &["db"]]);
@@ -267,6 +273,29 @@ impl Vectors {
         self.push(kind, name, "three-actors", &proof.encode(), expected);
     }
 
+    /// Another ledger under the first genesis.
+    fn empty_ledger(&self) -> Ledger {
+        Ledger::of(Members::with(Certificates::known(
+            self.ledger.members.certificates.all(),
+        )))
+    }
+
+    fn peers(&self) -> [Identity; 3] {
+        ["developer", "provider", "user"].map(|actor| self.ledger.members.peer(actor))
+    }
+
+    /// One that is verified under the first genesis, with these changes learned.
+    fn after(
+        &mut self,
+        known: &[&ConfigChange],
+        kind: &str,
+        name: &str,
+        proof: &impl Canonical,
+        expected: &str,
+    ) {
+        self.push_after(kind, name, "three-actors", known, &proof.encode(), expected);
+    }
+
     fn finality(&self, height: u64) -> FinalHeaderProof {
         self.ledger
             .finality(height, &self.majority.iter().collect::<Vec<_>>())
@@ -347,8 +376,7 @@ impl Vectors {
 
     fn blocks(&mut self) {
         const KIND: &str = "final_header";
-        let [developer, provider, user] =
-            ["developer", "provider", "user"].map(|actor| self.ledger.members.peer(actor));
+        let [developer, provider, user] = self.peers();
         let sealed = self.by(&[&developer, &provider, &user]);
         self.holds(KIND, "endorsed by all", &sealed);
         let below = self.finality(3);
@@ -360,7 +388,21 @@ impl Vectors {
             &self.by(&[&user]),
             "TooFewEndorsements",
         );
-        self.fails(KIND, "one actor twice", &self.by(&[&user, &user]), "Endorsement");
+        let mut twice = self.by(&[&user]);
+        twice
+            .signatures
+            .insert("developer".into(), twice.signatures["user"]);
+        self.fails(KIND, "one signature under two names", &twice, "Endorsement");
+        // The last two entries are `developer` and `user`: each a length, the name and a signature.
+        let bytes = self.by(&[&developer, &user]).encode();
+        let (rest, last) = bytes.split_at(bytes.len() - (4 + "user".len() + 64));
+        let (start, first) = rest.split_at(rest.len() - (4 + "developer".len() + 64));
+        for (name, bytes) in [
+            ("one actor twice", [start, last, last]),
+            ("actors out of order", [start, last, first]),
+        ] {
+            self.push(KIND, name, "three-actors", &bytes.concat(), "Encoding");
+        }
         let mut hole = below.clone();
         hole.descendants.remove(0);
         self.fails(KIND, "a header in between is missing", &hole, "Chain");
@@ -373,34 +415,27 @@ impl Vectors {
             "Endorsement",
         );
         let mut altered = below;
-        altered.endorsements[0].signature.bytes[40] ^= 1;
+        altered.signatures.get_mut("developer").unwrap()[40] ^= 1;
         self.fails(
             KIND,
             "an endorsement's signature is altered",
             &altered,
-            "Signature",
+            "Endorsement",
         );
         let impostor = self.ledger.members.impostor("developer", Role::Peer, "peer");
         self.fails(
             KIND,
-            "an endorser that no authority vouches for",
+            "signed with a wrong key",
             &self.by(&[&impostor, &user]),
-            "Certificate",
-        );
-        let expired = self.ledger.members.until("developer", Role::Peer, "peer", 2026);
-        self.fails(
-            KIND,
-            "an endorser expired at block time",
-            &self.by(&[&expired, &user]),
-            "Certificate",
-        );
-        let other = self.ledger.members.one("developer", Role::Collector, "peer");
-        self.fails(
-            KIND,
-            "an endorser that is no peer",
-            &self.by(&[&other, &user]),
             "Endorsement",
         );
+        let beside = self.by(&[&impostor, &provider, &user]);
+        self.fails(KIND, "a wrong key beside a quorum", &beside, "Endorsement");
+        let mut unknown = sealed.clone();
+        unknown
+            .signatures
+            .insert("nobody".into(), sealed.signatures["user"]);
+        self.fails(KIND, "an endorser that is no actor", &unknown, "Endorsement");
 
         let newest = self.ledger.blocks.len() - 1;
         let root = self.ledger.blocks[newest].header.config_root;
@@ -419,219 +454,205 @@ impl Vectors {
         self.push(KIND, "a trailing byte", "three-actors", &longer, "Encoding");
     }
 
+    /// The longest proof, and one that is a header longer.
+    fn window(&mut self) {
+        const KIND: &str = "final_header";
+        let [developer, _, user] = self.peers();
+        let mut ledger = self.empty_ledger();
+        (0..=WINDOW).for_each(|_| ledger.add(&[]));
+        self.holds(KIND, "63 descendants", &ledger.finality(2, &[&developer, &user]));
+        self.fails(
+            KIND,
+            "64 descendants",
+            &ledger.finality(1, &[&developer, &user]),
+            "Inconsistent",
+        );
+    }
+
+    /// Two thirds of four and of five voters, and one signature less.
+    fn quorums(&mut self) {
+        const KIND: &str = "final_header";
+        for (newcomers, quorum) in [(&["auditor"][..], 3), (&["auditor", "bank"], 4)] {
+            let (mut ledger, founders) = (self.empty_ledger(), self.peers());
+            let mut peers = founders.to_vec();
+            let change = ledger.change(&founders.each_ref(), |next| {
+                peers.extend(newcomers.iter().map(|actor| add_voter(next, actor)));
+            });
+            ledger.add(&[&["web"]]);
+            for (count, expected) in [(quorum, "none"), (quorum - 1, "TooFewEndorsements")] {
+                let proof = ledger.finality(2, &Vec::from_iter(peers.iter().rev().take(count)));
+                let name = format!("{count} of {} voters", peers.len());
+                self.after(&[&change], KIND, &name, &proof, expected);
+            }
+        }
+    }
+
     /// A block that changes the configuration, and one above that is executed under the new one: the user has no vote there.
     fn changes(&mut self) {
         const KIND: &str = "config_change";
-        let [developer, provider, user] =
-            ["developer", "provider", "user"].map(|actor| self.ledger.members.peer(actor));
-        let mut ledger = Ledger::of(Members::with(Certificates::known(
-            self.ledger.members.certificates.all(),
-        )));
+        const HEADER: &str = "final_header";
+        let [developer, provider, user] = self.peers();
+        let mut ledger = self.empty_ledger();
         let genesis = ledger.in_force().clone();
-        let mut config = genesis.clone();
-        config.limits.block_max_transactions = 400;
-        for actor in &mut config.actors {
-            if actor.name == "user" {
-                actor.suffrage = Suffrage::Nonvoter;
-            }
-        }
         ledger.add(&[&["web"]]);
-        ledger.add(&[&["db"]]);
-        ledger.blocks[1].header.next_config_root = config.root();
-        let change = |finality| ConfigChange::new(&genesis, &config, finality);
-        let made = change(ledger.finality(2, &[&developer, &user]));
+        let made = ledger.change(&[&developer, &user], |next| {
+            next.limits.block_max_transactions = 400;
+            next.actors[2].suffrage = Suffrage::Nonvoter;
+        });
         self.holds(KIND, "the limits and a vote", &made);
-        let one = change(ledger.finality(2, &[&user]));
+        let mut one = made.clone();
+        one.finality.signatures.remove("developer");
         self.fails(KIND, "one endorsement only", &one, "TooFewEndorsements");
         let mut altered = made.clone();
         altered.config.limits.block_max_transactions += 1;
         self.fails(KIND, "the configuration is altered", &altered, "NotIncluded");
-        let mut unchanged = made.clone();
-        unchanged.finality = self.finality(2);
-        unchanged.config = genesis.config().clone();
+        let unchanged = ConfigChange::new(&genesis, &genesis, self.finality(2));
         self.fails(KIND, "a block that changes nothing", &unchanged, "NotIncluded");
         self.push(KIND, "another network", "another", &made.encode(), "OtherNetwork");
-        let mut unusable = made.clone();
-        unusable.config.limits.block_max_transactions = 0;
-        ledger.blocks[1].header.next_config_root = unusable.config.root();
-        unusable.finality = ledger.finality(2, &[&developer, &user]);
-        self.fails(
-            KIND,
-            "a configuration that is not usable",
-            &unusable,
-            "Inconsistent",
-        );
-        ledger.blocks[1].header.next_config_root = config.root();
+        type Edit = fn(&mut InForce);
+        let unusable: [(&str, Edit); 4] = [
+            ("a configuration that is not usable", |next| {
+                next.limits.block_max_transactions = 0
+            }),
+            ("another epoch", |next| next.epoch = 1),
+            ("finality by a number of voters", |next| {
+                next.finality = Policy::AtLeast(2)
+            }),
+            ("one signing key for two peers", |next| {
+                let key = next.actors[0].peer.as_ref().unwrap().signing_key;
+                next.actors[1].peer.as_mut().unwrap().signing_key = key;
+            }),
+        ];
+        for (name, edit) in unusable {
+            let change = self.empty_ledger().change(&[&developer, &user], edit);
+            self.fails(KIND, name, &change, "Inconsistent");
+        }
 
         ledger.add(&[&["cache"]]);
-        let header = &mut ledger.blocks[2].header;
-        (header.config_root, header.next_config_root) = (config.root(), config.root());
-        self.endorsed_above_a_change(&ledger, &made, [&developer, &provider, &user]);
-        self.skipped_changes([&developer, &provider, &user]);
-        self.removed_actor([&developer, &provider, &user]);
-    }
-
-    /// All must endorse, and one who does not any more is removed.
-    fn removed_actor(&mut self, [developer, provider, user]: [&Identity; 3]) {
-        let mut ledger = Ledger::of(Members::with(Certificates::known(
-            self.ledger.members.certificates.all(),
-        )));
-        let genesis = ledger.in_force().clone();
-        let mut all = genesis.clone();
-        all.finality = Policy::All;
-        ledger.add_change(&all);
-        let mut rest = all.clone();
-        rest.actors.retain(|actor| actor.name != "user");
-        ledger.add_change(&rest);
-        let change = |before: &InForce, next: &InForce, height, endorsers: &[&Identity]| {
-            ConfigChange::new(before, next, ledger.finality_by(height, height, endorsers))
+        let stay = [&developer, &provider];
+        let above = ledger.finality(3, &stay);
+        self.fails(HEADER, "a change that is not known", &above, "Configuration");
+        let past = ConfigChange {
+            finality: ledger.finality(2, &stay),
+            ..made.clone()
         };
-        let to_all = change(&genesis, &all, 1, &[developer, provider, user]);
-        let removal = change(&all, &rest, 2, &[developer, provider]);
-        let without_one = change(&all, &rest, 2, &[provider, user]);
-        let header = removal.finality.encode();
-        let (change, last) = ("config_change", "final_header");
-        for (kind, name, known, proof, expected) in [
+        self.fails(KIND, "endorsed above the change", &past, "Chain");
+        for (name, proof, expected) in [
+            ("after a change", above, "none"),
             (
-                change,
-                "without the actor that it removes",
-                &[&to_all][..],
-                removal.encode(),
+                "below a change, endorsed at it",
+                ledger.finality_by(1, 2, &[&developer, &user]),
                 "none",
             ),
             (
-                change,
-                "without another actor",
-                &[&to_all],
-                without_one.encode(),
-                "TooFewEndorsements",
+                "below a change, endorsed above it",
+                ledger.finality(1, &stay),
+                "Chain",
             ),
             (
-                last,
-                "without an actor that is removed there",
-                &[&to_all, &removal],
-                header.clone(),
-                "none",
+                "the endorser has lost its vote",
+                ledger.finality(3, &[&developer, &user]),
+                "Endorsement",
             ),
             (
-                last,
-                "without an actor that may be removed there",
-                &[&to_all],
-                header,
+                "above a change, under the configuration before it",
+                self.finality(3),
+                "Configuration",
+            ),
+            (
+                "endorsed above a change, under the configuration before it",
+                self.finality(1),
                 "Configuration",
             ),
         ] {
-            self.push_after(kind, name, "three-actors", known, &proof, expected);
+            self.after(&[&made], HEADER, name, &proof, expected);
         }
     }
 
-    /// Three changes, two of which revoke a key, and a block above them: who knows the genesis need not learn them all.
-    fn skipped_changes(&mut self, [developer, provider, user]: [&Identity; 3]) {
+    /// Three changes: the X.509 keys of two peers are revoked, all voters must sign, and an actor is removed.
+    fn order_of_changes(&mut self) {
         const KIND: &str = "config_change";
-        let mut ledger = Ledger::of(Members::with(Certificates::known(
-            self.ledger.members.certificates.all(),
-        )));
-        let [stolen, lost] = [2100, 2101].map(|year| {
-            let peer = self.ledger.members.until("user", Role::Peer, "peer", year);
-            (BTreeSet::from([peer.certificate().key_digest()]), peer)
+        let [developer, provider, user] = self.peers();
+        let (mut ledger, quorum) = (self.empty_ledger(), [&developer, &user]);
+        let keys = BTreeSet::from(quorum.map(|peer| peer.certificate().key_digest()));
+        let first = ledger.change(&quorum, |next| next.revoke(&keys));
+        let second = ledger.change(&quorum, |next| next.finality = Policy::All);
+        let removal = ledger.change(&[&developer, &provider], |next| {
+            next.actors.retain(|actor| actor.name != "user");
         });
-        let genesis = ledger.in_force().clone();
-        let mut first = genesis.clone();
-        first.revoke(&stolen.0);
-        ledger.add_change(&first);
-        let mut second = first.clone();
-        second.limits.block_max_transactions = 400;
-        ledger.add_change(&second);
-        let mut third = second.clone();
-        third.revoke(&lost.0);
-        ledger.add_change(&third);
-        ledger.add(&[&["web"]]);
-        let change = |before: &InForce, next: &InForce, height, endorsers: &[&Identity]| {
-            ConfigChange::new(before, next, ledger.finality_by(height, height, endorsers))
-        };
-        let skips = change(&genesis, &third, 3, &[developer, user]);
-        self.holds(KIND, "one that skips two others", &skips);
-        let one = change(&genesis, &third, 3, &[user]);
-        self.fails(
-            KIND,
-            "one that skips others, one endorsement only",
-            &one,
-            "Configuration",
-        );
-        let by_stolen = change(&genesis, &third, 3, &[developer, &stolen.1]);
-        let name = "one that skips others, endorsed with a key that was revoked since";
-        self.fails(KIND, name, &by_stolen, "Configuration");
-        let mut hidden = skips.clone();
+        self.holds(KIND, "two keys are revoked", &first);
+        let mut hidden = first.clone();
         hidden.revoked.pop();
         self.fails(KIND, "a revoked key is left out", &hidden, "NotIncluded");
-        let mut swapped = skips.clone();
+        let mut swapped = first.clone();
         swapped.revoked.reverse();
         self.fails(KIND, "revoked keys in another order", &swapped, "NotIncluded");
-        let above = ConfigChange::new(&genesis, &third, ledger.finality(3, &[developer, user]));
-        self.holds(KIND, "endorsed above the change", &above);
 
-        let mut after = |kind, name: &str, known: &ConfigChange, proof: Vec<u8>, expected: &str| {
-            self.push_after(kind, name, "three-actors", &[known], &proof, expected);
+        self.fails(KIND, "the second without the first", &second, "Configuration");
+        self.after(&[&first], KIND, "the second after the first", &second, "none");
+        self.after(&[&first, &second], KIND, "one that is known", &first, "none");
+        let again = ConfigChange {
+            revoked: first.revoked.clone(),
+            ..second.clone()
         };
-        let next = change(&genesis, &first, 1, &[developer, provider]);
-        let rest = change(&first, &third, 3, &[developer, provider]);
-        after(KIND, "the rest, after the first", &next, rest.encode(), "none");
-        after(
+        self.after(
+            &[&first],
             KIND,
             "keys that are known are named again",
-            &next,
-            skips.encode(),
+            &again,
             "NotIncluded",
         );
-        const HEADER: &str = "final_header";
-        let newest = ledger.finality(4, &[developer, user]).encode();
-        after(
-            HEADER,
-            "above changes of which some were skipped",
-            &skips,
-            newest,
-            "none",
+        let rival = self
+            .empty_ledger()
+            .change(&quorum, |next| next.finality = Policy::All);
+        self.after(
+            &[&first],
+            KIND,
+            "another than the known one of its height",
+            &rival,
+            "Inconsistent",
         );
-        let between = ledger.finality_by(2, 2, &[developer, user]).encode();
-        after(HEADER, "between them", &skips, between, "Configuration");
-        let revoked = ledger.finality(4, &[developer, &lost.1]).encode();
-        after(
-            HEADER,
-            "endorsed with a key that is revoked",
-            &skips,
-            revoked,
-            "Certificate",
+        let mut longer = self.empty_ledger();
+        longer.add(&[&["web"]]);
+        let later = longer.change(&quorum, |next| next.finality = Policy::Majority);
+        self.after(
+            &[&later],
+            KIND,
+            "one below a known one that ignores it",
+            &rival,
+            "Inconsistent",
         );
+        let name = "all must sign, and the actor that it removes has not";
+        self.after(&[&first, &second], KIND, name, &removal, "TooFewEndorsements");
+        let name = "endorsed by peers whose X.509 keys are revoked";
+        self.after(&[&first], "final_header", name, &second.finality, "none");
     }
 
-    fn endorsed_above_a_change(
-        &mut self,
-        ledger: &Ledger,
-        change: &ConfigChange,
-        [developer, provider, user]: [&Identity; 3],
-    ) {
+    /// The user gets another peer, with another signing key.
+    fn replaced_peer(&mut self) {
         const KIND: &str = "final_header";
-        let above = ledger.finality(3, &[developer, provider]);
-        self.fails(KIND, "a change that is not known", &above, "Configuration");
-        let mut after = |name: &str, proof: FinalHeaderProof, expected: &str| {
-            self.push_after(KIND, name, "three-actors", &[change], &proof.encode(), expected);
+        let [developer, _, former] = self.peers();
+        let new = self.ledger.members.one("user", Role::Peer, "peer-2");
+        let mut ledger = self.empty_ledger();
+        let replace = Change::ReplacePeer {
+            actor: "user".into(),
+            peer: place("user", "peer-2", "127.0.0.1:4"),
         };
-        after("after a change", above, "none");
-        after(
-            "below a change, endorsed above it",
-            ledger.finality(2, &[developer, provider]),
-            "none",
-        );
-        after(
-            "the endorser has a vote below the change only",
-            ledger.finality(2, &[developer, user]),
-            "Endorsement",
-        );
-        after(
-            "the endorser has lost its vote",
-            ledger.finality(3, &[developer, user]),
-            "Endorsement",
-        );
+        let change = ledger.change(&[&developer, &former], |next| replace.apply(next).unwrap());
+        ledger.add(&[&["web"]]);
+        for (name, height, by, expected) in [
+            ("by a new key", 2, &new, "none"),
+            ("by a former key", 2, &former, "Endorsement"),
+            ("by a former key, before it was replaced", 1, &former, "none"),
+            ("by a new key, before it was in force", 1, &new, "Endorsement"),
+        ] {
+            let proof = ledger.finality_by(height, height, &[&developer, by]);
+            self.after(&[&change], KIND, name, &proof, expected);
+        }
+        for (name, by) in [("votes by a former key", &former), ("votes by a new key", &new)] {
+            let evidence = votes(self.vote(5, 1, by), self.vote(5, 2, by));
+            self.after(&[&change], "evidence", name, &evidence, "none");
+        }
     }
 
     fn receipt(&self, height: u64, index: usize) -> Receipt {
@@ -703,9 +724,7 @@ impl Vectors {
 
     /// Of two batches of one number, one of which was refused: the refused one's call, with what became of the other's.
     fn of_a_rival(&self) -> Receipt {
-        let mut ledger = Ledger::of(Members::with(Certificates::known(
-            self.ledger.members.certificates.all(),
-        )));
+        let mut ledger = self.empty_ledger();
         let refused = ledger.batch(&["db"]);
         let envelope = Envelope::Batch(refused.clone());
         ledger.add_beside_refused(&["web"], envelope, ValidationCode::DuplicateTxid);
@@ -844,21 +863,61 @@ impl Vectors {
         self.fails(KIND, "one endorsement only", &one, "TooFewEndorsements");
     }
 
-    fn endorsement(&self, height: u64, header: u8, by: &Identity) -> Signed<Vote> {
-        let statement = Vote::Endorsement(Endorsement {
+    fn vote(&self, height: u64, header: u8, by: &Identity) -> SignedVote {
+        let vote = Vote {
             network: self.ledger.members.network(),
             height,
             header: Digest([header; 32]),
-        });
-        let digest = statement.digest();
-        signed(statement, digest, by)
+        };
+        SignedVote::sign(vote, by.signing_key())
+    }
+
+    /// Votes of one key at heights 1 and 3.
+    fn forks(&mut self) {
+        const KIND: &str = "evidence";
+        let user = self.ledger.members.peer("user");
+        let mut fork = self.empty_ledger();
+        fork.add(&[&["fork"]]);
+        let chain = Vec::from_iter(self.ledger.blocks[..3].iter().map(|block| block.header.clone()));
+        let evidence = |lower: &Header, headers: &[Header]| Evidence::Votes {
+            lower: user.vote(lower),
+            upper: user.vote(&chain[2]),
+            headers: headers.to_vec(),
+        };
+        let forked = &fork.blocks[0].header;
+        self.holds(
+            KIND,
+            "votes on two chains at two heights",
+            &evidence(forked, &chain[1..]),
+        );
+        self.fails(
+            KIND,
+            "votes on one chain",
+            &evidence(&chain[0], &chain[1..]),
+            "NoContradiction",
+        );
+        self.fails(
+            KIND,
+            "a header is missing",
+            &evidence(forked, &chain[2..]),
+            "NoContradiction",
+        );
+        let mut invented = chain[1..].to_vec();
+        invented[0].previous = forked.digest();
+        self.fails(
+            KIND,
+            "votes on one chain, with an invented header",
+            &evidence(&chain[0], &invented),
+            "Chain",
+        );
     }
 
     fn evidence(&mut self) {
         const KIND: &str = "evidence";
         let members = &self.ledger.members;
         let user = members.peer("user");
-        let renewed = members.until("user", Role::Peer, "peer", 2026);
+        let expired = members.until("user", Role::Peer, "peer", 2026);
+        let impostor = members.impostor("user", Role::Peer, "peer");
         let collector = members.one("provider", Role::Collector, "collector");
         let batch = |container: &str| {
             let header = self.ledger.batch(&[container]).header;
@@ -866,39 +925,43 @@ impl Vectors {
             signed(header, digest, &collector)
         };
         let batches = Evidence::Batches(batch("web"), batch("db"));
-        let proposal = |time_nano| {
+        let proposal = |time_nano, by| {
             let mut header = self.ledger.blocks[0].proposal.header.clone();
             header.time_nano += time_nano;
             let digest = header.digest();
-            signed(header, digest, &user)
+            signed(header, digest, by)
         };
-        let proposals = Evidence::Proposals(proposal(0), proposal(1));
-        let one = self.endorsement(5, 1, &user);
-        let votes = Evidence::Votes(one.clone(), self.endorsement(5, 2, &renewed));
-        let same = Evidence::Votes(one.clone(), self.endorsement(5, 1, &renewed));
-        let heights = Evidence::Votes(one.clone(), self.endorsement(6, 2, &user));
-        let two = Evidence::Votes(one.clone(), self.endorsement(5, 2, &self.majority[0]));
-        let impostor = members.impostor("user", Role::Peer, "peer");
-        let framed = Evidence::Votes(one.clone(), self.endorsement(5, 2, &impostor));
-        let mut forged = self.endorsement(5, 2, &user);
-        forged.signature = one.signature.clone();
-        let forged = Evidence::Votes(one, forged);
+        let proposals = Evidence::Proposals(proposal(0, &user), proposal(1, &expired));
+        let renewed = Evidence::Proposals(proposal(0, &user), proposal(0, &expired));
+        let framed = Evidence::Proposals(proposal(0, &user), proposal(1, &impostor));
+        let one = self.vote(5, 1, &user);
+        let beside = |other| votes(one.clone(), other);
+        let twice = beside(self.vote(5, 2, &user));
+        let heights = beside(self.vote(6, 2, &user));
+        let two = beside(self.vote(5, 2, &self.majority[0]));
+        let forged = beside(SignedVote {
+            signature: one.signature,
+            ..self.vote(5, 2, &user)
+        });
+        let stranger = votes(self.vote(5, 1, &impostor), self.vote(5, 2, &impostor));
 
+        self.holds(KIND, "votes", &twice);
+        self.holds(KIND, "batches", &batches);
         self.holds(
             KIND,
-            "votes, one under a certificate that has expired since",
-            &votes,
+            "proposals, one under a certificate that has expired since",
+            &proposals,
         );
-        self.holds(KIND, "batches", &batches);
-        self.holds(KIND, "proposals", &proposals);
         self.fails(
             KIND,
             "one statement under two certificates",
-            &same,
+            &renewed,
             "NoContradiction",
         );
+        self.fails(KIND, "one vote twice", &beside(one.clone()), "NoContradiction");
         self.fails(KIND, "two heights", &heights, "NoContradiction");
         self.fails(KIND, "two peers", &two, "NoContradiction");
+        self.fails(KIND, "a key that no voter has had", &stranger, "NoContradiction");
         self.fails(
             KIND,
             "a certificate that no authority issued",
@@ -908,11 +971,26 @@ impl Vectors {
         self.fails(KIND, "a statement that was never signed", &forged, "Signature");
         self.push(
             KIND,
+            "votes of another network",
+            "another",
+            &twice.encode(),
+            "OtherNetwork",
+        );
+        self.push(
+            KIND,
             "another network",
             "another",
             &batches.encode(),
             "OtherNetwork",
         );
+    }
+}
+
+fn votes(lower: SignedVote, upper: SignedVote) -> Evidence {
+    Evidence::Votes {
+        lower,
+        upper,
+        headers: Vec::new(),
     }
 }
 

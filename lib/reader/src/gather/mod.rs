@@ -315,10 +315,11 @@ impl<'a, S: Source> Gatherer<'a, S> {
     /// Whether the actors had agreed on a label's key at all heights that are read. Only then do its lists have all containers.
     fn is_always_listed(&self, label: &str) -> bool {
         let (anchor, last) = (self.verifier.anchor(), self.up_to.unwrap_or(u64::MAX));
-        // A change that the source has skipped may have dropped the label.
-        let has_gap = anchor.known_from() < anchor.newest_from() && anchor.known_from() <= last;
-        let mut read = anchor.epochs().into_iter().filter(|epoch| epoch.from <= last);
-        !has_gap && read.all(|epoch| epoch.config.labels.contains(label))
+        let mut read = anchor
+            .versions()
+            .into_iter()
+            .filter(|version| version.from <= last);
+        read.all(|version| version.config.labels.contains(label))
     }
 
     /// Height and time of the oldest block that an answer was given for. All that was read is complete up to it.

@@ -80,7 +80,7 @@ impl<S> Keeping<S> {
 
     /// The kept pages, and the changes that `anchor` has verified. The source's own lists of changes could contain unverified padding.
     pub fn answers(&self, anchor: &Anchor) -> Answers {
-        let changes = Vec::from_iter(anchor.learned_changes().iter().map(|change| change.encode()));
+        let changes = Vec::from_iter(anchor.changes_up_to(u64::MAX).iter().map(Canonical::encode));
         Answers {
             pages: self.change(|kept| kept.pages.clone()),
             changes: BTreeMap::from_iter((!changes.is_empty()).then_some((0, changes))),

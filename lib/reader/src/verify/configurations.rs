@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 
 /// Names of all actors that there are or were, as far as the configurations are known.
 pub fn actors_of(anchor: &Anchor) -> BTreeSet<String> {
-    let epochs = anchor.epochs();
-    let actors = epochs.iter().flat_map(|epoch| &epoch.config.actors);
+    let versions = anchor.versions();
+    let actors = versions.iter().flat_map(|version| &version.config.actors);
     actors.map(|actor| actor.name.clone()).collect()
 }
 
@@ -33,71 +33,21 @@ where
 {
     let before = anchor.count();
     loop {
-        // The source may have sent the newest change alone. So the question is for all after the first that is missing.
-        let known = anchor.known_from();
-        match learn_answer(anchor, known, ask(known).await?) {
-            Ok(()) if anchor.known_from() == known => return Ok(anchor.count() != before),
-            Ok(()) => {}
-            Err(refused) => learn_above_gap(anchor, &ask, known, refused).await?,
+        let after = anchor.newest_from();
+        learn_answer(anchor, ask(after).await?)?;
+        if anchor.newest_from() == after {
+            return Ok(anchor.count() != before);
         }
     }
 }
 
-/// A change that does not hold.
-struct Refused {
-    error: Unproven,
-    /// First height of the configuration that it was judged by, or 0 if it cannot be decoded.
-    judged_from: u64,
-}
-
-/// Learns the changes in the answer to a question for those after the height `after`.
-fn learn_answer(anchor: &Anchor, after: u64, answer: Vec<Bytes>) -> Result<(), Refused> {
+fn learn_answer(anchor: &Anchor, answer: Vec<Bytes>) -> Result<(), Unproven> {
     for bytes in answer {
-        let change = ConfigChange::decode(&bytes).map_err(|error| Refused {
-            error: error.into(),
-            judged_from: 0,
-        })?;
-        // Somebody who once was a quorum alone could sign another change below `after`.
-        // Known changes are skipped too. Verifying one takes a millisecond, and a liar could send it thousands of times.
-        let height = change.finality.header.height;
-        if height >= after && !anchor.begins(height.saturating_add(1)) {
-            anchor
-                .learn(&change.without_known_keys(anchor))
-                .map_err(|error| Refused {
-                    error: error.into(),
-                    judged_from: anchor.epoch_at(height).from,
-                })?;
+        let change = ConfigChange::decode(&bytes)?;
+        // Known changes are not verified again: a liar could send one thousands of times.
+        if change.finality.header.height >= anchor.newest_from() {
+            anchor.learn(&change)?;
         }
     }
     Ok(())
-}
-
-/// Asks again for a refused change, if `anchor` has judged it by a configuration that begins above the height `after`.
-///
-/// An honest source does not know that the caller has that configuration. It makes the proof for an earlier one, and so may leave out
-/// an endorsement that the caller demands.
-///
-/// # Errors
-/// `ask` fails, or the new question brings no change either.
-async fn learn_above_gap<F, E>(
-    anchor: &Anchor,
-    ask: impl Fn(u64) -> F,
-    mut after: u64,
-    mut refused: Refused,
-) -> Result<(), E>
-where
-    F: Future<Output = Result<Vec<Bytes>, E>>,
-    E: From<Unproven>,
-{
-    let before = anchor.count();
-    while refused.judged_from > after {
-        after = refused.judged_from;
-        if let Err(again) = learn_answer(anchor, after, ask(after).await?) {
-            refused = again;
-        }
-        if anchor.count() != before {
-            return Ok(());
-        }
-    }
-    Err(refused.error.into())
 }

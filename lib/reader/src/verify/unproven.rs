@@ -19,9 +19,9 @@ pub enum Unproven {
     /// An entry is not an event: the log belongs to another contract.
     #[error("a list of events holds something else: {0}")]
     NoEvent(#[from] EventError),
-    /// A final block of another chain than the checkpoint: a majority has signed both.
+    /// A final block of another chain than the checkpoint: a quorum has signed each.
     #[error(
-        "block {height} is not of the chain of your checkpoint at height {checkpoint}: a majority's keys have signed two \
+        "block {height} is not of the chain of your checkpoint at height {checkpoint}: some keys have signed two \
          ledgers"
     )]
     Fork {
@@ -57,7 +57,7 @@ pub enum Unproven {
     },
     /// Two blocks that do not follow each other, though both are final.
     #[error(
-        "block {0} does not follow the block that was shown beside it: the peers show two ledgers, and a majority's keys \
+        "block {0} does not follow the block that was shown beside it: the peers show two ledgers, and some keys \
          have signed both"
     )]
     Unlinked(u64),

@@ -205,7 +205,7 @@ impl<S: Source> Verifier<S> {
     /// Like [`sender_place`](Self::sender_place), but also returns the block that proves the answer. That is `None` if the peer has no block yet.
     ///
     /// # Errors
-    /// No peer answers, the proof is invalid, or the anchor knows a newer final block.
+    /// No peer answers, the proof is invalid, or the anchor knows a later change of the configuration.
     pub async fn sender_place_at(
         &self,
         sender: &Member,
@@ -221,12 +221,8 @@ impl<S: Source> Verifier<S> {
         if proof.sender != *sender {
             return Err(Unproven::OtherSubject(format!("where {} stands", proof.sender)).into());
         }
-        // Revoked and expired keys can still prove anything about old heights.
-        let latest = self.anchor.latest_final().map_or(0, |latest| latest.height);
-        let (shown, known) = (
-            block.header.height,
-            latest.max(self.anchor.newest_from().saturating_sub(1)),
-        );
+        // The keys of former peers can still prove anything about old heights.
+        let (shown, known) = (block.header.height, self.anchor.newest_from().saturating_sub(1));
         if shown < known {
             return Err(Unproven::Outdated { shown, known }.into());
         }
@@ -251,7 +247,7 @@ impl<S: Source> Verifier<S> {
     pub async fn collector_code(&self, known: Option<&Digest>) -> Result<Option<Vec<u8>>, S::Error> {
         let sent = self.source.collector_code(known).await?;
         if sent.approval.is_empty() {
-            if last_collector_change(&self.anchor.epochs()).is_some() {
+            if last_collector_change(&self.anchor.versions()).is_some() {
                 return Err(Unproven::OtherSubject("no approvals".to_owned()).into());
             }
         } else {

@@ -2,7 +2,6 @@
 
 use super::{Seed, file_name};
 use crate::truth::{self, truth};
-use e2l_ledger::{Canonical, Certificate, SignedVote};
 
 /// Genesis files, a whole ledger and votes.
 pub fn seeds() -> Vec<Seed> {
@@ -20,13 +19,7 @@ pub fn seeds() -> Vec<Seed> {
         .collect();
     seeds.push(("audit", "ledger".to_owned(), ledger.concat()));
     for (number, vote) in truth().votes.iter().enumerate() {
-        let known = truth().peers.iter().position(|der| {
-            let certificate = Certificate::parse(der).expect("a certificate");
-            let vote = SignedVote::decode(vote).expect("a vote");
-            vote.signature.certificate == certificate.digest()
-        });
-        let which = u8::try_from(known.expect("its certificate")).expect("few");
-        seeds.push(("vote", format!("vote-{number}"), [&[which][..], vote].concat()));
+        seeds.push(("vote", format!("vote-{number}"), vote.clone()));
     }
     seeds
 }

@@ -5,7 +5,7 @@ use crate::truth::truth;
 use e2l_ledger::proof::{
     AncestryProof, Auditor, ConfigChange, Evidence, FinalHeaderProof, LogPageProof, Receipt, SenderHeadProof,
 };
-use e2l_ledger::{Block, Canonical, Digest, SenderHead};
+use e2l_ledger::{Block, Canonical, Digest, SenderHead, SignedVote};
 
 /// Proofs that a header is final: what verifies is a header that was final.
 pub fn final_header(bytes: &[u8]) {
@@ -102,7 +102,7 @@ pub fn config_change(bytes: &[u8]) {
         return;
     };
     assert!(change.encode() == bytes);
-    if change.verify(&truth().anchor).is_ok() {
+    if truth().anchor.afresh().learn(&change).is_ok() {
         assert!(
             truth().changes.contains(&change.config.root()),
             "a change that was never made"
@@ -116,15 +116,30 @@ pub fn evidence(bytes: &[u8]) {
         return;
     };
     assert!(evidence.encode() == bytes);
-    if let Ok(guilt) = evidence.verify(&truth().anchor) {
-        let (one, other) = guilt.statements;
-        let statements = if one < other { (one, other) } else { (other, one) };
-        assert!(
-            truth().guilts.contains(&(guilt.member.to_string(), statements)),
-            "{} is convicted of what it did not say",
-            guilt.member
-        );
-    }
+    let Ok(guilt) = evidence.verify(&truth().anchor) else {
+        return;
+    };
+    let is_guilty = match &evidence {
+        // The vectors have several chains, so votes of different vectors may convict together.
+        Evidence::Votes {
+            lower,
+            upper,
+            headers,
+        } => {
+            let cast = |vote: &SignedVote| truth().votes.contains(&vote.encode());
+            let below = headers
+                .first()
+                .map_or(upper.vote.header, |header| header.previous);
+            cast(lower) && cast(upper) && lower.key == upper.key && below != lower.vote.header
+        }
+        Evidence::Proposals(..) | Evidence::Batches(..) => {
+            let (one, other) = guilt.statements;
+            truth()
+                .guilts
+                .contains(&(guilt.member.to_string(), (one.min(other), one.max(other))))
+        }
+    };
+    assert!(is_guilty, "{} is convicted of what it did not say", guilt.member);
 }
 
 /// Proof files as `e2l verify` reads them: what verifies holds only proofs of what is true.

@@ -29,32 +29,13 @@ pub fn genesis(bytes: &[u8]) {
     }
 }
 
-/// Votes as a peer takes them in: which certificate, one of the known ones or, for 255, one behind two bytes of length;
-/// then the vote. What is signed was said.
+/// Votes as a peer takes them in: what a voter's key has signed was said.
 pub fn vote(bytes: &[u8]) {
-    let Some((which, rest)) = bytes.split_first() else {
-        return;
-    };
-    let (certificate, bytes) = match truth().peers.get(usize::from(*which)) {
-        Some(certificate) => (Certificate::parse(certificate), rest),
-        None => {
-            let Some((length, rest)) = rest.split_first_chunk::<2>() else {
-                return;
-            };
-            let Some((der, rest)) = rest.split_at_checked(usize::from(u16::from_le_bytes(*length))) else {
-                return;
-            };
-            (Certificate::parse(der), rest)
-        }
-    };
-    let (Ok(certificate), Ok(vote)) = (certificate, SignedVote::decode(bytes)) else {
+    let Ok(vote) = SignedVote::decode(bytes) else {
         return;
     };
     assert!(vote.encode() == bytes);
-    let issued = certificate.check_issued(&truth().config).is_ok();
-    let signed = vote.signature.verify(&vote.vote.digest(), &certificate).is_ok();
-    assert!(
-        !(issued && signed) || truth().votes.contains(bytes),
-        "a vote that was never cast"
-    );
+    if vote.is_authentic() && truth().config.voter_with(&vote.key).is_some() {
+        assert!(truth().votes.contains(bytes), "a vote that was never cast");
+    }
 }

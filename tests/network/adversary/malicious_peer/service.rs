@@ -5,7 +5,7 @@ use super::*;
 pub struct Service {
     pub network: Digest,
     pub raft: Arc<RaftNode>,
-    pub identity: Arc<Identity>,
+    pub signing_key: SigningKey,
     pub(super) lies: Arc<Lies>,
 }
 
@@ -40,24 +40,21 @@ impl Peering for Service {
         request: Request<Streaming<AnnounceRequest>>,
     ) -> Result<Response<Self::AnnounceStream>, Status> {
         let actor = e2l_client::caller(&request)?.member().actor.clone();
-        let (identity, lies) = (self.identity.clone(), self.lies.clone());
+        let (key, lies) = (self.signing_key.clone(), self.lies.clone());
         let answers = request
             .into_inner()
-            .map(move |announced| Ok(lies.answer(&actor, announced?, &identity)));
+            .map(move |announced| Ok(lies.answer(&actor, announced?, &key)));
         Ok(Response::new(answers.boxed()))
     }
 
     async fn fetch_blocks(
         &self,
-        request: Request<FetchBlocksRequest>,
+        _request: Request<FetchBlocksRequest>,
     ) -> Result<Response<Self::FetchBlocksStream>, Status> {
         if self.lies.stalls.load(Ordering::SeqCst) {
             return Ok(Response::new(stream::pending().boxed()));
         }
-        let (mut blocks, asked) = (self.lies.blocks.lock().unwrap().clone(), request.into_inner());
-        if asked.unproven {
-            blocks.retain(|reply| Block::decode(&reply.block).unwrap().header.height >= asked.from_height);
-        }
+        let blocks = self.lies.blocks.lock().unwrap().clone();
         Ok(Response::new(stream::iter(blocks.into_iter().map(Ok)).boxed()))
     }
 
@@ -85,8 +82,7 @@ impl Peering for Service {
             leads: true,
             last: u64::MAX,
             rejoining: true,
-            raft_standing: SignedStanding::sign(claim, &*self.identity).encode().into(),
-            raft_certificate: self.identity.certificate().der().to_vec().into(),
+            raft_standing: SignedStanding::sign(claim, &self.signing_key).encode().into(),
             ..StandingReply::default()
         }))
     }

@@ -15,9 +15,9 @@ pub async fn first_block(session: &Session, since: i64, verify: bool) -> CliResu
     // Old blocks were made under the limits of their time.
     let windows = session
         .anchor()
-        .epochs()
+        .versions()
         .into_iter()
-        .map(|epoch| epoch.config.limits.collection_window_ms);
+        .map(|version| version.config.limits.collection_window_ms);
     let window = Duration::from_millis(windows.max().unwrap_or_default());
     let earliest = since.saturating_sub(i64::try_from(window.as_nanos()).unwrap_or(i64::MAX));
     let earliest = earliest.saturating_sub(UNNOTICED_BACKDATING_NANO);

@@ -21,8 +21,8 @@ use std::sync::Arc;
 pub async fn height(session: &Session, args: &EventsArgs) -> CliResult<Option<u64>> {
     // Histories lack rejected events, and those that went to another contract. With `--since`, only that time's blocks are read.
     let known = [EVENTS_CONTRACT, COLLECTOR, e2l_billing::CHAINCODE];
-    let epochs = session.anchor().epochs();
-    let mut contracts = epochs.iter().flat_map(|epoch| &epoch.config.chaincodes);
+    let versions = session.anchor().versions();
+    let mut contracts = versions.iter().flat_map(|version| &version.config.chaincodes);
     let is_listed = contracts.all(|contract| known.contains(&contract.name.as_str()))
         && session.config().chaincode(EVENTS_CONTRACT).is_some();
     let needs_blocks = args.any_code || args.no_verify || args.since.is_some() || args.limit == Some(0);

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use e2l_client::{LedgerClient, MAX_MESSAGE_BYTES};
 use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::of_day;
-use e2l_ledger::proof::{Anchor, ConfigChange};
+use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Canonical, Domain};
 use e2l_reader::{Budget, Gatherer, Heights, Source, Unproven, Verifier, learn_changes};
 use std::io::ErrorKind;
@@ -139,14 +139,7 @@ fn change_questions(after: u64) -> impl Iterator<Item = String> {
 /// # Errors
 /// It lacks a configuration up to the height `needed`, or a file cannot be written. The former changes then stay.
 pub fn write_changes(export: &Path, anchor: &Anchor, needed: u64) -> CliResult<()> {
-    // Changes from a checkpoint were verified on their own, and may not hold in this order.
-    let (changes, receiver) = (anchor.learned_changes(), anchor.afresh());
-    let holds = |change: &ConfigChange| {
-        receiver
-            .learn(&change.clone().without_known_keys(&receiver))
-            .is_ok()
-    };
-    if !changes.iter().all(|change| holds(change)) || receiver.known_from() < needed {
+    if anchor.newest_from() < needed {
         return Err(CliError::not_proven(
             format!("the peer does not show all changes of the configuration up to height {needed}"),
             "export again, or ask another actor's peer with --actor",
@@ -154,7 +147,7 @@ pub fn write_changes(export: &Path, anchor: &Anchor, needed: u64) -> CliResult<(
     }
     let staged = Staged::beside(export.join(PROOFS).join(CHANGES))?;
     let files = ExportSource::of_directory(staged.path());
-    for (question, change) in change_questions(0).zip(changes) {
+    for (question, change) in change_questions(0).zip(anchor.changes_up_to(u64::MAX)) {
         files.keep(&question, change.encode().into())?;
     }
     staged.commit()
@@ -226,7 +219,7 @@ pub async fn verify_day(
     };
     let day = Day::parse(&file.day).filter(|day| manifest.path(*day) == file.path);
     let day = day.ok_or_else(|| refused("its path is not that of its day".to_owned()))?;
-    if changes.known_from() < file.configuration_from {
+    if changes.newest_from() < file.configuration_from {
         return Err(refused(format!("files are missing in {PROOFS}/{CHANGES}")));
     }
     // With a later configuration, a reading may need pages that were never fetched for this day.

@@ -16,7 +16,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 pub async fn run(session: &Session, address: &str, force: bool, life: &Lifetime) -> CliResult<()> {
     let actor = own_actor(session);
     if !force {
-        check(&session.current_client().await?, &actor, address).await?;
+        let client = session.current_client().await?;
+        check(&client, session.config().quorum(), &actor, address).await?;
     }
     let restart = match force {
         true => format!(
@@ -44,7 +45,7 @@ pub async fn run(session: &Session, address: &str, force: bool, life: &Lifetime)
 }
 
 /// Refuses a move that is probably a slip, or that could stop the ledger.
-async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<()> {
+async fn check(client: &LedgerClient, quorum: usize, actor: &str, address: &str) -> CliResult<()> {
     let (own, others): (Vec<_>, Vec<_>) = client.peers().partition(|peer| peer.actor == actor);
     if let Some(other) = others.iter().find(|peer| peer.address == address) {
         return Err(CliError::usage(
@@ -64,7 +65,7 @@ async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<(
         return Ok(());
     };
     let answering = join_all(others.iter().map(|peer| answers(client, &peer.actor))).await;
-    let is_needed = 2 * answering.iter().filter(|answers| **answers).count() <= others.len() + 1;
+    let is_needed = answering.iter().filter(|answers| **answers).count() < quorum;
     if is_needed && !answers(client, actor).await {
         return Err(CliError::usage(
             format!(
@@ -91,7 +92,7 @@ async fn check(client: &LedgerClient, actor: &str, address: &str) -> CliResult<(
     }
     let next = match is_needed {
         true => {
-            "the other running peers are no majority, so leave yours running. Check the address, and repeat with --force. Change \
+            "the other running peers are no quorum, so leave yours running. Check the address, and repeat with --force. Change \
                  `listen` only when the move is final"
         }
         false => {

@@ -6,16 +6,24 @@ use crate::error::{CliError, CliResult};
 use crate::peer_name::check_peer_name;
 use crate::session::Session;
 use e2l_client::{LedgerClient, PeerAddress};
+use e2l_identity::{create_signing_key, read_signing_key};
 use e2l_ledger::governance::Change;
-use e2l_ledger::{Member, PeerPlace};
+use e2l_ledger::{Member, PeerPlace, PublicKey};
 use futures::future::join_all;
 use std::io::Write;
+use std::path::Path;
 
 /// Replaces the actor's own peer.
 ///
 /// # Errors
-/// The new peer could not start under that name or at that address, or the proposal fails.
-pub(super) async fn run(session: &Session, peer: PeerPlace, life: &Lifetime) -> CliResult<()> {
+/// The new peer could not start under that name, at that address or with that key, or the proposal fails.
+pub(super) async fn run(
+    session: &Session,
+    name: &str,
+    address: &str,
+    key_file: &Path,
+    life: &Lifetime,
+) -> CliResult<()> {
     let (actor, client) = (own_actor(session), session.current_client().await?);
     if session.config().voters().all(|(voter, _)| voter.name == actor) {
         return Err(CliError::usage(
@@ -23,17 +31,46 @@ pub(super) async fn run(session: &Session, peer: PeerPlace, life: &Lifetime) -> 
             "keep the peer's name and data directory: `e2l peer move` changes its address, and `e2l cert renew` its key",
         ));
     }
-    check_peer_name(session, &Member::peer(&actor, &peer.name))?;
+    check_peer_name(session, &Member::peer(&actor, name))?;
     if client
         .peers()
-        .any(|old| old.actor == actor && old.address == peer.address)
+        .any(|old| old.actor == actor && old.address == address)
     {
         check_address_gets_free(&client, &actor).await?;
     }
+    let peer = PeerPlace {
+        name: name.to_owned(),
+        address: address.to_owned(),
+        signing_key: new_signing_key(session, key_file)?,
+    };
     propose(session, Change::ReplacePeer { actor, peer }, Vec::new(), life).await?;
     note_moved(session, &client)?;
     session.note("next: start the new peer, and let the old one end by itself. See \"Replacing a peer\" in docs/how-to/governance.md");
     Ok(())
+}
+
+/// Creates the new peer's signing key. An existing file is used again, because an interrupted run may have sent its key already.
+fn new_signing_key(session: &Session, path: &Path) -> CliResult<PublicKey> {
+    let key = match path.exists() {
+        true => read_signing_key(path).map(|key| key.public_key()),
+        false => create_signing_key(path),
+    };
+    let next = "name a file in the new peer's directory that does not exist yet";
+    let key = key.map_err(|error| CliError::usage(error, next))?;
+    let versions = session.anchor().versions();
+    let actors = versions.iter().flat_map(|version| &version.config.actors);
+    let mut peers = actors.filter_map(|actor| Some((actor, actor.peer.as_ref()?)));
+    match peers.find(|(_, peer)| peer.signing_key == key) {
+        None => Ok(key),
+        Some((actor, peer)) => Err(CliError::usage(
+            format!(
+                "{} is the signing key of {}, and a new peer needs a new one",
+                path.display(),
+                Member::peer(&actor.name, &peer.name)
+            ),
+            next,
+        )),
+    }
 }
 
 /// Prints the setting with which the new peer finds the others. It starts with the genesis, which knows no later actor and no later address.
@@ -42,7 +79,7 @@ fn note_moved(session: &Session, client: &LedgerClient) -> CliResult<()> {
         own_actor(session),
         PeerAddress::voters(&session.anchor().config_at(0), None),
     );
-    // The block of the newest change is final. The next one may need the new peer.
+    // The block of the newest change is final. The next block may need the new peer.
     let height = session.anchor().newest_from().saturating_sub(1);
     let moved = client
         .peers()

@@ -7,7 +7,6 @@ use super::labels::DroppedLabels;
 use super::quorum::AbsentVoters;
 use super::read::newest;
 use super::readable::{only_removes, sole_change};
-use super::unfinal::{base_config, follow_unfinal_changes};
 use crate::component::engine;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
@@ -38,7 +37,7 @@ pub enum CreateCommand {
     /// Revoke the keys of certificates: what they signed before stays valid, what they sign later is refused
     ///
     /// A key stays revoked, whatever certificate it gets: whoever had it needs a certificate with a new key, as `e2l cert
-    /// renew` makes. Peers refuse it; a proof file may leave the revocation out.
+    /// renew` makes. A peer's signing key has no certificate: `e2l peer replace` retires it.
     Revoke {
         /// Certificates (PEM files), their digests if they are on the ledger, or the digest of a key as key:DIGEST
         #[arg(required = true, value_name = "CERTIFICATE")]
@@ -61,12 +60,14 @@ pub enum CreateCommand {
     },
     /// Change how many actors must agree
     Policies {
-        /// Endorsements that make a block final: all, majority, or a number of actors
-        #[arg(long, value_name = "POLICY", value_parser = parse_policy)]
+        /// Voters whose signatures make a block final: two-thirds, majority or all
+        #[arg(long, value_name = "POLICY", value_parser = parse_finality)]
         finality: Option<Policy>,
-        /// Approvals that change contracts and configuration: all, majority, or a number of actors
+        /// Approvals that change contracts and configuration: all, two-thirds, majority, or a number of actors
         #[arg(long, value_name = "POLICY", value_parser = parse_policy, required_unless_present = "finality")]
         lifecycle: Option<Policy>,
+        #[command(flatten)]
+        absent: AbsentVoters,
         #[command(flatten)]
         life: Lifetime,
     },
@@ -154,12 +155,27 @@ pub enum Votes {
 pub(crate) fn parse_policy(text: &str) -> Result<Policy, String> {
     match text {
         "all" => Ok(Policy::All),
+        "two-thirds" => Ok(Policy::TwoThirds),
         "majority" => Ok(Policy::Majority),
         _ => {
             let count = text.parse().ok().filter(|count| *count > 0);
-            let count = count.ok_or("it must be all, majority, or a number of actors from 1 on")?;
+            let count =
+                count.ok_or("it must be all, two-thirds, majority, or a number of actors from 1 on")?;
             Ok(Policy::AtLeast(count))
         }
+    }
+}
+
+/// Reads a finality policy.
+///
+/// # Errors
+/// It is none of the words.
+pub(crate) fn parse_finality(text: &str) -> Result<Policy, &'static str> {
+    match parse_policy(text) {
+        Ok(Policy::AtLeast(_)) => Err(
+            "it must be two-thirds, majority or all. With a fixed number, two quorums might have no voter in common",
+        ),
+        policy => policy.map_err(|_| "it must be two-thirds, majority or all"),
     }
 }
 
@@ -183,13 +199,16 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
         CreateCommand::Policies {
             finality,
             lifecycle,
+            absent,
             life,
         } => {
             let (finality, lifecycle) = (
                 finality.unwrap_or(config.finality),
                 lifecycle.unwrap_or(config.lifecycle),
             );
-            (Change::Policies { finality, lifecycle }, life)
+            let change = Change::Policies { finality, lifecycle };
+            absent.check(session, [&change]).await?;
+            (change, life)
         }
         CreateCommand::Vote {
             of,
@@ -259,7 +278,7 @@ async fn propose_changes(
     components: Vec<Vec<u8>>,
     life: &Lifetime,
 ) -> CliResult<()> {
-    let config = base_config(session, &changes).await?;
+    let config = session.current_config().await?;
     let height = session.status().await?.final_height;
     let mut proposal = GovernanceProposal {
         changes: changes
@@ -287,7 +306,6 @@ async fn propose_changes(
     for warning in super::policies::warnings(&config, &after) {
         session.note(&warning);
     }
-    follow_unfinal_changes(session, &mut proposal).await?;
     avoid_used_id(session, &mut proposal).await;
     let id = proposal.id();
     let call = Call {

@@ -1,10 +1,10 @@
 //! Approvals and rejections.
 
-use super::read::{Seen, arrived, listed, seen};
+use super::read::{arrived, listed, record};
 use super::readable::{only_removes, sole_change};
 use super::show::awaited;
 use super::{AbsentVoters, DroppedLabels, LocalTrial, authorities, executable};
-use crate::error::{CliError, CliResult, Exit};
+use crate::error::{CliError, CliResult};
 use crate::request::postdated_request;
 use crate::session::Session;
 use e2l_ledger::governance::{Decision, GOVERNANCE, ProposalRecord, ProposalStatus, function};
@@ -105,13 +105,7 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
         Stance::Override => ("approved", true, OVERRIDE_BLOCKS),
         Stance::Reject => ("rejected", false, 0),
     };
-    let done = postdated_request(session, call, blocks).await;
-    let done = done.map_err(|error| match error.exit() {
-        Exit::NotProven => error.and_next(&format!(
-            "The others need not wait for that: they can decide now, with `e2l proposal approve {id}`"
-        )),
-        _ => error,
-    })?;
+    let done = postdated_request(session, call, blocks).await?;
     let code = done.result.code;
     let refused = || refusal(id, &done.result);
     let said_before = match code {
@@ -119,11 +113,7 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
         ValidationCode::AlreadyDecided | ValidationCode::ProposalClosed => true,
         _ => return Err(refused()),
     };
-    let Seen {
-        record,
-        height,
-        is_proven,
-    } = seen(session, id).await?;
+    let (record, block) = record(session, id).await?;
     let own = record.votes.get(&session.signer().certificate().member().actor);
     // Whoever never saw the answer to an approval gives it again, and should learn what became of it.
     if said_before && own.is_none_or(|vote| vote.approves != approves) {
@@ -136,14 +126,9 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
     };
     writeln!(std::io::stdout(), "{id}")?;
     session.note(&format!(
-        "{word} at height {}; {}{}",
+        "{word} at height {}; {}",
         done.block.header.height,
-        standing(session, &record, height),
-        if is_proven {
-            ""
-        } else {
-            " (one peer's word: blocks above wait to be final)"
-        }
+        standing(session, &record, block.header.height),
     ));
     advise(session, id, record, stance)
 }

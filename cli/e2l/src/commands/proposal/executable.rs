@@ -62,7 +62,7 @@ fn is_of_genesis(session: &Session, definition: &ChaincodeDefinition) -> bool {
     genesis.chaincodes.contains(definition)
 }
 
-/// Checks that this actor's peer has an engine, and so do enough voters to make blocks final. The ledger itself demands only a majority.
+/// Checks that this actor's peer has an engine, and so do enough voters to make blocks final.
 ///
 /// # Errors
 /// A needed peer has not declared the engine on the ledger.

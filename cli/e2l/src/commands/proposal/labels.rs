@@ -46,10 +46,14 @@ pub(super) fn lost_labels(session: &Session, change: &Change) -> Vec<String> {
     let Change::Labels(kept) = change else {
         return Vec::new();
     };
-    let (config, epochs) = (session.config(), session.anchor().epochs());
+    let (config, versions) = (session.config(), session.anchor().versions());
     let dropped = config.labels.difference(kept);
     dropped
-        .filter(|key| epochs.iter().all(|epoch| epoch.config.labels.contains(*key)))
+        .filter(|key| {
+            versions
+                .iter()
+                .all(|version| version.config.labels.contains(*key))
+        })
         .cloned()
         .collect()
 }

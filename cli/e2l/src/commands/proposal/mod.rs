@@ -13,11 +13,10 @@ mod read;
 mod readable;
 mod show;
 mod trial;
-mod unfinal;
 
 pub(crate) use authorities::authority_digest;
 pub use create::CreateCommand;
-pub(crate) use create::{Lifetime, parse_policy, propose, propose_removal};
+pub(crate) use create::{Lifetime, parse_finality, parse_policy, propose, propose_removal};
 pub(crate) use decide::{Stance, approve, reject, resolve};
 pub(crate) use labels::DroppedLabels;
 pub(crate) use quorum::AbsentVoters;

@@ -41,14 +41,14 @@ mod tests {
     #[test]
     fn a_replaced_policy_and_one_without_a_majority_are_named() {
         let two = Policy::AtLeast(2);
-        assert_eq!(warning("finality", (two, two), 3), None);
+        assert_eq!(warning("lifecycle", (two, two), 3), None);
         assert!(
-            warning("finality", (two, two), 4)
+            warning("lifecycle", (two, two), 4)
                 .unwrap()
                 .contains("only 2 of 4")
         );
         assert!(
-            warning("finality", (two, Policy::All), 1)
+            warning("lifecycle", (two, Policy::All), 1)
                 .unwrap()
                 .contains("to all actors")
         );

@@ -1,56 +1,53 @@
-//! Keeps an admin from taking away a vote that ordering needs. Without a majority of the voters, no block could undo that change.
+//! Keeps an admin from making the ledger depend on voters that are down. Without a quorum, no block could undo that change.
 
 use crate::commands::peer::answers;
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
-use e2l_ledger::Policy;
 use e2l_ledger::governance::Change;
 use futures::future::join_all;
 
 /// The caller's consent to relying on voters that do not answer.
 #[derive(Debug, Clone, Copy, Default, clap::Args)]
 pub struct AbsentVoters {
-    /// Take a vote away although too few remaining voters answer. If they are gone for good, the ledger stops for ever
+    /// Go on although too few voters answer for the new quorum. If they are gone for good, the ledger stops for ever
     #[arg(long)]
     allow_absent: bool,
 }
 
 impl AbsentVoters {
-    /// Checks that a majority of the voters that remain after these changes answers.
+    /// Checks that enough voters answer to meet the finality policy after these changes.
     ///
     /// # Errors
-    /// A running peer would lose its vote, and too few others answer. Or no peer answers.
+    /// A running peer would lose its vote or the quorum would grow, and too few voters answer. Or no peer answers.
     pub(super) async fn check<'a>(
         self,
         session: &Session,
         changes: impl IntoIterator<Item = &'a Change>,
     ) -> CliResult<()> {
-        let leaving = Vec::from_iter(changes.into_iter().filter_map(|change| match change {
-            Change::RemoveActor(actor) | Change::Vote { actor, votes: false } => Some(actor.as_str()),
-            _ => None,
-        }));
-        if self.allow_absent || leaving.is_empty() {
+        let (mut leaving, mut policy) = (Vec::new(), None);
+        for change in changes {
+            match change {
+                Change::RemoveActor(actor) | Change::Vote { actor, votes: false } => leaving.push(actor),
+                Change::Policies { finality, .. } => policy = Some(*finality),
+                _ => {}
+            }
+        }
+        if self.allow_absent || (leaving.is_empty() && policy.is_none()) {
             return Ok(());
         }
         let client = session.current_client().await?;
-        let voters = Vec::from_iter(client.peers().map(|peer| peer.actor));
+        let config = session.config();
+        let voters = Vec::from_iter(config.voters().map(|(actor, _)| &actor.name));
         let answered = join_all(voters.iter().map(|actor| answers(&client, actor))).await;
         let (lost, remaining): (Vec<_>, Vec<_>) = voters
-            .iter()
-            .map(String::as_str)
+            .into_iter()
             .zip(answered)
             .partition(|(actor, _)| leaving.contains(actor));
-        let absent = Vec::from_iter(
-            remaining
-                .iter()
-                .filter(|(_, answers)| !answers)
-                .map(|(actor, _)| *actor),
-        );
-        let loses_running_peer = lost.iter().any(|(_, answers)| *answers);
-        if !loses_running_peer
-            || absent.is_empty()
-            || Policy::Majority.is_met(remaining.len() - absent.len(), remaining.len())
-        {
+        let absent = remaining.iter().filter(|(_, answers)| !answers);
+        let absent = Vec::from_iter(absent.map(|(actor, _)| actor.as_str()));
+        let quorum = policy.unwrap_or(config.finality).required(remaining.len());
+        let is_harder = quorum > config.quorum() || lost.iter().any(|(_, answers)| *answers);
+        if !is_harder || absent.is_empty() || remaining.len() - absent.len() >= quorum {
             return Ok(());
         }
         Err(CliError::refused(

@@ -1,6 +1,6 @@
 //! Proposals as the ledger has them, proven.
 
-use crate::error::{CliError, CliResult, Exit};
+use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use e2l_client::LedgerClient;
 use e2l_ledger::governance::{GovernanceProposal, Preparations, ProposalIndex, ProposalRecord};
@@ -9,24 +9,12 @@ use e2l_ledger::{Canonical, DecodeError, Digest, Domain, StateKey};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use std::collections::BTreeSet;
-use std::pin::pin;
 use std::time::Duration;
 
-/// How long finality may stand still before a proposal is shown without proof.
-const STILL: Duration = Duration::from_secs(3);
 /// How long to wait for a proposal or component that the first peer does not have.
 const ARRIVAL: Duration = Duration::from_secs(15);
 /// Pause between two requests to the same peer.
 const ARRIVAL_PAUSE: Duration = Duration::from_millis(200);
-
-/// A proposal as it is shown.
-pub(super) struct Seen {
-    pub record: ProposalRecord,
-    /// Height as of which it is so.
-    pub height: u64,
-    /// Whether that is proven. If not, its votes and status are one peer's word.
-    pub is_proven: bool,
-}
 
 pub(super) fn unreadable(error: &DecodeError) -> CliError {
     CliError::usage(error, "use the release of `e2l` that fits the network's")
@@ -133,47 +121,4 @@ async fn from_any_peer<T>(client: &LedgerClient, ask: impl AsyncFn(&LedgerClient
     let peers = client.peers().filter_map(|peer| client.only(&peer.actor));
     let mut asked: FuturesUnordered<_> = peers.map(&wait_for).collect();
     tokio::time::timeout(ARRIVAL, asked.next()).await.ok().flatten()
-}
-
-/// A proposal with its proof. While no block becomes final it is shown without one: the actors may have to approve the removal of the very
-/// actor that finality waits for, and must see what they approve.
-pub(super) async fn seen(session: &Session, id: &Digest) -> CliResult<Seen> {
-    let mut proven = pin!(record(session, id));
-    let mut last_final = session.status().await?.final_height;
-    loop {
-        match tokio::time::timeout(STILL, &mut proven).await {
-            Ok(Ok((record, block))) => {
-                return Ok(Seen {
-                    record,
-                    height: block.header.height,
-                    is_proven: true,
-                });
-            }
-            // A peer that was started while blocks wait to be final refuses to prove anything.
-            Ok(Err(error)) if error.exit() == Exit::Usage => {
-                return unproven(session, id, last_final).await?.ok_or(error);
-            }
-            Ok(Err(error)) => return Err(error),
-            Err(_) => {}
-        }
-        let before = std::mem::replace(&mut last_final, session.status().await?.final_height);
-        // Blocks that came since the last look wait as well.
-        if before == last_final
-            && let Some(seen) = unproven(session, id, last_final).await?
-        {
-            return Ok(seen);
-        }
-    }
-}
-
-/// A proposal as one peer has it, if that peer has blocks above the final height.
-async fn unproven(session: &Session, id: &Digest, last_final: u64) -> CliResult<Option<Seen>> {
-    let newest = newest(session.client(), id)
-        .await?
-        .filter(|(_, height)| last_final < *height);
-    Ok(newest.map(|(record, height)| Seen {
-        record,
-        height,
-        is_proven: false,
-    }))
 }

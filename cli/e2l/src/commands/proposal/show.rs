@@ -2,12 +2,12 @@
 
 use super::authorities;
 use super::holders::Holders;
-use super::read::{Seen, seen};
+use super::read::record;
 use crate::error::CliResult;
 use crate::output::{Format, display_width, sanitise, sanitise_json, stamp};
 use crate::session::Session;
 use e2l_ledger::governance::{Change, ProposalRecord, ProposalStatus};
-use e2l_ledger::{Digest, InForce, Limits};
+use e2l_ledger::{Digest, InForce, Limits, PeerPlace};
 use futures::{StreamExt, TryStreamExt};
 use serde_json::{Value, json};
 use std::io::Write;
@@ -53,16 +53,12 @@ pub(super) fn view(session: &Session, id: &Digest, record: &ProposalRecord, heig
 
 /// Shows one proposal.
 pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
-    let Seen {
-        record,
-        height,
-        is_proven,
-    } = seen(session, id).await?;
+    let (record, block) = record(session, id).await?;
+    let height = block.header.height;
     session.current_config().await?;
     let mut out = std::io::stdout().lock();
     if session.format() != Format::Table {
-        let mut view = view(session, id, &record, height);
-        view["proven"] = is_proven.into();
+        let view = view(session, id, &record, height);
         writeln!(out, "{}", sanitise_json(&view.to_string()))?;
         return Ok(());
     }
@@ -114,13 +110,7 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     if matches!(record.outcome, ProposalStatus::Preparing { .. }) {
         writeln!(out, "to stop it    e2l proposal reject \\\n              {id}")?;
     }
-    session.note(&match is_proven {
-        true => format!("as of height {height}, proven against the genesis"),
-        false => format!(
-            "as of height {height}, which is NOT FINAL: blocks wait for actors that have not endorsed them (`e2l peer status --all`). The \
-             changes are those of this id; who has decided what is one peer's word"
-        ),
-    });
+    session.note(&format!("as of height {height}, proven against the genesis"));
     Ok(())
 }
 
@@ -242,7 +232,12 @@ fn details(change: &Change, before: Option<&InForce>) -> Vec<String> {
             .into_iter()
             .map(|(name, now, then)| format!("{name}: {now} becomes {then}"))
             .collect(),
-        (Change::AddActor(actor), _) => authorities::lines(&actor.name, &actor.authorities, before),
+        (Change::AddActor(actor), _) => {
+            let mut lines = authorities::lines(&actor.name, &actor.authorities, before);
+            lines.extend(actor.peer.iter().map(signing_key));
+            lines
+        }
+        (Change::ReplacePeer { peer, .. }, _) => vec![signing_key(peer)],
         (Change::Authorities { actor, authorities }, _) => authorities::lines(actor, authorities, before),
         (Change::Executables(executables), _) => executables.iter().map(Digest::to_string).collect(),
         (Change::Labels(keys), Some(config)) => config
@@ -252,6 +247,10 @@ fn details(change: &Change, before: Option<&InForce>) -> Vec<String> {
             .collect(),
         _ => Vec::new(),
     }
+}
+
+fn signing_key(peer: &PeerPlace) -> String {
+    format!("signing key {}", peer.signing_key)
 }
 
 /// Limits that differ: name, value now, value then.

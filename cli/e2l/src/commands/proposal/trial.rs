@@ -69,8 +69,10 @@ impl LocalTrial {
 
 /// Whether a chaincode has ever had this version.
 pub(super) fn was_deployed(session: &Session, name: &str, version: &str) -> bool {
-    let epochs = session.anchor().epochs();
-    let mut deployed = epochs.iter().filter_map(|epoch| epoch.config.chaincode(name));
+    let versions = session.anchor().versions();
+    let mut deployed = versions
+        .iter()
+        .filter_map(|version| version.config.chaincode(name));
     deployed.any(|definition| definition.version == version)
 }
 

@@ -1,0 +1,43 @@
+//! This peer's newest votes, in order, for the peers that have not heard them.
+
+use bytes::Bytes;
+use e2l_ledger::{Canonical, SignedVote};
+use std::collections::VecDeque;
+use tokio::sync::watch;
+
+/// Most votes that are kept. A peer that has missed more fetches quorum certificates.
+pub const KEPT: usize = 512;
+
+/// The canonical encodings of the votes, by ascending height.
+#[derive(Default)]
+pub struct Outbox(watch::Sender<VecDeque<(u64, Bytes)>>);
+
+impl Outbox {
+    pub(super) fn push(&self, vote: &SignedVote) {
+        self.0.send_modify(|votes| {
+            votes.push_back((vote.vote.height, vote.encode().into()));
+            if votes.len() > KEPT {
+                votes.pop_front();
+            }
+        });
+    }
+
+    /// The first votes above a height, at most `limit` of them, each with its height.
+    pub fn above(&self, height: u64, limit: usize) -> Vec<(u64, Bytes)> {
+        let votes = self.0.borrow();
+        let first = votes.partition_point(|(at, _)| *at <= height);
+        votes.range(first..).take(limit).cloned().collect()
+    }
+
+    /// The newest vote, with its height.
+    pub fn newest(&self) -> Option<(u64, Bytes)> {
+        self.0.borrow().back().cloned()
+    }
+
+    /// Waits until there is a vote above a height.
+    pub async fn wait_above(&self, height: u64) {
+        let is_above = |votes: &VecDeque<(u64, Bytes)>| votes.back().is_some_and(|(at, _)| *at > height);
+        // The sender is a part of `self`, so the channel stays open.
+        let _ = self.0.subscribe().wait_for(is_above).await;
+    }
+}

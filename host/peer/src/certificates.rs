@@ -1,0 +1,148 @@
+//! Takes other peers' quorum certificates for blocks that this peer has executed, and halts it for one that conflicts.
+//!
+//! Then a leader has forked the chain, or this peer computes wrong results. A conflicting vote alone only raises an alarm: otherwise
+//! every member could halt every peer (docs/decisions/0020-safety-by-counting.md).
+
+use crate::alarms::Cause;
+use crate::evidence::{check_proposals, convict};
+use crate::fetched::{block_of, checked_proof, fetch_proof};
+use crate::links::{BLOCK_TIMEOUT, Fetch, Link};
+use crate::node::Node;
+use crate::proofs::final_header;
+use crate::votes_in::take_certificate;
+use e2l_core::{Verdict, WINDOW};
+use e2l_ledger::Block;
+use e2l_ledger::proof::{Evidence, FinalHeaderProof};
+use e2l_store::StoreError;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Pause between two requests for the proof of a conflicting block.
+const FORK_INTERVAL: Duration = Duration::from_secs(1);
+/// How long blocks wait for votes before a peer is asked that says they are final.
+const VOTE_TIMEOUT: Duration = Duration::from_millis(200);
+
+/// Fetches the quorum certificates whose votes this peer has missed. Runs until the process ends.
+pub async fn follow_finality(node: Arc<Node>, link: Arc<Link>) {
+    loop {
+        let known = node.agreement.final_height();
+        let (_, claimed) = node.heard_peers.heights(&link.actor);
+        tokio::time::sleep(VOTE_TIMEOUT).await;
+        if claimed > known
+            && node.agreement.final_height() == known
+            && let Err(error) = fetch_certificates(&node, &link).await
+        {
+            tracing::error!(%error, "a quorum certificate cannot be stored");
+        }
+    }
+}
+
+/// Takes a peer's proofs of the executed blocks that are not final here, up to the first one that fails.
+///
+/// # Errors
+/// The store cannot be read or written.
+pub async fn fetch_certificates(node: &Node, link: &Link) -> Result<(), StoreError> {
+    let (known, tip) = (node.agreement.final_height(), node.newest().header.height);
+    if tip <= known || node.agreement.is_halted() {
+        return Ok(());
+    }
+    let count = (tip - known).min(WINDOW);
+    let Ok(mut replies) = link.fetch(Fetch::Proofs, known + 1, count as u32).await else {
+        return Ok(());
+    };
+    for height in known + 1..=known + count {
+        let Ok(Some(reply)) = link.next_block(&mut replies, BLOCK_TIMEOUT).await else {
+            break;
+        };
+        match checked_proof(node, &reply).await {
+            Ok(proof) if proof.header.height == height && take_proof(node, link, &proof).await? => {}
+            _ => break,
+        }
+    }
+    Ok(())
+}
+
+/// Watches one other peer's chain until the process ends.
+pub async fn watch_for_fork(node: Arc<Node>, link: Arc<Link>) {
+    let (actor, mut is_proven) = (&link.actor, false);
+    let cause = Cause::Conflict(actor.clone());
+    loop {
+        tokio::time::sleep(FORK_INTERVAL).await;
+        let Some(height) = node.agreement.conflict(actor) else {
+            node.alarms.clear(&cause);
+            continue;
+        };
+        let alarm = format!(
+            "the peer of {actor} has endorsed another block at height {height} than this peer has: compare the ledgers with `e2l audit`"
+        );
+        node.alarms.raise(cause.clone(), alarm);
+        if !is_proven && let Ok(proof) = fetch_proof(&node, &link, height).await {
+            match take_proof(&node, &link, &proof).await {
+                Ok(fits) => is_proven = !fits,
+                Err(error) => tracing::error!(%error, height, "the conflicting blocks cannot be compared"),
+            }
+        }
+    }
+}
+
+/// Takes a verified proof from a peer. Returns whether it fits this peer's chain.
+async fn take_proof(node: &Node, link: &Link, proof: &FinalHeaderProof) -> Result<bool, StoreError> {
+    take_certificate(node, proof)?;
+    let verdict = node.agreement.on_proof(proof);
+    node.advance();
+    if verdict != Verdict::Conflict {
+        return Ok(true);
+    }
+    let mut rest = proof
+        .headers()
+        .skip_while(|header| node.header_at(header.height) == Some(header.digest()));
+    let theirs = FinalHeaderProof {
+        header: rest.next().unwrap_or(&proof.header).clone(),
+        descendants: rest.cloned().collect(),
+        signatures: proof.signatures.clone(),
+    };
+    report_conflict(node, link, &theirs).await?;
+    Ok(false)
+}
+
+/// Raises the alarm if this peer has halted, and keeps the evidence. `theirs` proves a block that conflicts with this peer's.
+async fn report_conflict(node: &Node, link: &Link, theirs: &FinalHeaderProof) -> Result<(), StoreError> {
+    let (actor, height) = (&link.actor, theirs.header.height);
+    let alarm = |difference: &str| {
+        if node.agreement.is_halted() {
+            let alarm = format!(
+                "this peer has halted, because the peer of {actor} proves that another block {height} is final{difference}"
+            );
+            node.alarms.raise(Cause::Halted, alarm);
+        }
+    };
+    node.agreement.on_conflict(actor, height);
+    alarm("");
+    if let Ok(own) = final_header(node, height) {
+        let pieces = Evidence::of_conflict(&own, theirs, &node.anchor.config_at(height));
+        pieces.iter().try_for_each(|evidence| convict(node, evidence))?;
+    }
+    if let Ok((theirs, _)) = block_of(node, link, height).await
+        && let Some(own) = node.store.view().block(height)?
+    {
+        alarm(&format!(": {}", first_difference(&own, &theirs)));
+        check_proposals(node, &own.proposal, &theirs.proposal)?;
+    }
+    Ok(())
+}
+
+/// Describes the first difference between two blocks of one height.
+fn first_difference(own: &Block, theirs: &Block) -> String {
+    if own.header.proposal != theirs.header.proposal {
+        return "a leader has sent the two peers different proposals".to_owned();
+    }
+    let both = own.results.iter().zip(&theirs.results).enumerate();
+    let differing = both.into_iter().find(|(_, (own, theirs))| own != theirs);
+    let Some((index, (own, theirs))) = differing else {
+        return "all its results are the same, the state is another".to_owned();
+    };
+    format!(
+        "the first transaction that differs is {} at index {index}: here {} with {} fuel, there {} with {}",
+        theirs.id, own.code, own.fuel, theirs.code, theirs.fuel
+    )
+}

@@ -1,0 +1,51 @@
+//! One entry in the history of the configuration. One actor alone can add eight a day, so each must be small.
+
+use super::FinalHeaderProof;
+use crate::config::NetworkConfig;
+use crate::governance::authorities_digest;
+use crate::hash::{Digest, Domain};
+use crate::in_force::InForce;
+use std::sync::Arc;
+
+/// What is in force from a height on.
+#[derive(Debug, Clone)]
+pub struct ConfigVersion {
+    /// First height that is executed under it.
+    pub from: u64,
+    /// The configuration, and the keys that are revoked.
+    pub config: Arc<InForce>,
+    /// The quorum certificate of the block that has brought it. `None` for the genesis, and if the caller vouches for it.
+    pub(super) certificate: Option<Arc<FinalHeaderProof>>,
+    /// Commitment to the configuration.
+    pub(super) root: Digest,
+    /// Digest of the actors' authorities and the revoked keys.
+    trust: Digest,
+}
+
+impl ConfigVersion {
+    pub(super) fn new(from: u64, in_force: InForce, certificate: Option<FinalHeaderProof>) -> Self {
+        Self {
+            from,
+            root: in_force.root(),
+            trust: trust_digest(&in_force),
+            config: Arc::new(in_force),
+            certificate: certificate.map(Arc::new),
+        }
+    }
+
+    /// Whether both have the same authorities and revoked keys, and so trust the same X.509 certificates.
+    pub fn trusts_like(&self, other: &Self) -> bool {
+        self.trust == other.trust
+    }
+}
+
+fn trust_digest(config: &NetworkConfig) -> Digest {
+    config
+        .actors
+        .iter()
+        .fold(config.revocations.digest, |digest, actor| {
+            let named =
+                Domain::ConfigPart.hash_pair(&digest, &Domain::ConfigPart.hash(actor.name.as_bytes()));
+            Domain::ConfigPart.hash_pair(&named, &authorities_digest(&actor.authorities))
+        })
+}
