@@ -126,7 +126,8 @@ impl Containers {
     }
 
     fn service(self, number: u64) -> String {
-        let one_of = |count: u64| (count / OF_SHOP).max(1);
+        // Even a small month has both services.
+        let one_of = |count: u64| (count / OF_SHOP).max(2);
         if number.is_multiple_of(one_of(self.count * u64::from(self.engines))) {
             SHOP.to_owned()
         } else if self.engine == 0 && number % one_of(self.count) == 1 {
