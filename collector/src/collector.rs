@@ -1,9 +1,8 @@
 //! A collector, put together.
 
-use crate::accepted_loss::AcceptedLoss;
 use crate::clock::now_nano;
 use crate::error::CollectorError;
-use crate::followers::{follow_configuration, rotate};
+use crate::followers::{follow_configuration, follow_seals, rotate};
 use crate::gap;
 use crate::heartbeat::Heartbeat;
 use crate::inventory::Inventories;
@@ -19,13 +18,12 @@ use crate::source::{
     Alive, ContainerdSource, DockerSource, EngineOptions, Given, ReplaySource, Resume, Source, SourceError,
     SourceSpec, SyntheticSource,
 };
-use crate::spool::{BatchLimits, Directory, Opening, Owner, Spool};
+use crate::spool::{BatchLimits, Directory, Opening, Owner, Spool, Verdict};
 use crate::stats::SharedStats;
 use crate::submit::{Asks, SubmitError, Submitter, newest_place, settled_place};
 use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress, serve_metrics};
 use e2l_identity::{
-    CurrentIdentity, ExpectedPeer, Expiry, Wanted, client_config, introduction_config, read_pins,
-    watch_expiry,
+    CurrentIdentity, ExpectedPeer, Expiry, Wanted, client_config, introduction_config, watch_expiry,
 };
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Digest, GenesisFile, NetworkConfig, Role, Signer};
@@ -86,8 +84,7 @@ impl Collector {
         let (identity, new_identities) = origin.open(wanted).await?;
         let identity = CurrentIdentity::new(identity);
         let network = genesis.genesis.digest();
-        let pins = read_pins(&options.genesis, &network)?;
-        let anchor = Arc::new(Anchor::checked(&genesis.genesis).with_pins(pins));
+        let anchor = Arc::new(Anchor::checked(&genesis.genesis));
         let config = genesis.genesis.config;
         keep_first(&config.labels);
         let member = identity.member().clone();
@@ -100,7 +97,6 @@ impl Collector {
             });
         }
         let tls = client_config(&identity, anchor.clone(), ExpectedPeer::Any)?;
-        let accepted_loss = AcceptedLoss::find(&options.spool_dir)?;
         let saved_changes = SavedChanges::load(&options.spool_dir, &anchor);
         let prefer = [options.peers.as_slice(), std::slice::from_ref(&member.actor)].concat();
         let peers = peers_in_order(&config, &prefer);
@@ -158,7 +154,10 @@ impl Collector {
         let mut recorder = Recorder::new(code);
         let component = recorder.component();
         spool.set_executable(executable);
+        spool.set_max_bytes(options.spool_max_bytes);
         spool.record_by(component);
+        // The running pipeline deals with a new epoch.
+        let place = place.and_then(|(place, epoch)| (epoch == spool.epoch()).then_some(place));
         // What this spool never signed, and waits at a peer, comes on the ledger first. Until then nothing is signed.
         let place = place.filter(|place| {
             place
@@ -169,23 +168,10 @@ impl Collector {
         let is_placed = !resumed || place.is_some();
         let head = place.map(|place| place.head);
         let most = BatchLimits::new(&anchor.newest().limits, options.batch.max_events).event_bytes;
-        if let Some(head) = head.filter(|head| !spool.has_signed(head) || !spool.can_follow(head)) {
+        if let Some(head) = head.filter(|head| spool.compare(head, spool.epoch(), true) == Verdict::Diverges)
+        {
             let reason = Reason::of(&spool, &head, None, started_nano);
             Renewal::after(head, reason).renew(&mut spool, (&mut recorder, most), &stats)?;
-        }
-        if let Some(accepted) = accepted_loss {
-            let head = settled_place(&client, &anchor, &owner.sender).await?.head;
-            if spool.is_ahead_of(&head) {
-                let reason = Reason::LostBatches {
-                    since_nano: started_nano,
-                };
-                Renewal::after(head, reason).renew(&mut spool, (&mut recorder, most), &stats)?;
-            } else {
-                tracing::warn!(
-                    "a peer has proven all final batches of this collector, so `accept-loss` changes nothing"
-                );
-            }
-            accepted.use_up()?;
         }
         stats.change(|stats| {
             stats.component = code_name(component);
@@ -252,6 +238,12 @@ impl Collector {
             self.anchor.clone(),
             self.saved_changes,
         ));
+        followers.spawn(follow_seals(
+            self.client.clone(),
+            self.anchor.clone(),
+            self.spool.sender().clone(),
+            progress_sender.downgrade(),
+        ));
         let stats = self.stats.clone();
         let tell = move |expiry| stats.certificate_ends(expiry);
         followers.spawn(watch_expiry(self.identity.clone(), tell));
@@ -260,7 +252,7 @@ impl Collector {
         let submitter = Submitter::new(
             &self.client,
             (self.anchor.clone(), &*self.identity),
-            (window, self.spool.failed()),
+            (window, self.spool.failed(), self.spool.epoch()),
             batches,
             progress_sender,
             (self.stats.clone(), self.code.clone()),
@@ -446,12 +438,12 @@ async fn open_spool(
         Ok(spool) => return Ok((spool, true)),
         Err(directory) => directory,
     };
-    let SenderPlace { head, waiting } = settled_place(client, anchor, &owner.sender).await?;
+    let (SenderPlace { head, waiting }, epoch) = settled_place(client, anchor, &owner.sender).await?;
     let last = waiting.map_or(0, |waiting| waiting.incarnation);
     let opening = Opening {
-        failed: head.failed,
         incarnation: head.incarnation.max(last).saturating_add(1),
-        previous: head.digest,
+        head: head.clone(),
+        epoch,
         opened_nano: started_nano,
     };
     let mut spool = Spool::begin(directory, owner, &opening)?;

@@ -1,14 +1,16 @@
-//! What a collector follows while it runs: the network's configuration, and its own certificate.
+//! What a collector follows while it runs: the network's configuration, which batches are sealed, and its own certificate.
 
 use crate::clock::now_nano;
 use crate::saved_changes::SavedChanges;
-use e2l_client::LedgerClient;
+use crate::submit::{Progress, epoch_of};
+use e2l_client::{LedgerClient, Verifier};
 use e2l_identity::{CurrentIdentity, IdentitySource};
+use e2l_ledger::Member;
 use e2l_ledger::proof::Anchor;
 use e2l_reader::learn_changes;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, mpsc};
 use tokio::time::sleep;
 
 /// Between two questions for changes of the configuration. With the time until an open connection is looked at anew, a
@@ -16,6 +18,8 @@ use tokio::time::sleep;
 const ASK_EVERY: Duration = Duration::from_secs(3);
 /// Least time between two searches for peers that have moved. Each opens a connection to every known address.
 const SEARCH_PAUSE: Duration = Duration::from_secs(30);
+/// Between two questions for a seal. One seal covers all earlier batches, and they are kept for days anyway.
+const SEAL_EVERY: Duration = Duration::from_secs(600);
 
 /// Learns the changes of the configuration, verifies each, and saves them for the next start. It never returns.
 pub async fn follow_configuration(client: LedgerClient, anchor: Arc<Anchor>, mut saved: SavedChanges) {
@@ -48,6 +52,29 @@ async fn ask_in_turn(client: &LedgerClient, anchor: &Anchor, unanswered: &Notify
                 unanswered.notify_one();
             }
             sleep(ASK_EVERY).await;
+        }
+    }
+}
+
+/// Reports which batches are sealed. The submitter's proofs do not show it: they come before the slowest voter has signed.
+pub async fn follow_seals(
+    client: LedgerClient,
+    anchor: Arc<Anchor>,
+    sender: Member,
+    progress: mpsc::WeakUnboundedSender<Progress>,
+) {
+    loop {
+        for peer in client.peers() {
+            let one = client.only(&peer.actor);
+            if let Some(verifier) = one.map(|one| Verifier::new(one, anchor.clone()))
+                && let Ok((head, Some(block))) = verifier.sender_head_at(&sender).await
+                && block.is_sealed()
+                && let Some(progress) = progress.upgrade()
+            {
+                // This fails only when the collector stops.
+                let _ = progress.send(Progress::Sealed(head, epoch_of(&anchor, &block.header)));
+            }
+            sleep(SEAL_EVERY).await;
         }
     }
 }

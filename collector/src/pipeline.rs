@@ -4,8 +4,10 @@
 //! or when an event has waited as long as it may for its batch. Nothing is handed on before it is durable.
 //!
 //! [`taking`] has what is taken, [`pace`] when batches are cut, [`returned`] what comes of events that the ledger did not execute,
-//! [`own_word`] what the collector says itself, [`room`] what it does when spool or disk are full, [`throttling`] what it does before that.
+//! [`own_word`] what the collector says itself, [`room`] what it does when spool or disk are full, [`throttling`] what it does before that,
+//! [`epoch`] what it does after a resume.
 
+mod epoch;
 mod own_word;
 mod pace;
 mod returned;
@@ -25,7 +27,7 @@ use crate::inventory::Inventories;
 use crate::recording::{CurrentCode, NewCode, Recorder};
 use crate::renewal::{Reason, Renewal};
 use crate::source::Given;
-use crate::spool::{BatchLimits, Position, Prepared, Spool, SpoolError};
+use crate::spool::{BatchLimits, Position, Prepared, Spool, SpoolError, Verdict};
 use crate::stats::SharedStats;
 use crate::submit::{Placed, Progress, Proven};
 use e2l_identity::CurrentIdentity;
@@ -155,7 +157,7 @@ impl Pipeline {
         loop {
             let few = taken.len() < FEW;
             self.round(&mut taken)?;
-            if !open && self.spool.unfinal() == 0 {
+            if !open && self.spool.unfinal() == 0 && self.spool.epoch() >= self.anchor.newest().epoch {
                 // So that the next start knows it too.
                 block_in_place(|| self.commit())?;
                 return Ok(Drained::Done);
@@ -180,7 +182,7 @@ impl Pipeline {
             tokio::select! {
                 count = self.events.recv_many(&mut taken, ROUND), if takes => open = count > 0,
                 progress = self.progress.recv() => match progress {
-                    Some(progress) => self.note(progress),
+                    Some(progress) => self.note(progress)?,
                     None => {
                         block_in_place(|| self.commit())?;
                         return Ok(Drained::Abandoned);
@@ -191,7 +193,7 @@ impl Pipeline {
                 () = self.stats.troubled() => {}
             }
             while let Ok(progress) = self.progress.try_recv() {
-                self.note(progress);
+                self.note(progress)?;
             }
         }
     }
@@ -208,24 +210,31 @@ impl Pipeline {
         }
     }
 
-    fn note(&mut self, progress: Progress) {
+    fn note(&mut self, progress: Progress) -> Result<(), CollectorError> {
         match progress {
             Progress::Settled(last) => self.settled = self.settled.max(last),
             Progress::Proven(proven) => self.proven.push_back(proven),
+            Progress::Sealed(head, epoch) => self.spool.seal(&head, epoch),
             Progress::NotExecuted(why) => self.stands_still(why),
             Progress::Unnamed(events) => self.say_unnamed(events),
             Progress::Clock(ahead) => self.peers_ahead(ahead),
             Progress::GivenUp(head) => self.give_up(head, Reason::NotTaken),
             Progress::Stands {
                 place,
+                epoch,
                 is_newest,
                 is_overdue,
                 answer,
             } => {
+                let placed = match epoch > self.spool.epoch() {
+                    true => self.enter_epoch(place.head, epoch)?,
+                    false => self.place(place, is_newest, is_overdue),
+                };
                 // Nobody waits for it only when the collector stops.
-                let _ = answer.send(self.place(place, is_newest, is_overdue));
+                let _ = answer.send(placed);
             }
         }
+        Ok(())
     }
 
     /// Goes on where the collector stands, or in another incarnation if the spool has not left it there.
@@ -235,8 +244,8 @@ impl Pipeline {
         if unsigned.is_some() && !is_overdue {
             return Placed::Waits;
         }
-        let goes_on = self.spool.has_signed(&head) && (!is_newest || self.spool.can_follow(&head));
-        if goes_on && unsigned.is_none() {
+        let verdict = self.spool.compare(&head, self.spool.epoch(), is_newest);
+        if verdict == Verdict::Agrees && unsigned.is_none() {
             self.standstill.awaits_refused |= self.spool.has_unknown_failures(&head);
             if self.signing == Signing::Waits {
                 self.signing = Signing::Begins;

@@ -1,6 +1,7 @@
 //! Follows how much of their shared quota the actor's collectors have used.
 
 use crate::stats::SharedStats;
+use crate::submit::epoch_of;
 use e2l_client::{LedgerClient, Verifier};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Canonical, Member, QuotaUse, StateKey};
@@ -18,7 +19,8 @@ const PATIENCE: Duration = Duration::from_secs(10);
 #[derive(Debug, Clone, Copy)]
 struct Reading {
     used: QuotaUse,
-    height: u64,
+    /// Epoch and height.
+    block: (u64, u64),
     block_time_nano: i64,
     arrived: Instant,
 }
@@ -79,7 +81,7 @@ async fn follow(
             if taken != taken_at_proof
                 && let Some(one) = client.only(&peer.actor)
                 && let Some(reading) = read(&Verifier::new(one, anchor.clone()), &key).await
-                && newest.borrow().is_none_or(|known| known.height < reading.height)
+                && newest.borrow().is_none_or(|known| known.block < reading.block)
             {
                 taken_at_proof = taken;
                 newest.send_replace(Some(reading));
@@ -98,7 +100,7 @@ async fn read(peer: &Verifier, key: &StateKey) -> Option<Reading> {
     let used = value.map(|bytes| QuotaUse::decode(&bytes)).transpose().ok()?;
     Some(Reading {
         used: used.unwrap_or_default(),
-        height: block.header.height,
+        block: (epoch_of(peer.anchor(), &block.header), block.header.height),
         block_time_nano: block.header.time_nano,
         arrived: Instant::now(),
     })

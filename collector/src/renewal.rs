@@ -33,7 +33,7 @@ pub enum Reason {
         /// Batches of this incarnation wait at peers, and have not come on the ledger: the new one is a later one. 0 for none.
         above: u64,
     },
-    /// The ledger has lost final batches, and the operator has accepted that.
+    /// A resume has dropped final batches that the spool has evicted.
     LostBatches {
         /// As for an older copy.
         since_nano: i64,

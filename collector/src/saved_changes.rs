@@ -4,6 +4,7 @@
 //! the collector trusts this file, as it trusts its spool. If the file is damaged or belongs to another network, the changes are
 //! learned from the peers again.
 
+use e2l_ledger::Digest;
 use e2l_ledger::proof::Anchor;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -11,13 +12,13 @@ use std::path::{Path, PathBuf};
 /// The file of one collector.
 pub struct SavedChanges {
     path: PathBuf,
-    /// How many configurations the file has, that of the genesis included.
-    count: usize,
+    /// Root of the newest configuration in the file.
+    root: Digest,
 }
 
 impl SavedChanges {
     /// The file's name has its version. It holds a [`checksum`], then a Borsh list of [`e2l_ledger::proof::KnownChange`].
-    pub const FILE: &str = "configuration-1";
+    const FILE: &str = "configuration-1";
 
     /// Reads the file in a spool's directory, and gives its changes to `anchor`.
     pub fn load(spool: &Path, anchor: &Anchor) -> Self {
@@ -27,19 +28,19 @@ impl SavedChanges {
         {
             tracing::warn!(path = %path.display(), %error, "saved changes cannot be used: the peers are asked");
         }
-        let count = anchor.count();
-        Self { path, count }
+        let root = anchor.newest().root();
+        Self { path, root }
     }
 
     /// Saves what `anchor` has learned. After an error a later call tries again.
     pub fn update(&mut self, anchor: &Anchor) {
-        let count = anchor.count();
-        if count == self.count {
+        let root = anchor.newest().root();
+        if root == self.root {
             return;
         }
         match tokio::task::block_in_place(|| write(&self.path, anchor)) {
             Ok(()) => {
-                self.count = count;
+                self.root = root;
                 tracing::info!(
                     from = anchor.newest_from(),
                     "the network's configuration has changed"

@@ -266,7 +266,7 @@ fn a_crash_on_the_way_leaves_the_old_spool_or_the_new_one_whole() {
         .to_str()
         .unwrap()
         .trim_start_matches('0');
-    std::fs::write(old.spool_dir().join("reopened"), first).unwrap();
+    std::fs::write(old.spool_dir().join("reopened"), format!("{first} 1")).unwrap();
     let mut spool = old.open().unwrap();
     assert_eq!(spool.incarnation(), 2);
     assert_eq!(ids(&all(&mut spool, &old)), ["a", "b", "statement"]);

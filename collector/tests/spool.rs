@@ -173,7 +173,7 @@ fn damage_in_the_middle_refuses_to_start_at_every_byte() {
 }
 
 #[test]
-fn final_segments_are_deleted_and_the_chain_goes_on() {
+fn final_segments_are_set_aside_and_the_chain_goes_on() {
     let collector = Collector::new();
     let mut spool = collector.begin();
     let first = segments(collector.spool_dir());
@@ -458,7 +458,7 @@ fn requeued_events_keep_their_order_through_restarts_and_deleted_segments() {
     }
     assert_eq!(executed, Vec::from_iter(0..EVENTS));
     assert_eq!(spool.unfinal(), 0);
-    assert!(spool.bytes() < 10 << 20, "final segments are deleted");
+    assert!(spool.bytes() < 10 << 20, "final segments are set aside");
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod blindness;
 mod burst;
 mod continuity;
 mod docker;
+mod kept_batches;
 mod recording;
 mod reopening;
 mod source_contract;

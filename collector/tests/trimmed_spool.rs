@@ -3,7 +3,7 @@
 use e2l_collector::spool::{BatchLimits, Directory, Opening, Owner, Spool};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::event::{Event, EventKind, Observation};
-use e2l_ledger::{Digest, Domain, Limits, Member, Role, Signer};
+use e2l_ledger::{Domain, Limits, Member, Role, SenderHead, Signer};
 use std::collections::BTreeMap;
 use std::path::Path;
 use time::OffsetDateTime;
@@ -69,9 +69,9 @@ fn events_that_were_unbatched_when_a_segment_began_are_not_missed_once_it_is_the
         sender: signer.certificate().member().clone(),
     };
     let opening = Opening {
-        failed: 0,
         incarnation: 1,
-        previous: Digest::ZERO,
+        head: SenderHead::default(),
+        epoch: 0,
         opened_nano: 1,
     };
     let directory = Directory::lock(&path).unwrap();

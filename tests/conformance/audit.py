@@ -5,7 +5,7 @@
 
 Walks the blocks from the genesis on: encodings and roots, the chains of headers and of proposals, the leader's and
 every sender's signature and certificate at the block's time, each envelope's judgement, each collector's sequence and
-links, every proposal and decision about the network with the configuration that comes of them, the finality policy, and
+links, every proposal, decision and resume with the configuration that comes of them, the finality policy, and
 the state root of every height, with all log heads, made anew from the calls. Exit 0 when all of it holds, 1 with the
 first height that does not, 2 when there is nothing to audit, 3 when all else holds but some state roots could not be computed.
 """
@@ -102,6 +102,8 @@ class Audit:
         # Components by digest, those of the genesis; others come with proposals. What contracts have, and what runs, by name.
         self.components, self.spaces, self.running = components, {}, {}
         self.height, self.transactions, self.changes = 0, 0, 0
+        # Final headers that are not verified yet.
+        self.unproven = []
         # Whose call has met the policy of a proposal.
         self.callers = {}
         # Digest of the component that event.md describes: the first that is active as `eventdb`.
@@ -143,15 +145,11 @@ class Audit:
              "its transactions are not those that its header commits to")
         self.headers.append(below["digest"])
         self.state.put(state_key(0, b"headers", b""), self.headers.encode())
-        leader = proposal[0][0]["leader"]
-        hold(self.quota_use(leader)[1] < 2 * self.limits["actor_daily_bytes"], "its leader may not propose it today")
-        refused = self.learn(proposal[1])
-        self.leader(proposal)
-        self.stepped = False
-        refused += self.execute(envelopes, [result for result, _ in results])
-        if refused:
-            self.count_use(leader, refused)
-        self.put_in_force(header)
+        self.stepped, results = False, [result for result, _ in results]
+        if proposal[0][0]["leader"][1] == ADMIN:
+            self.resume(header, proposal, results)
+        else:
+            self.ordered(header, proposal, envelopes, results)
         for contract in self.running.values():
             contract.end_block()
         if self.stepped and not self.unknown_from and header["state_root"] != self.state.root():
@@ -159,13 +157,45 @@ class Audit:
             self.unknown("whether a step of a preparation was within its limits, and the words if it was not")
         if not self.unknown_from:
             hold(header["state_root"] == self.state.root(), "its state root is not that of the state made anew")
-        try:
-            formats.verify_final_header(finality, self.anchor)
-        except Failure as failure:
-            raise Failure(f"it is not proven to be final: {failure}") from failure
+        # A proof may end with a resume, whose voters are known only when its block is checked.
+        self.unproven.append(finality)
+        self.check_proofs(self.height)
         self.transactions += len(results)
         self.tip = dict(height=self.height, time=self.time, proposal=header["proposal"],
                         digest=digest("header", b"\1" + encoded))
+
+    def check_proofs(self, height=None):
+        """Verifies the proofs whose certified header is at this height or below; without a height, all."""
+        is_due = lambda proof: height is None or proof["header"][0]["height"] + len(proof["descendants"]) <= height
+        due, self.unproven = [*filter(is_due, self.unproven)], [*itertools.filterfalse(is_due, self.unproven)]
+        for proof in due:
+            try:
+                formats.verify_final_header(proof, self.anchor)
+            except Failure as failure:
+                raise Finding(f"block {proof['header'][0]['height']}: it is not proven to be final: {failure}") from failure
+
+    def ordered(self, header, proposal, envelopes, results):
+        """Executes a leader's proposal."""
+        leader = proposal[0][0]["leader"]
+        hold(self.quota_use(leader)[1] < 2 * self.limits["actor_daily_bytes"], "its leader may not propose it today")
+        refused = self.learn(proposal[1])
+        self.leader(proposal)
+        refused += self.execute(envelopes, results)
+        if refused:
+            self.count_use(leader, refused)
+        self.put_in_force(header)
+
+    def resume(self, header, proposal, results):
+        try:
+            resume = governance.Resume(proposal, self.in_force)
+        except Failure as failure:
+            raise Failure("its resume is not valid") from failure
+        hold(resume.is_block(header), "it is not the block that its resume determines")
+        hold(results == [(self.identity(statement), VALID, 0, b"") for (statement, _), _, _ in resume.requests],
+             "its results are not those of a resume")
+        self.learn(proposal[1])
+        self.governance.note_former(self.config, resume.after.config)
+        self.put_config(self.in_force, resume.after)
 
     def put_in_force(self, header):
         """Makes the changes that the block has approved; their outcome must be what its header names."""
@@ -186,19 +216,23 @@ class Audit:
         self.governance.put_in_force(became, before.config, self.height, approver)
         self.go_on_preparing(config, [key for key, what in became if what == "prepared"])
         if after:
-            for key in self.governance.close_obsolete(before, after, self.height):
-                self.put_failed(key)
-            known = len(before.config.get("revoked", ()))
-            for number, key in enumerate(after.config.get("revoked", ())[known:], known):
-                self.state.put(state_key(0, b"revoked", bytes.fromhex(key)), struct.pack(">Q", number))
-            self.reset_quotas(before.config, after.config)
-            encoding = b"\1" + after.encoding
-            self.state.put(state_key(0, b"configs", struct.pack(">Q", after.start)), encoding)
-            self.state.put(state_key(0, b"config", b""), encoding)
-            self.anchor.learn(after)
-            self.changes += 1
-            self.in_force = after
-            self.look_at_contracts()
+            self.put_config(before, after)
+
+    def put_config(self, before, after):
+        """Writes the configuration of the next height, and what follows from it."""
+        for key in self.governance.close_obsolete(before, after, self.height):
+            self.put_failed(key)
+        known = len(before.config.get("revoked", ()))
+        for number, key in enumerate(after.config.get("revoked", ())[known:], known):
+            self.state.put(state_key(0, b"revoked", bytes.fromhex(key)), struct.pack(">Q", number))
+        self.reset_quotas(before.config, after.config)
+        encoding = b"\1" + after.encoding
+        self.state.put(state_key(0, b"configs", struct.pack(">Q", after.start)), encoding)
+        self.state.put(state_key(0, b"config", b""), encoding)
+        self.anchor.learn(after, before)
+        self.changes += 1
+        self.in_force = after
+        self.look_at_contracts()
 
     def put_failed(self, key):
         """Stores a failed proposal with the message from the export. The block's state root shows whether that message is true."""
@@ -258,8 +292,7 @@ class Audit:
         if finished and not done:
             return self.unknown("the words with which a migration after a preparation failed")
         if finished:
-            self.migrate(first.proposal, config, caller, b"")
-            self.governance.note_former(record.proposal, config, self.height)
+            self.governance.note_former(config, self.migrate(first.proposal, config, caller, b""))
             record.outcome = b"\1" + struct.pack("<Q", self.height + 1)
             self.governance.end_preparation()
         self.governance.put_record(record)
@@ -372,7 +405,7 @@ class Audit:
             found.append((kind, content, signed, digest("envelope", signed + signature)))
             calls += 1 if kind else len(called)
             size += self.size([called] if kind else called)
-        if len(envelopes) > 1:
+        if len(envelopes) > 1 and ordered["leader"][1] != ADMIN:
             hold(calls <= self.limits["block_max_transactions"] and size <= self.limits["block_max_bytes"],
                  "it is over a limit of blocks")
         root = merkle([envelope for *_, envelope in found])
@@ -445,6 +478,8 @@ class Audit:
             return BAD_SIGNATURE
         if statement["network"] != self.anchor.network:
             return OTHER_NETWORK
+        if kind and statement["epoch"] != self.config["epoch"]:
+            return EXPIRED
         if not self.is_well_formed(kind, statement, calls):
             return BAD_PAYLOAD
         if statement["sender"][0] != certificate.member:
@@ -679,6 +714,7 @@ def audit(directory):
             audit.block(block.read_bytes(), proof.read_bytes())
         except (Failure, AssertionError, ValueError) as error:
             raise Finding(f"block {height}: {error or 'it is malformed'}") from error
+    audit.check_proofs()
     return audit
 
 

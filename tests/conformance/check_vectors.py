@@ -253,8 +253,8 @@ class Reader:
                     component=self.option(self.hash), executable=self.hash())
 
     def request_header(self):
-        return dict(network=self.hash(), sender=self.span(self.member), nonce=self.take(16), expires=self.u64(),
-                    call=self.hash())
+        return dict(network=self.hash(), epoch=self.u64(), sender=self.span(self.member), nonce=self.take(16),
+                    expires=self.u64(), call=self.hash())
 
     def batch(self):
         return self.span(self.batch_header), self.list(self.call), self.span(self.signature)
@@ -408,7 +408,8 @@ class Reader:
         return dict(name=self.text(), version=self.text(), digest=self.hash().hex())
 
     def config_change(self):
-        return dict(config=self.config(), revoked=self.list(self.hash), finality=self.final_header())
+        return dict(config=self.config(), revoked=self.list(self.hash), finality=self.final_header(),
+                    resume=self.option(self.proposal))
 
     def evidence(self):
         kind = self.tag(3)
@@ -879,9 +880,14 @@ class Anchor:
         """The configuration that a height is executed under, as far as is known."""
         return next(in_force for in_force in reversed(self.versions) if in_force.start <= height)
 
-    def learn(self, version):
-        """Takes the next configuration, or one that is known."""
-        if version.start > self.versions[-1].start:
+    def resumes_at(self, height):
+        return self.at(height).config["epoch"] < self.at(height + 1).config["epoch"]
+
+    def learn(self, version, before):
+        """Takes the configuration that follows `before`, or one that is known. A higher epoch replaces what followed before."""
+        if version.config["epoch"] > self.versions[-1].config["epoch"]:
+            del self.versions[self.versions.index(before) + 1:]
+        if before is self.versions[-1]:
             self.versions.append(version)
         known = self.at(version.start)
         check((known.start, known.root) == (version.start, version.root), "Inconsistent")
@@ -892,23 +898,37 @@ LIMITS = [(name, int(low.replace(",", "")), int(high.replace(",", ""))) for name
 assert len(LIMITS) == 24
 
 
+def follows(header, below):
+    """`below` comes with its bytes."""
+    below, encoded = below
+    return (header["network"] == below["network"] and header["previous"] == digest("header", b"\1" + encoded)
+            and header["config_root"] == below["next_config_root"]
+            and header["height"] == below["height"] + 1 and header["time"] >= below["time"])
+
+
+def check_quorum(proof, version):
+    certified, encoded = [proof["header"], *proof["descendants"]][-1]
+    vote = certified["network"] + struct.pack("<Q", certified["height"]) + digest("header", b"\1" + encoded)
+    for actor, signature in proof["signatures"].items():
+        check(actor in version.keys and ed25519(version.keys[actor], digest("endorsement", b"\1" + vote), signature), "Endorsement")
+    check(len(proof["signatures"]) >= version.required, "TooFewEndorsements")
+
+
 def verify_final_header(proof, anchor):
     chain = [proof["header"], *proof["descendants"]]
-    (first, encoded), (certified, last) = chain[0], chain[-1]
+    (first, encoded), top = chain[0], chain[-1][0]["height"]
     check(first["network"] == anchor.network, "OtherNetwork")
-    check(len(chain) <= WINDOW, "Inconsistent")
-    for (below, before), (header, _) in zip(chain, chain[1:]):
-        follows = (header["network"] == below["network"] and header["previous"] == digest("header", b"\1" + before)
-                   and header["height"] == below["height"] + 1 and header["time"] >= below["time"])
-        check(follows and header["config_root"] == below["config_root"] == below["next_config_root"], "Chain")
-    own = anchor.at(first["height"])
-    check(first["config_root"] == own.root == anchor.at(certified["height"]).root, "Configuration")
-    vote = digest("endorsement", b"\1" + anchor.network + struct.pack("<Q", certified["height"]) + digest("header", b"\1" + last))
-    for actor, signature in proof["signatures"].items():
-        check(actor in own.keys and ed25519(own.keys[actor], vote, signature), "Endorsement")
-    check(len(proof["signatures"]) >= own.required, "TooFewEndorsements")
+    check(all(follows(header, below) for below, (header, _) in zip(chain, chain[1:])), "Chain")
+    window = chain[:-1] if anchor.resumes_at(top) else chain
+    check(len(window) <= WINDOW and all(header["config_root"] == first["config_root"] for header, _ in window), "Chain")
+    for header, _ in chain:
+        height = header["height"]
+        check(header["config_root"] == anchor.at(height).root, "Configuration")
+        check(not anchor.resumes_at(height) or header["next_config_root"] == anchor.at(height + 1).root, "Configuration")
+    signers = anchor.at(top + anchor.resumes_at(top))
+    check_quorum(proof, signers)
     return first, dict(height=first["height"], digest=digest("header", b"\1" + encoded).hex(),
-                       endorsed_by=list(proof["signatures"]), voters=len(own.voters))
+                       endorsed_by=list(proof["signatures"]), voters=len(signers.voters))
 
 
 def check_inclusion(proof, leaf, count, root):
@@ -1041,10 +1061,26 @@ def verify_ancestry(proof, anchor):
     return dict(headers=[[run["start"], [one.hex() for one in run["headers"]]] for run in proof["runs"]], block=block)
 
 
+def check_resume(proof, before, newest):
+    import governance
+    finality = proof["finality"]
+    resume = governance.Resume(proof["resume"], before)
+    *below, (certified, _) = finality["header"], *finality["descendants"]
+    check(resume.is_block(certified) and below in ([], [resume.base]), "Resume")
+    check(resume.epoch <= newest.config["epoch"] or resume.is_approved_under(newest), "Resume")
+    check_quorum(finality, resume.after)
+
+
 def verify_config_change(proof, anchor):
     """Has the anchor learn a change."""
-    header, _ = verify_final_header(proof["finality"], anchor)
-    config, known = proof["config"], anchor.at(header["height"]).config
+    header, _ = proof["finality"]["header"]
+    if not proof["resume"]:
+        verify_final_header(proof["finality"], anchor)
+    check(header["network"] == anchor.network, "OtherNetwork")
+    before = next((version for version in reversed(anchor.versions)
+                   if version.root == header["config_root"] and version.start <= header["height"]), None)
+    check(before, "Configuration")
+    config, known, is_resume = proof["config"], before.config, proof["resume"] and not proof["finality"]["descendants"]
     named = header["next_config_root"]
     check(named != header["config_root"] and named == digest("config", b"\1" + encode_config(config)), "NotIncluded")
     config["revoked"] = [*known.get("revoked", []), *(key.hex() for key in proof["revoked"])]
@@ -1052,10 +1088,12 @@ def verify_config_change(proof, anchor):
         version = ConfigVersion(config, header["height"] + 1)
     except AssertionError as error:
         raise Failure("Inconsistent") from error
-    check(config["epoch"] == known["epoch"], "Inconsistent")
+    check(is_resume or config["epoch"] == known["epoch"], "Inconsistent")
     revocations = functools.reduce(with_revoked, proof["revoked"], known.get("revocations", NONE_REVOKED))
     check(revocations == config["revocations"], "NotIncluded")
-    anchor.learn(version)
+    if proof["resume"]:
+        check_resume(proof, before if is_resume else version, anchor.versions[-1])
+    anchor.learn(version, before)
     return dict(height=header["height"], config_root=version.root.hex())
 
 
@@ -1083,7 +1121,7 @@ def verify_evidence(proof, anchor):
     kind, *pieces = proof
     if kind == 0:
         return verify_two_chains(*pieces, anchor)
-    domain, wanted, place = (("proposal", "peer", ("term", "height")), ("batch", "collector", ("incarnation", "sequence")))[kind - 1]
+    domain, wanted, place = (("proposal", "peer", ("term", "height", "previous")), ("batch", "collector", ("incarnation", "sequence")))[kind - 1]
     statements = [statement for (statement, _), _, _ in pieces]
     check(len({tuple(statement[field] for field in place) for statement in statements}) == 1, "NoContradiction")
     digests, signers = [], []
@@ -1280,4 +1318,6 @@ def main():
 
 
 if __name__ == "__main__":
+    # `governance` imports this file, and both must mean the same `Failure`.
+    sys.modules["check_vectors"] = sys.modules[__name__]
     main()

@@ -288,6 +288,86 @@ class Proposal:
         return [bytes.fromhex(definition["digest"]) for definition in self.definitions()]
 
 
+# --- Resumes ------------------------------------------------------------------------------------------------
+MAX_EPOCH_STEP = 1024
+
+
+class Resume:
+    """The valid resume that a block proposal is, with the configuration `after` it. Another proposal raises Failure."""
+
+    def __init__(self, proposal, before):
+        (ordered, encoded), certificates, envelopes, signature = proposal
+        self.proposal = digest("proposal", b"\1" + encoded)
+        try:
+            assert envelopes and all(kind for kind, _ in envelopes)
+            self.requests = [request for _, request in envelopes]
+            self.certificates = [formats.Certificate(der) for der in certificates]
+            _, (_, _, argument), (first, _) = self.requests[0]
+            decode(argument, self.read)
+            assert [certificate.member[0] for certificate in self.certificates] == list(self.signers)
+            leaves = [self.check_approval(request, certificate, argument, before)
+                      for request, certificate in zip(self.requests, self.certificates, strict=True)]
+            base, _ = self.base
+            assert base["next_config_root"] == before.root and self.time >= base["time"] and signature == first
+            assert ordered == dict(
+                network=base["network"], leader=self.certificates[0].member, term=1, raft_index=base["raft_index"] + 1,
+                height=base["height"] + 1, previous=base["proposal"], time=self.time,
+                certificates_root=formats.merkle([certificate.digest for certificate in self.certificates]),
+                envelopes_root=formats.merkle(leaves), envelopes=len(leaves))
+            self.after = self.apply(before)
+        except (AssertionError, ValueError, Refused, formats.Failure) as error:
+            raise formats.Failure("Resume") from error
+
+    def read(self, reader):
+        def signer():
+            reader.option(lambda: (reader.u64(), reader.hash()))
+            return read_place(reader)
+
+        self.epoch, self.base, self.time = reader.u64(), reader.span(reader.header), reader.i64()
+        self.signers, self.dropped, self.revoked = reader.map(signer), list(reader.map(lambda: None)), reader.digests()
+
+    def check_approval(self, request, certificate, argument, before):
+        """Returns the digest of its envelope."""
+        (statement, encoded), call, (signature, signature_bytes) = request
+        (base, _), limits, signed = self.base, before.config["limits"], digest("request", b"\1" + encoded)
+        assert call == (NAME, "resume", argument) and statement["call"] == formats.call_digest(call)
+        assert len(argument) <= max(limits["argument_max_bytes"], limits["component_max_bytes"] + MAX_BYTES)
+        assert (statement["network"], statement["epoch"]) == (base["network"], before.config["epoch"])
+        assert statement["expires"] == base["height"] + 1 and certificate.key_digest.hex() not in self.revoked
+        assert statement["sender"][0] == certificate.member and certificate.member[1] == ADMIN
+        certificate.check_good(before.config, self.time)
+        certificate.check_signature(signature, signed)
+        return digest("envelope", signed + signature_bytes)
+
+    def apply(self, before):
+        assert 1 <= self.epoch - before.config["epoch"] <= MAX_EPOCH_STEP and self.is_approved_under(before)
+        config = copy.deepcopy(before.config) | {"epoch": self.epoch}
+        revoke(config, self.revoked)
+        for actor, place in self.signers.items():
+            assert actor in before.voters and actor not in self.dropped
+            assert bytes.fromhex(place["signing_key"]) not in before.keys.values()
+            actor_of(config, actor)["peer"] = admit(config, place)
+        for actor in self.dropped:
+            remove_actor(config, dict(name=actor))
+        after = ConfigVersion(config, self.base[0]["height"] + 2)
+        assert len(self.signers) >= after.required
+        return after
+
+    def is_approved_under(self, version):
+        """Whether two thirds of a configuration's voters have approved it, with certificates that are good there."""
+        def counts(certificate):
+            try:
+                certificate.check_good(version.config, self.time)
+                return certificate.member[0] in version.voters
+            except formats.Failure:
+                return False
+
+        return sum(map(counts, self.certificates)) >= version.policy("two_thirds")
+
+    def is_block(self, header):
+        return formats.follows(header, self.base) and (header["proposal"], header["next_config_root"]) == (self.proposal, self.after.root)
+
+
 # --- Records of proposals -----------------------------------------------------------------------------------
 OPEN, EXPIRED = b"\0", b"\4"
 
@@ -682,9 +762,8 @@ class Governance:
                 continue
         return after
 
-    def note_former(self, proposal, config, height):
-        """Records the actors and peers that leave by a proposal; returns the configuration after it."""
-        after = proposal.apply(config, height + 1).config
+    def note_former(self, config, after):
+        """Records the actors and peers that the configuration `after` lacks, and returns it."""
         for actor in config["actors"]:
             if not named(after["actors"], actor["name"]):
                 self.former[actor["name"]] = authorities_digest(actor["authorities"])
@@ -702,7 +781,7 @@ class Governance:
             record = self.records[key]
             if what == "active":
                 record.outcome = b"\1" + struct.pack("<Q", height + 1)
-                config = self.note_former(record.proposal, config, height)
+                config = self.note_former(config, record.proposal.apply(config, height + 1).config)
             elif what == "preparing":
                 record.outcome, record.since = preparing(height, 0), height
                 self.queue.append(Preparation(key, *approvers(key)))

@@ -2,8 +2,8 @@
 
 use super::peer::{Peer, Trace};
 use super::rules::{
-    BlockId, Chain, Halt, Header, InvalidProof, Policy, Refusal, Report, ResumeError, Source, Stored,
-    Verdict, WINDOW, choose_base,
+    BlockId, Chain, Halt, Header, InvalidProof, Policy, Refusal, Replica, Report, ResumeError, Source,
+    Stored, Verdict, WINDOW, choose_base,
 };
 use super::world::{Ledger, child, configuration, key, opening};
 use std::collections::BTreeMap;
@@ -129,6 +129,32 @@ fn a_peer_with_old_or_missing_files_neither_signs_nor_votes() {
         assert_eq!((peer.replica.halt(), peer.replica.group()), (Some(halt), None));
     }
     assert_eq!(trace.signed, []);
+}
+
+#[test]
+fn a_held_peer_repeats_signatures_and_stores_certificates_but_promises_nothing_new() {
+    let mut ledger = ledger(1, 1);
+    let mut peer = peer(&ledger);
+    ledger
+        .0
+        .push(child(&ledger.tip(), 2, Some(configuration("AB", 0))));
+    let (before, mut trace) = (peer.disk.clone(), Trace::default());
+    peer.replica = Replica::start(peer.key, before.clone());
+    peer.replica.hold(true);
+    assert_eq!(peer.replica.group(), None);
+    assert!(peer.execute(&ledger.tip(), Source::Raft(ledger.tip().group), &mut trace));
+    hear(&mut peer, "BC", ledger.tip().id);
+    assert_eq!(trace.signed, [ledger.0[1].id]);
+    assert_eq!(peer.disk.last_final, ledger.tip());
+    assert_eq!(
+        (peer.disk.signer_file, peer.disk.group),
+        (before.signer_file, before.group)
+    );
+
+    peer.replica.hold(false);
+    peer.act(&mut trace);
+    assert_eq!(trace.signed, [ledger.0[1].id, ledger.tip().id]);
+    assert_eq!(peer.replica.group(), Some(ledger.tip().next_group()));
 }
 
 #[test]

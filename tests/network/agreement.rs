@@ -185,7 +185,6 @@ async fn a_new_peer_brings_its_quorum_certificate_to_a_voter_that_waits_at_the_b
     until_final(&members, "provider", change).await;
     network.stop_peer(AWAY);
     network.replace_peer_files(AWAY, "next");
-    network.make_new(AWAY);
     network.listen_at(AWAY, &address);
     network.start_peer(AWAY);
     network.stop_peer("provider");
@@ -265,7 +264,7 @@ fn a_peer_whose_signer_file_is_damaged_does_not_start() {
     let file = network.root().join("actors/provider/peer/data/signer");
     let intact = std::fs::read(&file).unwrap();
     let flipped = Vec::from_iter(intact.iter().map(|byte| byte ^ 1));
-    for damaged in [flipped, Vec::new()] {
+    for damaged in [flipped, intact[..1].to_vec()] {
         std::fs::write(&file, damaged).unwrap();
         let said = refusal(&mut network);
         assert!(

@@ -7,6 +7,7 @@
 mod check;
 mod crowding;
 mod fault;
+mod kept_batches;
 mod stage;
 mod truth;
 mod usage;

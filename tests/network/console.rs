@@ -2,8 +2,8 @@
 
 use crate::usage::Scene;
 use e2l_event::Event;
-use e2l_ledger::proof::{LogPageProof, Pin};
-use e2l_ledger::{Canonical, Digest};
+use e2l_ledger::Canonical;
+use e2l_ledger::proof::LogPageProof;
 use e2l_tests::{
     CollectorProcess, Lie, LyingPeer, Members, Network, PATIENCE, PrivateEngine, made_up_id, run_python,
     wait_until,
@@ -303,23 +303,4 @@ fn what_a_lying_peer_says_gets_no_green_mark() {
         &console,
         &["lies", told.to_str().unwrap(), &made_up_id("report-0")],
     );
-}
-
-#[test]
-fn a_browser_refuses_blocks_that_contradict_the_pins() {
-    let mut scene = Scene::set();
-    scene.record(&scene.life("web", 20, 10, &[]));
-    let other_chain = Pin {
-        from: 1,
-        time_nano: i64::MAX,
-        headers: vec![Digest::ZERO],
-    };
-    let network = Members::of(&scene.network).unwrap().digest();
-    e2l_identity::write_pins(
-        &scene.network.root().join("genesis.json"),
-        &network,
-        &[other_chain],
-    )
-    .unwrap();
-    use_console(&Console::open(&scene.network, &[]), &["overview", "abandoned"]);
 }

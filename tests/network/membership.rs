@@ -1,9 +1,10 @@
 //! Actors and their peers come and go while events flow, with the command line.
 
 mod five_voters;
-mod lost_data;
+mod groups;
 mod moves;
 mod newcomers;
+mod replacement;
 
 use e2l_tests::{
     Members, Network, Newcomer, PATIENCE, SteadyLoad, event, free_addresses, record, said, wait_until,
@@ -279,27 +280,22 @@ fn a_lost_peer_is_replaced_by_its_actor_alone() {
 fn a_peer_is_restored_after_an_actor_has_lost_its_vote_and_got_it_back() {
     let mut network = Network::start(1);
     network.decide(&["proposal", "create", "vote", "user", "no"]);
-    let changes = |network: &Network| -> usize {
-        let logs = Network::actors().map(|actor| network.peer_log(actor));
-        logs.concat().matches("the Raft group has the voters").count()
-    };
-    wait_until("two vote", PATIENCE, || (changes(&network) >= 3).then_some(()));
     let id = proposed(
         &network,
         "provider",
         &["proposal", "create", "vote", "user", "yes"],
     );
     approved(&network, &["developer"], &id);
-    wait_until("three vote", PATIENCE, || (changes(&network) >= 6).then_some(()));
+    wait_until("three vote", PATIENCE, || other(&network, "developer", "user"));
     network.stop_peer("developer");
     network.set_ledger_aside("developer");
-    network.try_start_peer("developer", &["--rejoin"]).unwrap();
-    wait_until("it votes again", PATIENCE, || {
-        network
-            .peer_log("developer")
-            .contains("has caught up and votes again")
-            .then_some(())
-    });
+    network.start_peer("developer");
+    // Each of the two needs the other's vote.
+    network.stop_peer("provider");
+    network.run(
+        "user",
+        &["--timeout", "60s", "proposal", "create", "labels", "team"],
+    );
 }
 
 #[test]
@@ -313,7 +309,7 @@ fn an_actor_loses_its_vote_while_one_of_four_is_down() {
     wait_until("the fourth peer votes", PATIENCE, || {
         fourth
             .log()
-            .contains("the Raft group has the voters")
+            .contains("this peer votes in a Raft group")
             .then_some(())
     });
     network.kill_peer("user");

@@ -1,4 +1,4 @@
-//! An actor's peer loses or is given other files: parts of its ledger, all of it, an older copy, its Raft log. It serves
+//! An actor's peer loses or is given other files: parts of its ledger, all of it, an older copy. It serves
 //! no lie, is whole again, says what happened, and the others notice nothing.
 
 use e2l_store::{Intruder, RawRecord};
@@ -162,35 +162,6 @@ impl Stage {
         );
     }
 
-    /// Stops the victim, lets `tamper` at its files, and expects that it refuses to start and says how to come back;
-    /// then does what it says.
-    fn refuses_and_rejoins(&mut self, what: &str, tamper: impl FnOnce(&mut Self)) {
-        println!("{what}");
-        self.network.stop_peer(VICTIM);
-        tamper(self);
-        let since = now_nano();
-        let known = self.network.peer_log(VICTIM).len();
-        let log = self.network.try_start_peer(VICTIM, &[]).expect_err(what);
-        let said = &log[known..];
-        assert!(
-            said.contains("--rejoin"),
-            "{what}: it must say how to come back: {said}"
-        );
-        self.network.try_start_peer(VICTIM, &["--rejoin"]).unwrap();
-        self.is_whole(what, Some("Raft log"), since);
-        self.votes_again(what);
-    }
-
-    /// The operator moves the ledger where damaged ones go, as the documentation says.
-    fn gives_up_its_ledger(&mut self) {
-        self.network.stop_peer(VICTIM);
-        let since = now_nano();
-        self.network.set_ledger_aside(VICTIM);
-        self.network.try_start_peer(VICTIM, &["--rejoin"]).unwrap();
-        self.is_whole("a ledger that was given up", Some("ledger"), since);
-        self.votes_again("a ledger that was given up");
-    }
-
     /// Waits until the background check has been everywhere, from now on.
     fn a_pass_ends(&self) {
         let reader = Members::of(&self.network).unwrap().reader(VICTIM).unwrap();
@@ -198,14 +169,6 @@ impl Stage {
         let before = ended();
         wait_until("a pass of the background check", PATIENCE, || {
             (ended() > before).then_some(())
-        });
-    }
-
-    fn votes_again(&self, what: &str) {
-        wait_until(&format!("{what}: it votes again"), PATIENCE, || {
-            let status = self.network.json(VICTIM, &["peer", "status"]);
-            let status = status.get(0).unwrap_or(&status).to_string();
-            (!status.contains("does not vote")).then_some(())
         });
     }
 }
@@ -389,7 +352,9 @@ fn a_peer_whose_ledger_was_damaged_or_replaced_is_whole_again() {
         fs::remove_file(largest(&stage.data().join("ledger"), ".sst")).unwrap()
     });
     stage.grow();
-    stage.gives_up_its_ledger();
+    stage.survives("the operator moves the ledger away", "ledger", |stage| {
+        stage.network.set_ledger_aside(VICTIM)
+    });
     stage.survives("the list of files is damaged", "ledger", |stage| {
         let files = fs::read_dir(stage.data().join("ledger")).unwrap();
         let manifest = files.map(|entry| entry.unwrap().path());
@@ -410,7 +375,7 @@ fn a_peer_whose_ledger_was_damaged_or_replaced_is_whole_again() {
 }
 
 #[test]
-fn a_peer_whose_files_are_older_than_what_it_said_does_not_vote_before_it_has_caught_up() {
+fn a_peer_with_an_older_copy_of_one_database_goes_on() {
     let mut stage = Stage::set("[raft]\npurge_after = 8\nkeep = 4\n");
     stage.network.stop_peer(VICTIM);
     let old = stage.network.root().join("old");
@@ -423,42 +388,12 @@ fn a_peer_whose_files_are_older_than_what_it_said_does_not_vote_before_it_has_ca
     stage.survives("an older copy of the ledger", "ledger", |stage| {
         replace(&stage.data().join("ledger"), &ledger)
     });
-    let everything = old.clone();
-    stage.survives("an older copy of everything", "Raft log", |stage| {
-        replace(&stage.data(), &everything)
-    });
-    stage.votes_again("an older copy of everything");
-    stage.survives("everything is gone", "Raft log", |stage| {
-        fs::remove_dir_all(stage.data()).unwrap()
-    });
-    stage.votes_again("everything is gone");
-    // It has executed all that it had signed before, and that is no reason for an alarm.
-    let status = stage.network.json(VICTIM, &["peer", "status"]);
-    let status = status.get(0).unwrap_or(&status);
-    assert_eq!(status["alarms"], Value::Array(Vec::new()));
-    let log = stage.network.peer_log(VICTIM);
-    let alarms = log.lines().filter(|line| line.contains("ALARM"));
-    assert!(alarms.clone().count() < 10, "{:#?}", alarms.collect::<Vec<_>>());
-
+    // Nothing shows that this one is older.
     let raft = old.join("raft");
-    stage.refuses_and_rejoins("an older copy of the Raft log", |stage| {
+    stage.survives("an older copy of the Raft log", None, |stage| {
         replace(&stage.data().join("raft"), &raft)
     });
-    stage.refuses_and_rejoins("the Raft log is gone", |stage| {
-        fs::remove_dir_all(stage.data().join("raft")).unwrap()
-    });
-    stage.refuses_and_rejoins("a Raft entry is damaged", |stage| {
-        let intruder = Intruder::open(&stage.data().join("raft")).unwrap();
-        let mut record = intruder.records("entries").unwrap().pop().unwrap();
-        let last = record.value.len() - 1;
-        record.value[last] ^= 1;
-        intruder.put(&record).unwrap();
-    });
-    stage.refuses_and_rejoins("the vote is gone", |stage| {
-        let intruder = Intruder::open(&stage.data().join("raft")).unwrap();
-        delete_all(&intruder, "meta", |record| record.key != b"vote");
-    });
-    // What it has promised since counts again: the others go on with it alone.
+    // One other peer goes on with it alone.
     stage.network.kill_peer("developer");
     stage.network.wait_for_leader();
     stage.submit(3);
@@ -466,36 +401,16 @@ fn a_peer_whose_files_are_older_than_what_it_said_does_not_vote_before_it_has_ca
     stage.network.wait_for_agreement(stage.events);
 }
 
-#[test]
-fn a_peer_whose_vote_alone_is_an_older_one_is_told_so() {
-    let mut stage = Stage::set("");
-    let raft = stage.data().join("raft");
-    let vote = || {
-        let records = Intruder::open(&raft).unwrap().records("meta").unwrap();
-        records.into_iter().find(|record| record.key == b"vote").unwrap()
-    };
-    stage.network.stop_peer(VICTIM);
-    let old = vote();
-    stage.network.start_peer(VICTIM);
-    // An election that the others see it take part in.
-    let leader = stage.network.wait_for_leader();
-    if leader != VICTIM {
-        stage.network.kill_peer(&leader);
-        stage.network.wait_for_leader();
-        stage.network.start_peer(&leader);
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "long"]
+async fn a_ledger_of_many_windows_is_restored() {
+    let mut network = Network::start(1);
+    let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
+    for _ in 0..1100 {
+        collector.submit(vec![event("web", "start")]).await.unwrap();
     }
-    stage.submit(1);
-    stage.network.wait_for_agreement(stage.events);
-    stage.network.stop_peer(VICTIM);
-    assert_ne!(vote(), old, "it has voted since");
-    Intruder::open(&raft).unwrap().put(&old).unwrap();
-    let since = now_nano();
-    stage.network.start_peer(VICTIM);
-    stage.is_whole("an older vote", Some("Raft log"), since);
-    let incidents = format!("{:?}", stage.incidents(since));
-    assert!(
-        incidents.contains("has told the peer of") && incidents.contains("it is in term"),
-        "{incidents}"
-    );
-    stage.votes_again("an older vote");
+    network.stop_peer(VICTIM);
+    network.set_ledger_aside(VICTIM);
+    network.start_peer(VICTIM);
+    network.wait_for_agreement(1100);
 }

@@ -1,5 +1,5 @@
 //! Files of a peer are edited under it while it runs, and it is killed: it serves no lie meanwhile or after, and is
-//! whole again once it has been started as its log says.
+//! whole again after a start, or is replaced if its log says so.
 //!
 //! `E2L_SEED` sets which edits.
 
@@ -90,28 +90,32 @@ impl Stage {
 
     /// Waits until the background check has been everywhere once more, or the peer has ended because it must.
     fn is_checked(&mut self) {
-        let reader = Members::of(&self.network).unwrap().reader(VICTIM).unwrap();
-        let runtime = tokio::runtime::Runtime::new().unwrap();
-        let ended = || {
-            runtime
-                .block_on(reader.status())
-                .map(|status| status.scrub_pass_nano)
-        };
-        let before = ended().unwrap_or_default();
+        let before = self.last_pass();
         wait_until("a pass of the background check, or an end", PATIENCE, || {
-            let passed = ended().is_ok_and(|now| now > before);
-            (passed || !self.network.is_running(VICTIM)).then_some(())
+            (self.last_pass() > before || !self.network.is_running(VICTIM)).then_some(())
         });
     }
 
-    /// Starts it as always, or as it says.
-    fn restart(&mut self) {
+    /// When the victim's background check last came to the end. Another peer answers if the victim is down.
+    fn last_pass(&self) -> Option<i64> {
+        let shown = self.network.e2l(VICTIM, &["peer", "status", "-o", "json"]);
+        let status: Value = serde_json::from_slice(&shown.stdout).ok()?;
+        let status = status.get(0).unwrap_or(&status);
+        status["scrub_pass_nano"]
+            .as_i64()
+            .filter(|_| status["actor"] == VICTIM)
+    }
+
+    /// Starts it again. If it says that it must be replaced, its successor gets this name.
+    fn restart(&mut self, successor: &str) {
         self.network.kill_peer(VICTIM);
         let known = self.network.peer_log(VICTIM).len();
-        if let Err(log) = self.network.try_start_peer(VICTIM, &[]) {
-            let said = &log[known..];
-            assert!(said.contains("--rejoin"), "it must say how to come back: {said}");
-            self.network.try_start_peer(VICTIM, &["--rejoin"]).unwrap();
+        let started = self.network.try_start_peer(VICTIM, &[]);
+        let said = self.network.peer_log(VICTIM).split_off(known);
+        if said.contains("Raft log") && said.contains("e2l peer replace") {
+            self.network.replace_and_start(VICTIM, successor);
+        } else {
+            assert!(started.is_ok(), "it must say how to come back: {said}");
         }
     }
 
@@ -127,10 +131,6 @@ impl Stage {
             "{}",
             String::from_utf8_lossy(&audit.stderr)
         );
-        wait_until("it votes", PATIENCE, || {
-            let status = self.network.json(VICTIM, &["peer", "status"]).to_string();
-            (!status.contains("does not vote")).then_some(())
-        });
     }
 }
 
@@ -224,7 +224,7 @@ fn files_that_are_edited_under_a_running_peer_make_it_serve_no_lie() {
         stage.submit(1);
         stage.is_checked();
         stage.shows_no_lie();
-        stage.restart();
+        stage.restart(&format!("peer-{round}"));
         stage.is_whole();
     }
     let made: u64 = stage.made.values().sum();

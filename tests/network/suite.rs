@@ -28,6 +28,7 @@ mod membership;
 mod metrics;
 mod recovery;
 mod refusals;
+mod resume;
 mod rotation;
 mod running;
 mod subjects;

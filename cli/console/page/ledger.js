@@ -5,6 +5,7 @@ import { ask, told } from "./reader.js";
 import { stamp, zone } from "./time.js";
 
 const BLOCKS_SHOWN = 10;
+const RESUME = "the administrators, to resume the ledger";
 
 const digest = (text) => h("code", {}, text);
 const signers = (block) => `${block.endorsed_by.join(", ")} (${block.endorsed_by.length} of ${block.voters})`;
@@ -32,7 +33,7 @@ function block({ blocks: [one], newest }, height) {
       ["Digest", digest(one.block)],
       ["Previous", height > 1 ? link(`/ledger/${height - 1}`, digest(one.previous)) : digest(one.previous)],
       ["Next", height < newest && blockLink(height + 1)],
-      ["Proposed by", `${one.leader}, in term ${one.term}`],
+      ["Proposed by", one.is_resume ? RESUME : `${one.leader}, in term ${one.term}`],
       ["Signed by", signers(one)],
     ]),
     h("h3", {}, count(one.transactions, "transaction"), one.transactions > one.shown.length && `, the first ${one.shown.length} shown`),
@@ -44,7 +45,7 @@ const blocks = (answer) => table([
   ["Block", (one) => blockLink(one.height)],
   [`Time (${zone()})`, (one) => stamp(one.time)],
   ["Transactions", (one) => one.transactions, "right"],
-  ["Proposed by", (one) => one.leader, "minor"],
+  ["Proposed by", (one) => (one.is_resume ? RESUME : one.leader), "minor"],
   ["Signed by", signers, "minor"],
 ], answer.blocks, "There is no block yet.");
 

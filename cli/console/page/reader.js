@@ -7,6 +7,7 @@ const waiting = new Map();
 let lastNumber = 0;
 // The highest block that this page has verified. An answer as of an older block may hide what came since.
 let highest = 0;
+let epoch = 0;
 
 worker.onmessage = ({ data }) => waiting.get(data.number)?.(data);
 
@@ -25,7 +26,9 @@ export function ask(question, { signal, progress }) {
       waiting.delete(number);
       signal.removeEventListener("abort", cancel);
       if (!done) return reject(Object.assign(new Error(failed), { unproven }));
-      done.verified.newest = Math.max(known, done.verified.newest);
+      // After a resume, the blocks that were verified before may be abandoned.
+      if (done.verified.epoch > epoch) [epoch, highest] = [done.verified.epoch, 0];
+      done.verified.newest = Math.max(Math.min(known, highest), done.verified.newest);
       highest = Math.max(highest, done.verified.newest);
       resolve(done);
     });

@@ -12,7 +12,6 @@ use crate::commands::history::HistoryArgs;
 use crate::commands::incidents::IncidentsArgs;
 use crate::commands::network::NetworkCommand;
 use crate::commands::peer::PeerCommand;
-use crate::commands::pin::PinArgs;
 use crate::commands::proposal::ProposalCommand;
 use crate::commands::receipt::ReceiptArgs;
 use crate::commands::statement::{ReconcileArgs, StatementCommand};
@@ -53,7 +52,7 @@ pub struct Cli {
 pub enum Command {
     /// Start three actors' peers and a collector on this machine, and show what they record
     Demo(DemoArgs),
-    /// Make a network: keys, certificates, genesis and configurations
+    /// Make a network, join one, or resume its ledger
     #[command(subcommand)]
     Network(NetworkCommand),
     /// See what ran, in a browser that verifies it itself
@@ -86,11 +85,6 @@ pub enum Command {
     Collectors,
     /// See what damage a peer has found in its own database, and from whom it repaired it
     Incidents(IncidentsArgs),
-    /// After a recovery, make your programs refuse the blocks that were given up
-    ///
-    /// Blocks that the actors have given up keep their valid signatures. This command reads from your own peer which blocks have replaced them,
-    /// and writes pins.json beside your copies of genesis.json. See "An abandoned chain" in docs/how-to/recovery.md.
-    Pin(PinArgs),
     /// See how peers are; have actors join and leave
     #[command(subcommand)]
     Peer(PeerCommand),

@@ -12,7 +12,7 @@ use std::path::Path;
 /// Reads a checkpoint; `None` if there is no such file.
 ///
 /// # Errors
-/// It cannot be read, is no checkpoint, or proves nothing in this network.
+/// It cannot be read, is no checkpoint, or proves nothing in this network; `anchor` knows a resume that has abandoned it.
 pub fn read(path: &Path, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
     let text = match std::fs::read_to_string(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
@@ -21,7 +21,7 @@ pub fn read(path: &Path, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
     let no_checkpoint = |why: String| {
         CliError::usage(
             format!("{} is no checkpoint of this network: {why}", path.display()),
-            "name a file that `e2l audit --checkpoint FILE` has written. If its block was given up, move it aside and audit again",
+            "name a file that `e2l audit --checkpoint FILE` has written",
         )
     };
     let file: ProofFile = strict_json::read(&text).map_err(|error| no_checkpoint(quoted(error)))?;
@@ -30,11 +30,21 @@ pub fn read(path: &Path, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
     }
     let proven = file.verify(anchor).and_then(|taught| {
         anchor.learn_all(&taught);
-        Ok(file.only::<FinalHeaderProof>()?.verify(&taught)?)
+        Ok((file.only::<FinalHeaderProof>()?.verify(&taught)?, taught))
     });
-    let block = proven.map_err(|error: FileError| no_checkpoint(quoted(error)))?;
+    let (block, taught) = proven.map_err(|error: FileError| no_checkpoint(quoted(error)))?;
+    let height = block.header.height;
+    if taught.signers_at(height).epoch < anchor.signers_at(height).epoch {
+        return Err(CliError::refused(
+            format!(
+                "a resume has abandoned block {height}, which is the checkpoint {}",
+                path.display()
+            ),
+            "ask the actors what was dropped. Then move the file aside, and audit again",
+        ));
+    }
     Ok(Some(Checkpoint {
-        height: block.header.height,
+        height,
         header: block.header.digest(),
     }))
 }

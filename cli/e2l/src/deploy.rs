@@ -10,7 +10,7 @@ use crate::profile::{JoinedPeer, Profile};
 use e2l_client::PeerAddress;
 use e2l_identity::{
     ActorPlan, ChaincodePlan, IdentityError, JoinPlan, NetworkPlan, SIGNING_KEY_FILE, create_network,
-    mark_new_peer, prepare_actor, unix_now,
+    create_signer_file, prepare_actor,
 };
 use e2l_ledger::governance::NewActor;
 use e2l_ledger::{ChaincodeDefinition, Domain, GenesisFile, Limits, Policy, Role};
@@ -20,7 +20,7 @@ use std::path::Path;
 use time::OffsetDateTime;
 
 /// A peer's data directory, relative to its `peer.toml`.
-pub(crate) const DATA_DIR: &str = "data";
+const DATA_DIR: &str = "data";
 
 /// A network to be.
 #[derive(Debug, Clone)]
@@ -212,11 +212,11 @@ fn write_configurations(network: &NetworkDir, actor: &str, address: &str, is_dem
     write_toml(
         &home.join("peer").join("peer.toml"),
         &format!(
-            "{actor}'s peer: e2l-peer --config peer.toml\n# If you change data_dir before the first start, move data/new-peer there."
+            "{actor}'s peer: e2l-peer --config peer.toml\n# If you change data_dir before the first start, move data/signer there."
         ),
         &peer,
     )?;
-    write_new_peer_mark(&home.join("peer"))?;
+    write_signer_file(&home.join("peer"))?;
     let joined = network.joined_peer(actor, Role::Admin)?;
     for role in [Role::Client, Role::Admin] {
         write_profile(&home.join(role.as_str()), actor, role, joined.clone())?;
@@ -235,13 +235,13 @@ fn write_configurations(network: &NetworkDir, actor: &str, address: &str, is_dem
     Ok(())
 }
 
-/// Notes in a peer's directory that the peer has never run.
+/// Creates the empty signer file in the directory of a peer that gets a new signing key.
 ///
 /// # Errors
-/// The file cannot be written.
-pub(crate) fn write_new_peer_mark(directory: &Path) -> CliResult<()> {
+/// The file cannot be written, or another key has used it.
+pub(crate) fn write_signer_file(directory: &Path) -> CliResult<()> {
     let data = directory.join(DATA_DIR);
-    mark_new_peer(&data, unix_now()).map_err(|error| CliError::file("write", &data, &error))
+    create_signer_file(&data).map_err(|error| CliError::file("write", &data, &error))
 }
 
 /// Writes a collector's configuration beside its identity.

@@ -132,7 +132,7 @@ impl From<Unproven> for CliError {
             ),
             error @ Unproven::Behind { .. } => Self::not_proven(
                 format!("the answer is out of date: {error}"),
-                "ask again a little later, or another actor's peer with --actor NAME",
+                "ask again a little later, or another actor's peer with --actor NAME. `e2l audit` says if a resume has abandoned the checkpoint",
             ),
             error @ (Unproven::Older { .. } | Unproven::Outdated { .. }) => Self::not_proven(
                 format!("the answer is not proven: {error}"),

@@ -6,8 +6,7 @@ use crate::profile::Profile;
 use crate::strict_json;
 use e2l_client::PeerAddress;
 use e2l_ledger::governance::NewActor;
-use e2l_ledger::proof::{Anchor, Pin};
-use e2l_ledger::{Digest, GenesisFile, Role};
+use e2l_ledger::{GenesisFile, Role};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -189,29 +188,15 @@ impl NetworkDir {
     /// # Errors
     /// The actor's directory cannot be read.
     pub fn collector_dirs(&self, actor: &str) -> CliResult<Vec<PathBuf>> {
-        self.homes_with(actor, "collector.pem")
-    }
-
-    /// The directories of an actor's members that have a file of this name, sorted.
-    fn homes_with(&self, actor: &str, file: &str) -> CliResult<Vec<PathBuf>> {
         let directory = self.actor_dir(actor);
         let entries =
             std::fs::read_dir(&directory).map_err(|error| CliError::file("read", &directory, &error))?;
         let mut found: Vec<PathBuf> = entries
             .filter_map(|entry| Some(entry.ok()?.path()))
-            .filter(|path| path.join(file).is_file())
+            .filter(|path| path.join("collector.pem").is_file())
             .collect();
         found.sort();
         Ok(found)
-    }
-
-    /// This directory's own genesis file, and the copies of an actor's members.
-    ///
-    /// # Errors
-    /// The actor's directory cannot be read.
-    pub fn genesis_files(&self, actor: &str) -> CliResult<Vec<PathBuf>> {
-        let homes = std::iter::once(self.path.clone()).chain(self.homes_with(actor, Self::GENESIS)?);
-        Ok(homes.map(|home| home.join(Self::GENESIS)).collect())
     }
 }
 
@@ -235,33 +220,6 @@ pub fn read_genesis(path: &Path) -> CliResult<GenesisFile> {
         )
     })?;
     Ok(genesis)
-}
-
-/// Reads the pins beside a genesis file.
-///
-/// # Errors
-/// Their file exists and is not usable.
-pub fn read_pins(genesis: &Path, network: &Digest) -> CliResult<Vec<Pin>> {
-    e2l_identity::read_pins(genesis, network)
-        .map_err(|error| CliError::usage(error, "see \"An abandoned chain\" in docs/how-to/recovery.md"))
-}
-
-/// Replaces the pins beside a genesis file.
-///
-/// # Errors
-/// Their file cannot be written.
-pub fn write_pins(genesis: &Path, network: &Digest, pins: &[Pin]) -> CliResult<()> {
-    e2l_identity::write_pins(genesis, network, pins)
-        .map_err(|error| CliError::usage(error, "check the directory's owner and the free space"))
-}
-
-/// What a verifier trusts: a genesis that [`read_genesis`] has read from `path`, and the pins beside it.
-///
-/// # Errors
-/// As [`read_pins`].
-pub fn read_anchor(path: &Path, genesis: &GenesisFile) -> CliResult<Anchor> {
-    let anchor = Anchor::checked(&genesis.genesis);
-    Ok(anchor.with_pins(read_pins(path, anchor.network())?))
 }
 
 /// Writes a configuration file with a line on top that says what it is.

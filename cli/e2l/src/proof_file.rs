@@ -174,7 +174,7 @@ impl ProofFile {
         }
     }
 
-    /// The same, with all changes of the configuration up to its height, as far as they were proven to whoever has this anchor.
+    /// The same, with the changes of the configuration that its proofs need, as far as they were proven to whoever has this anchor.
     pub fn resting_on(self, anchor: &Anchor) -> Self {
         let changes = anchor.changes_up_to(self.height(anchor).unwrap_or_default());
         Self {
@@ -204,13 +204,18 @@ impl ProofFile {
 
     /// The height up to which a verifier must know the configurations.
     fn height(&self, anchor: &Anchor) -> Result<u64, FileError> {
+        // A resume is certified under the configuration that begins above it.
+        let needed = |proof: &FinalHeaderProof| {
+            let certified = proof.certified_header().height;
+            certified.saturating_add(u64::from(anchor.resumes_at(certified)))
+        };
         Ok(match self.kind {
-            ProofKind::Receipt => self.only::<Receipt>()?.finality.header.height,
+            ProofKind::Receipt => needed(&self.only::<Receipt>()?.finality),
             ProofKind::Evidence => self.only::<Evidence>()?.height(anchor),
-            ProofKind::Checkpoint => self.only::<FinalHeaderProof>()?.header.height,
+            ProofKind::Checkpoint => needed(&self.only::<FinalHeaderProof>()?),
             ProofKind::History | ProofKind::Recordings => {
                 let pages: Vec<LogPageProof> = self.all()?;
-                let heights = pages.iter().map(|page| page.finality.header.height);
+                let heights = pages.iter().map(|page| needed(&page.finality));
                 heights.max().unwrap_or_default()
             }
         })

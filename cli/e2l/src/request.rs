@@ -25,9 +25,18 @@ pub async fn request(session: &Session, call: Call) -> CliResult<VerifiedTransac
 /// # Errors
 /// As [`request`].
 pub async fn postdated_request(session: &Session, call: Call, blocks: u64) -> CliResult<VerifiedTransaction> {
-    let expires_at = expiry(session).await?.saturating_add(blocks);
+    let config = session.current_config().await?;
+    let height = session.status().await?.applied_height;
+    let expires_at = config.limits.request_expiry(height).saturating_add(blocks);
     let nonce: [u8; 16] = rand::random();
-    let request = SignedRequest::sign(session.network(), nonce, expires_at, call, session.signer());
+    let request = SignedRequest::sign(
+        session.network(),
+        config.epoch,
+        nonce,
+        expires_at,
+        call,
+        session.signer(),
+    );
     let tx_id = request.header.transaction_id();
     let envelope = Envelope::Request(request).encode();
     session.note(&format!("transaction {tx_id}: sent, waiting until it is final"));
@@ -45,13 +54,6 @@ pub async fn postdated_request(session: &Session, call: Call, blocks: u64) -> Cl
         )),
         Err(error) => Err(error.into()),
     }
-}
-
-/// The last height of a new request.
-async fn expiry(session: &Session) -> CliResult<u64> {
-    let config = session.current_config().await?;
-    let height = session.status().await?.applied_height;
-    Ok(config.limits.request_expiry(height))
 }
 
 /// What became of a transaction that a peer has called final. Another peer that is asked may be a moment behind.

@@ -3,9 +3,10 @@
 use crate::args::{Cli, Command};
 use crate::commands::cert::CertCommand;
 use crate::commands::chaincode::{ChaincodeCommand, DeveloperCommand, DiffArgs};
+use crate::commands::network::NetworkCommand;
 use crate::commands::{
     audit, bench, cert, chaincode, collectors, console, events, evidence, export, history, incidents,
-    network, peer, pin, proposal, receipt, shell, statement, tariff, usage, verify,
+    network, peer, proposal, receipt, shell, statement, tariff, usage, verify,
 };
 use crate::demo;
 use crate::error::{CliError, CliResult, Exit};
@@ -101,7 +102,15 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
     match &cli.command {
         Command::Completions { shell } => shell::completions(*shell),
         Command::Man { directory } => shell::man(directory),
-        Command::Network(command) => network::run(command, cli.global.format(&around)?),
+        Command::Network(NetworkCommand::Init(args)) => network::init(args, cli.global.format(&around)?),
+        Command::Network(NetworkCommand::Join(args)) => network::join(args),
+        Command::Network(NetworkCommand::Resume(args)) => {
+            let settings = settings()?;
+            let peer = args.peer_config(&settings)?;
+            with_session(settings, Role::Admin, async |s| {
+                network::resume::run(s, args, &peer)
+            })
+        }
         Command::Cert(CertCommand::Revoke(args)) => {
             let create = proposal::ProposalCommand::Create(proposal::CreateCommand::Revoke {
                 certificates: args.certificates.clone(),
@@ -146,11 +155,6 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         Command::Collectors => with_session(settings()?, Role::Client, async |s| collectors::run(s).await),
         Command::Incidents(args) => {
             with_session(settings()?, Role::Client, async |s| incidents::run(s, args).await)
-        }
-        Command::Pin(args) => {
-            let settings = settings()?;
-            let place = settings.place.clone();
-            with_session(settings, Role::Client, async |s| pin::run(s, &place, args).await)
         }
         Command::Audit(args) => with_session(settings()?, Role::Client, async |s| audit::run(s, args).await),
         Command::Verify(args) | Command::Statement(statement::StatementCommand::Verify(args)) => {

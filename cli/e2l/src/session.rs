@@ -2,7 +2,7 @@
 
 use crate::checkpoint_file;
 use crate::error::{CliError, CliResult};
-use crate::network_dir::{NetworkDir, read_anchor, read_genesis};
+use crate::network_dir::read_genesis;
 use crate::output::{Format, Style, Terminal, sanitise_message};
 use crate::say;
 use crate::settings::{Place, Settings};
@@ -52,7 +52,7 @@ impl Session {
         peers.extend(PeerAddress::voters(config, None));
         let rank = |peer: &PeerAddress| material.prefer.iter().position(|actor| *actor == peer.actor);
         peers.sort_by_key(|peer| rank(peer).unwrap_or(usize::MAX));
-        let anchor = Arc::new(read_anchor(&material.genesis_path, &material.genesis)?);
+        let anchor = Arc::new(Anchor::checked(&material.genesis.genesis));
         let tls = client_config(&identity, anchor.clone(), ExpectedPeer::Any)
             .map_err(|error| CliError::usage(error, "check the identity's files and the genesis"))?;
         let introduction = introduction_config(&identity, &config.network)
@@ -80,6 +80,14 @@ impl Session {
             chaincode_dir,
             checkpoint: settings.checkpoint,
         })
+    }
+
+    /// The same session with another client.
+    pub fn with_client(&self, client: LedgerClient) -> Self {
+        Self {
+            client,
+            ..self.clone()
+        }
     }
 
     /// Components of the chaincodes, where this machine has an actor's peer.
@@ -192,7 +200,7 @@ impl Session {
         &self.anchor
     }
 
-    /// A new anchor that knows only the genesis and the pins.
+    /// A new anchor that knows only the genesis.
     pub fn fresh_anchor(&self) -> Arc<Anchor> {
         Arc::new(self.anchor.afresh())
     }
@@ -283,7 +291,6 @@ impl Session {
 }
 
 struct Material {
-    genesis_path: PathBuf,
     genesis: Arc<GenesisFile>,
     certificate: PathBuf,
     key: PathBuf,
@@ -299,7 +306,6 @@ impl Material {
                 let actor = network.actor(settings.actor.as_deref())?;
                 let (certificate, key) = network.identity_files(actor, role);
                 Self {
-                    genesis_path: network.path().join(NetworkDir::GENESIS),
                     genesis: Arc::clone(network.genesis()),
                     certificate,
                     key,
@@ -308,7 +314,6 @@ impl Material {
                 }
             }
             Place::Profile(profile) => Self {
-                genesis_path: profile.genesis.clone(),
                 genesis: Arc::new(read_genesis(&profile.genesis)?),
                 certificate: profile.certificate.clone(),
                 key: profile.key.clone(),

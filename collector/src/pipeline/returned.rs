@@ -171,6 +171,7 @@ impl Pipeline {
         else {
             return Ok(());
         };
+        self.spool.mark_refused(failure.batch, failure.index);
         let (code, times) = (failure.code, self.standstill.count(event.sequence));
         // A contract that rejects everything rejects gaps too. They must outlast it, or the loss would leave no trace.
         let gives_up = (code == ValidationCode::ContractRejected && !is_gap(&event)) || times >= TRIES;

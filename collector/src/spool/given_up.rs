@@ -39,16 +39,20 @@ impl Spool {
         } else {
             kept
         };
-        let signed = self.batches.iter().map(|batch| GivenUp {
-            digest: batch.header.digest(),
-            events: batch.first_event + u64::from(batch.header.count) - self.first_stored,
-        });
-        let all = self.still_orderable().iter().copied().chain(signed);
-        all.map(|batch| GivenUp {
-            events: kept.partition_point(|position| *position < batch.events) as u64,
-            ..batch
-        })
-        .collect()
+        let (mut all, mut before) = (Vec::new(), 0);
+        for part in self.incarnations() {
+            let signed = part.batches.iter().map(|batch| GivenUp {
+                digest: batch.header.digest(),
+                events: batch.first_event + u64::from(batch.header.count) - part.first_stored,
+            });
+            let batches = part.still_orderable().iter().copied().chain(signed);
+            all.extend(batches.map(|batch| GivenUp {
+                events: kept.partition_point(|position| *position < before + batch.events) as u64,
+                ..batch
+            }));
+            before += part.unfinal();
+        }
+        all
     }
 
     /// Once this incarnation is on the ledger, no batch of an earlier one can follow.

@@ -1,13 +1,15 @@
 //! The spool: what was taken and is not final yet, on disk before it counts and before it is sent.
 //!
 //! Append-only segments of frames. [`Spool::take`], [`Spool::cut`] and [`Spool::finalize`] change memory;
-//! [`Spool::commit`] makes all of it durable with one write and one sync.
+//! [`Spool::commit`] makes all of it durable with one write and one sync. Final segments are kept, and
+//! [`Spool::rewind`] brings them back.
 
 mod batches;
 mod directory;
 mod error;
 mod frame;
 mod given_up;
+mod kept;
 mod place;
 mod record;
 mod recorded_by;
@@ -15,23 +17,27 @@ mod recovery;
 mod reopening;
 mod reserve;
 mod returned;
+mod rewind;
 mod segment;
 mod stored;
 
 pub use batches::{BatchLimits, CHAINCODE, FUNCTION};
 pub use directory::Directory;
 pub use error::SpoolError;
+pub use place::Verdict;
 pub use record::Position;
 pub use reopening::Reopening;
 pub use reserve::FullDisk;
 pub use returned::Returned;
+pub use rewind::Rewound;
 pub use stored::Prepared;
 
 use crate::recent::{Fingerprint, Recent};
 use crate::reconcile::{Inventory, Known};
 use bytes::Bytes;
 use e2l_ledger::event::Event;
-use e2l_ledger::{Digest, Member};
+use e2l_ledger::{Digest, Member, SenderHead};
+use kept::Kept;
 use record::{Checkpoint, EVENT_PREFIX, GivenUp, Record};
 use reserve::Reserve;
 use segment::Segment;
@@ -59,10 +65,10 @@ pub struct Owner {
 pub struct Opening {
     /// Its incarnation, from 1.
     pub incarnation: u64,
-    /// Digest of the sender's last batch on the ledger; zero for none.
-    pub previous: Digest,
-    /// Calls of the sender that have failed on the ledger.
-    pub failed: u64,
+    /// The sender's last batch on the ledger.
+    pub head: SenderHead,
+    /// The epoch in which that is proven.
+    pub epoch: u64,
     /// Now, nanoseconds since the Unix epoch.
     pub opened_nano: i64,
 }
@@ -71,6 +77,11 @@ pub struct Opening {
 pub struct Spool {
     directory: Directory,
     segments: VecDeque<Segment>,
+    kept: Kept,
+    /// The lost batches of earlier incarnations, from a rewind until the reopening that follows it.
+    earlier: Vec<Spool>,
+    /// Size limit. The spool itself applies it only to kept segments.
+    max_bytes: u64,
     next_group: u64,
     /// Frame of the next commit, behind room for its header.
     buffer: Vec<u8>,
@@ -125,17 +136,21 @@ impl Spool {
             network: owner.network,
             sender: owner.sender.clone(),
             incarnation: opening.incarnation,
+            follows: (opening.head.incarnation, opening.head.sequence),
+            epoch: opening.epoch,
             opened_nano: opening.opened_nano,
             next_event: 1,
             next_unbatched: 1,
             head_sequence: 0,
-            head_digest: opening.previous,
+            head_digest: opening.head.digest,
             final_batch: 0,
-            failed: opening.failed,
+            failed: opening.head.failed,
             position: None,
             recent: Vec::new(),
             recorded_by: [(1, None)].into(),
         };
+        // Segments of a lost spool would be taken for this one's.
+        Kept::list(directory.path())?.shrink_to(0)?;
         let (reserve, was_full) = Reserve::open(directory.path())?;
         let mut spool = Self::empty(directory, head, (reserve, was_full));
         spool.rotate()?;
@@ -150,6 +165,9 @@ impl Spool {
         Self {
             directory,
             segments: VecDeque::new(),
+            kept: Kept::default(),
+            earlier: Vec::new(),
+            max_bytes: u64::MAX,
             next_group: 1,
             buffer: vec![0; frame::HEADER],
             recent: Recent::new(head.recent.iter().copied()),
@@ -175,12 +193,17 @@ impl Spool {
         self.executable = executable;
     }
 
+    /// Kept segments are evicted while the spool takes more than half of this, or half of the room on its disk.
+    pub fn set_max_bytes(&mut self, max_bytes: u64) {
+        self.max_bytes = max_bytes;
+    }
+
     /// The collector it belongs to.
     pub fn sender(&self) -> &Member {
         &self.head.sender
     }
 
-    /// Bytes of its files, without the first checkpoint. Even a spool without events needs that one.
+    /// Bytes of its files, without the kept segments and the first checkpoint. Even a spool without events needs that one.
     pub fn bytes(&self) -> u64 {
         let all: u64 = self.segments.iter().map(|segment| segment.size).sum();
         all - self.segments.front().map_or(0, |first| first.checkpoint_bytes)
@@ -189,7 +212,7 @@ impl Spool {
     /// Bytes that wait for the ledger, and how many fit into `max_bytes` and onto the disk. Neither counts the first segment, which may be final.
     pub fn backlog(&self, max_bytes: u64) -> (u64, u64) {
         let backlog = (self.bytes() + self.buffer.len() as u64).saturating_sub(SEGMENT_BYTES);
-        let free = (backlog > 0).then(|| self.directory.free_bytes()).flatten();
+        let free = (backlog > 0).then(|| self.free_bytes()).flatten();
         let on_disk = backlog.saturating_add(free.unwrap_or(u64::MAX).saturating_sub(HEADROOM));
         (backlog, on_disk.min(max_bytes.saturating_sub(SEGMENT_BYTES)))
     }
@@ -199,10 +222,12 @@ impl Spool {
         let unwritten = self.buffer.len() as u64;
         // A smaller spool has no segment that it could free.
         self.bytes() + unwritten >= SEGMENT_BYTES + frame::HEADER as u64
-            && self
-                .directory
-                .free_bytes()
-                .is_some_and(|free| free < unwritten + HEADROOM)
+            && self.free_bytes().is_some_and(|free| free < unwritten + HEADROOM)
+    }
+
+    /// Free bytes of the disk. Kept segments count as free, because they make way.
+    fn free_bytes(&self) -> Option<u64> {
+        Some(self.directory.free_bytes()?.saturating_add(self.kept.bytes()))
     }
 
     /// The events that were taken last, where the source can repeat; oldest first.
@@ -257,7 +282,8 @@ impl Spool {
 
     /// Since when the oldest event that is not final waits, nanoseconds since the Unix epoch; `None` if none does.
     pub fn oldest_unfinal_nano(&self) -> Option<i64> {
-        self.events.front().map(|event| event.since_nano)
+        let oldest = self.incarnations().find_map(|part| part.events.front());
+        oldest.map(|event| event.since_nano)
     }
 
     /// Whether this event was taken before.
@@ -338,6 +364,7 @@ impl Spool {
             length,
             bytes,
             since_nano,
+            is_refused: false,
         });
         if let Some(segment) = self.segments.back_mut() {
             segment.last_event = self.head.next_event;
@@ -353,8 +380,8 @@ impl Spool {
         self.head.failed
     }
 
-    /// Every batch up to this one is final, and so many of the collector's calls have failed up to there. Forgets them and their
-    /// events.
+    /// Every batch up to this one is final, and so many of the collector's calls have failed up to there. They and their events
+    /// leave memory.
     pub fn finalize(&mut self, batch: u64, failed: u64) {
         if batch <= self.head.final_batch {
             return;
@@ -393,14 +420,17 @@ impl Spool {
         self.dirty || (self.segments.len() > 1 && self.segments.front().is_some_and(|s| self.is_final(s)))
     }
 
-    /// Makes everything so far durable, and deletes segments that are final.
+    /// Makes everything so far durable, sets final segments aside, and evicts kept ones.
     ///
     /// # Errors
     /// [`SpoolError::Full`]: nothing is lost, try again later. Else the disk refuses: stop, and recover by opening the spool
     /// again.
     pub fn commit(&mut self) -> Result<(), SpoolError> {
-        if self.buffer.len() > frame::HEADER {
-            self.write_group()?;
+        while self.buffer.len() > frame::HEADER {
+            match self.write_group() {
+                Err(SpoolError::Full { .. }) if self.kept.evict_oldest()? => {}
+                written => written?,
+            }
         }
         self.dirty = false;
         if self
@@ -417,7 +447,7 @@ impl Spool {
         self.trim()
     }
 
-    /// Records in the reserve that the disk is full, and deletes segments that are final, which makes room.
+    /// Records in the reserve that the disk is full, and evicts segments that are final, which makes room.
     ///
     /// # Errors
     /// Not even that can be written.
@@ -490,17 +520,21 @@ impl Spool {
     }
 
     fn trim(&mut self) -> Result<(), SpoolError> {
-        let mut deleted = false;
+        let (count, last) = (self.segments.len(), (self.head.incarnation, self.settled().batch));
         while self.segments.len() > 1 && self.segments.front().is_some_and(|s| self.is_final(s)) {
             if let Some(segment) = self.segments.pop_front() {
-                segment.delete()?;
-                deleted = true;
+                self.kept.add(self.directory.path(), segment.first_group, last)?;
             }
         }
-        if deleted {
-            segment::sync_directory(self.directory.path())
-        } else {
-            Ok(())
+        if self.segments.len() < count {
+            segment::sync_directory(self.directory.path())?;
         }
+        if self.kept.bytes() == 0 {
+            return Ok(());
+        }
+        // With half of the room, a rewind throttles no container, and a reopening has room for its copy.
+        let on_disk = self.free_bytes().unwrap_or(u64::MAX).saturating_add(self.bytes());
+        let half = self.max_bytes.min(on_disk) / 2;
+        self.kept.shrink_to(half.saturating_sub(self.bytes()))
     }
 }

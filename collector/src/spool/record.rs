@@ -29,7 +29,7 @@ pub enum Record {
         /// Sequence number of its first event.
         first_event: u64,
     },
-    /// Every batch up to this one is final.
+    /// Every batch up to this one is final, and no later one. After a resume the number can go down.
     Final {
         /// Its sequence number.
         batch: u64,
@@ -74,6 +74,15 @@ pub enum Record {
         /// `Event::encode()`.
         bytes: Vec<u8>,
     },
+    /// The ledger did not execute this event of a batch, and the collector has dealt with that.
+    Refused {
+        /// Number of the batch.
+        batch: u64,
+        /// Position in the batch, from 0.
+        index: u32,
+    },
+    /// The ledger of this epoch has all final batches.
+    Epoch(u64),
 }
 
 /// A signed batch of an earlier incarnation that was not on the ledger when this one began.
@@ -106,6 +115,10 @@ pub struct Checkpoint {
     pub sender: Member,
     /// Of this spool, from 1.
     pub incarnation: u64,
+    /// Incarnation and number of the batch on the ledger that this incarnation follows.
+    pub follows: (u64, u64),
+    /// The epoch in which the final batches are proven.
+    pub epoch: u64,
     /// When the spool was made; older events are not this collector's business.
     pub opened_nano: i64,
     /// Sequence number of the next event.

@@ -2,6 +2,7 @@
 
 use super::directory::Directory;
 use super::error::SpoolError;
+use super::kept::Kept;
 use super::record::{Checkpoint, EVENT_PREFIX, Record};
 use super::reserve::Reserve;
 use super::segment::{self, Content, Segment};
@@ -9,39 +10,39 @@ use super::stored::StoredBatch;
 use super::{Owner, Spool, reopening};
 use borsh::BorshDeserialize;
 use e2l_ledger::event::Event;
+use std::path::{Path, PathBuf};
 
 /// See [`Spool::open`].
 pub fn open(directory: Directory, owner: &Owner) -> Result<Result<Spool, Directory>, SpoolError> {
     reopening::complete(directory.path())?;
-    let numbers = segment::list(directory.path())?;
-    let mut spool: Option<Spool> = None;
-    let mut holder = Some(directory);
-    for (index, number) in numbers.iter().enumerate() {
-        let last = index + 1 == numbers.len();
-        let path = spool.as_ref().map(|spool| &spool.directory).or(holder.as_ref());
-        let Some(path) = path.map(|directory| directory.path().to_owned()) else {
-            break;
-        };
-        let Some((segment, bytes)) = Segment::open(&path, *number)? else {
-            drop_torn(&path, *number, last)?;
-            continue;
-        };
-        read_segment(&mut spool, &mut holder, segment, &bytes, last)?;
+    let numbers = segment::list(directory.path())?.into_iter();
+    let files = Vec::from_iter(numbers.map(|number| (number, segment::path_of(directory.path(), number))));
+    let Some(mut spool) = read(&directory, &files)? else {
+        return Ok(Err(directory));
+    };
+    check_owner(&spool, owner)?;
+    spool.kept = Kept::list(directory.path())?;
+    spool.note_final(spool.head.final_batch, spool.head.failed);
+    // With the disk full, what is final could not be noted where it belongs, and segments were deleted all the same.
+    if let Some(full) = spool.was_full {
+        spool.finalize(full.final_batch, full.failed);
     }
-    match (spool, holder) {
-        (Some(mut spool), _) => {
-            check_owner(&spool, owner)?;
-            // With the disk full, what is final could not be noted where it belongs, and segments were deleted all the same.
-            if let Some(full) = spool.was_full {
-                spool.finalize(full.final_batch, full.failed);
-            }
-            check_complete(&spool)?;
-            Ok(Ok(spool))
+    check_complete(&spool)?;
+    Ok(Ok(spool))
+}
+
+/// Replays segments of one incarnation, each given by its first group and its path. The result holds the final batches too.
+pub fn read(directory: &Directory, files: &[(u64, PathBuf)]) -> Result<Option<Spool>, SpoolError> {
+    let mut spool = None;
+    for (index, (number, path)) in files.iter().enumerate() {
+        // No write to a kept segment was torn.
+        let last = index + 1 == files.len() && *path == segment::path_of(directory.path(), *number);
+        match Segment::open(path.clone(), *number)? {
+            Some((segment, bytes)) => read_segment(&mut spool, directory, segment, &bytes, last)?,
+            None => drop_torn(directory.path(), path, last)?,
         }
-        (None, Some(directory)) => Ok(Err(directory)),
-        // `holder` is emptied only to make a spool.
-        (None, None) => no_checkpoint(),
     }
+    Ok(spool)
 }
 
 fn no_checkpoint<T>() -> Result<T, SpoolError> {
@@ -53,22 +54,21 @@ fn no_checkpoint<T>() -> Result<T, SpoolError> {
 }
 
 /// A segment without a whole header was being made when the collector died; nothing was in it.
-fn drop_torn(directory: &std::path::Path, number: u64, last: bool) -> Result<(), SpoolError> {
-    let path = directory.join(format!("{number:020}.seg"));
+fn drop_torn(directory: &Path, path: &Path, last: bool) -> Result<(), SpoolError> {
     if !last {
         return Err(SpoolError::Corrupt {
-            path,
+            path: path.to_owned(),
             offset: 0,
             why: "its header is cut off".to_owned(),
         });
     }
-    std::fs::remove_file(&path).map_err(SpoolError::io("delete", &path))?;
+    std::fs::remove_file(path).map_err(SpoolError::io("delete", path))?;
     segment::sync_directory(directory)
 }
 
 fn read_segment(
     spool: &mut Option<Spool>,
-    holder: &mut Option<Directory>,
+    directory: &Directory,
     mut segment: Segment,
     bytes: &[u8],
     last: bool,
@@ -98,7 +98,12 @@ fn read_segment(
     let first_group = segment.first_group;
     let mut waiting = Some(segment);
     for (group, payload, offset) in groups {
-        read_group(spool, holder, &mut waiting, (group, payload, offset, first_group))?;
+        read_group(
+            spool,
+            directory,
+            &mut waiting,
+            (group, payload, offset, first_group),
+        )?;
     }
     let Some(spool) = spool else {
         return no_checkpoint();
@@ -115,7 +120,7 @@ fn read_segment(
 
 fn read_group(
     spool: &mut Option<Spool>,
-    holder: &mut Option<Directory>,
+    directory: &Directory,
     waiting: &mut Option<Segment>,
     (group, mut payload, offset, segment): (u64, &[u8], u64, u64),
 ) -> Result<(), SpoolError> {
@@ -147,7 +152,7 @@ fn read_group(
             {
                 return Err(corrupt(why));
             }
-            begin_segment(spool, holder, waiting, checkpoint, group)?;
+            begin_segment(spool, directory, waiting, checkpoint, group)?;
             continue;
         }
         let why = match spool.as_mut() {
@@ -174,16 +179,14 @@ fn read_group(
 
 fn begin_segment(
     spool: &mut Option<Spool>,
-    holder: &mut Option<Directory>,
+    directory: &Directory,
     waiting: &mut Option<Segment>,
     checkpoint: &Checkpoint,
     group: u64,
 ) -> Result<(), SpoolError> {
-    if spool.is_none()
-        && let Some(directory) = holder.take()
-    {
+    if spool.is_none() {
         let reserve = Reserve::open(directory.path())?;
-        *spool = Some(Spool::empty(directory, checkpoint.clone(), reserve));
+        *spool = Some(Spool::empty(directory.share(), checkpoint.clone(), reserve));
     }
     if let Some(spool) = spool {
         spool.next_group = group;
@@ -248,7 +251,10 @@ fn apply(spool: &mut Spool, record: Record, group: u64, segment: u64, at: u64) -
                 digest,
             );
         }
-        Record::Final { batch, failed } => spool.note_final(batch, failed),
+        // A later record may take it back, so no batch is forgotten yet.
+        Record::Final { batch, failed } => (spool.head.final_batch, spool.head.failed) = (batch, failed),
+        Record::Refused { batch, index } => spool.note_refused(batch, index),
+        Record::Epoch(epoch) => spool.head.epoch = epoch,
         Record::Again { sequence, bytes } => {
             let event = next_event(spool, sequence, &bytes)?;
             spool.note_event((segment, at + EVENT_PREFIX), bytes, None, event.received_nano);
@@ -291,7 +297,7 @@ fn next_event(spool: &Spool, sequence: u64, bytes: &[u8]) -> Result<Event, Strin
     Event::decode(bytes).map_err(|error| error.to_string())
 }
 
-/// Segments are deleted only when all in them is final: whatever is not final must be there.
+/// Segments leave the spool only when all in them is final: whatever is not final must be there.
 fn check_complete(spool: &Spool) -> Result<(), SpoolError> {
     let batches = spool.batches.iter().map(|batch| batch.first_event);
     let needed = batches

@@ -2,10 +2,11 @@
 //! takes the place of the one before in one step.
 //!
 //! It is written in a directory of its own. Once it is durable the file `reopened` says so: from then on a start
-//! goes on with it, and before that with the old one.
+//! goes on with it, and before that with the old one. The old segments are kept, for their final batches.
 
 use super::directory::Directory;
 use super::error::SpoolError;
+use super::kept::Kept;
 use super::record::{Checkpoint, Record};
 use super::reserve::{FullDisk, Reserve};
 use super::{Owner, Spool, segment};
@@ -18,7 +19,7 @@ use std::path::Path;
 
 /// Directory of a spool that is being written.
 const NEW: &str = "reopening";
-/// File that says that it is whole: number of its first group.
+/// File that says that it is whole: the number of its first group, and the incarnation that it replaces.
 const WHOLE: &str = "reopened";
 /// Events between two commits.
 const GROUP: u64 = 1024;
@@ -72,13 +73,14 @@ impl Spool {
             }
             written => written?,
         };
-        say_whole(&path, first).map_err(SpoolError::writing("write", &path.join(WHOLE)))?;
+        say_whole(&path, first, self.head.incarnation)
+            .map_err(SpoolError::writing("write", &path.join(WHOLE)))?;
         self.read_again()
     }
 
-    /// Takes the spool that is whole in the place of this one.
-    fn read_again(&mut self) -> Result<(), SpoolError> {
-        let (owner, executable) = (self.owner(), self.executable);
+    /// Replaces this spool with the one that the files hold.
+    pub(super) fn read_again(&mut self) -> Result<(), SpoolError> {
+        let (owner, executable, max_bytes) = (self.owner(), self.executable, self.max_bytes);
         let path = self.directory.path().to_owned();
         let missing = || SpoolError::Corrupt {
             path: path.clone(),
@@ -87,7 +89,7 @@ impl Spool {
         };
         let opened = Self::open(self.directory.share(), &owner)?;
         *self = opened.map_err(|_| missing())?;
-        self.set_executable(executable);
+        (self.executable, self.max_bytes) = (executable, max_bytes);
         Ok(())
     }
 
@@ -122,8 +124,14 @@ impl Spool {
         let mut preface = reopening.preface.clone();
         let delivered = self.events_delivered_by(reopening.head);
         let (mut kept, mut left_out) = (Vec::new(), 0);
-        for (at, stored) in (0_u64..).zip(&self.events).filter(|(at, _)| *at >= delivered) {
-            let mut event = self.event_of(stored)?;
+        let events = self
+            .incarnations()
+            .flat_map(|part| part.events.iter().map(move |stored| (part, stored)));
+        for (at, (part, stored)) in (0_u64..).zip(events) {
+            if at < delivered || stored.is_refused {
+                continue;
+            }
+            let mut event = part.event_of(stored)?;
             if let Some(mut gap) = preface.take_if(|_| event.kind == EventKind::Collector) {
                 new.take(&mut gap, None, stored.since_nano);
             }
@@ -163,6 +171,8 @@ impl Spool {
             sender: self.head.sender.clone(),
             // A number is never used twice, though nothing of this incarnation may have come on the ledger.
             incarnation: last.saturating_add(1),
+            follows: (head.incarnation, head.sequence),
+            epoch: self.head.epoch,
             opened_nano: forgets_before.unwrap_or(self.head.opened_nano),
             next_event: 1,
             next_unbatched: 1,
@@ -183,18 +193,17 @@ impl Spool {
 /// Files cannot be moved.
 pub fn complete(path: &Path) -> Result<(), SpoolError> {
     let (place, whole) = (path.join(NEW), path.join(WHOLE));
-    let first = match std::fs::read_to_string(&whole) {
-        Ok(text) => text.trim().parse().map_err(|_| SpoolError::Corrupt {
+    let (first, incarnation) = match std::fs::read_to_string(&whole) {
+        Ok(text) => parse_whole(&text).ok_or_else(|| SpoolError::Corrupt {
             path: whole.clone(),
             offset: 0,
-            why: "it is not the number of a group".to_owned(),
+            why: "it does not name a group and an incarnation".to_owned(),
         })?,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return remove(&place),
         Err(error) => return Err(SpoolError::io("read", &whole)(error)),
     };
     for old in segment::list(path)?.into_iter().filter(|number| *number < first) {
-        let old = segment::path_of(path, old);
-        std::fs::remove_file(&old).map_err(SpoolError::io("delete", &old))?;
+        Kept::default().add(path, old, (incarnation, u64::MAX))?;
     }
     if place.exists() {
         for new in segment::list(&place)? {
@@ -208,10 +217,15 @@ pub fn complete(path: &Path) -> Result<(), SpoolError> {
     segment::sync_directory(path)
 }
 
-fn say_whole(path: &Path, first: u64) -> io::Result<()> {
+fn parse_whole(text: &str) -> Option<(u64, u64)> {
+    let (first, incarnation) = text.split_once(' ')?;
+    Some((first.parse().ok()?, incarnation.parse().ok()?))
+}
+
+fn say_whole(path: &Path, first: u64, incarnation: u64) -> io::Result<()> {
     let new = path.join(format!("{WHOLE}.new"));
     let mut file = File::create(&new)?;
-    write!(file, "{first}")?;
+    write!(file, "{first} {incarnation}")?;
     file.sync_all()?;
     std::fs::rename(&new, path.join(WHOLE))?;
     File::open(path)?.sync_all()

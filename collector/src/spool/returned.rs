@@ -16,19 +16,14 @@ pub struct Returned {
 }
 
 impl Spool {
-    /// The event at this place of a batch that is signed and not final yet, counted from 0; `None` if there is none.
+    /// The event at this place of a batch that is signed and not final yet, counted from 0; `None` if there is none, or it
+    /// is [marked](Self::mark_refused).
     ///
     /// # Errors
     /// It cannot be read from disk.
     pub fn signed_event(&self, batch: u64, index: u32) -> Result<Option<Returned>, SpoolError> {
-        let found = self
-            .batches
-            .iter()
-            .find(|stored| stored.header.sequence == batch && index < stored.header.count);
-        let stored = found.and_then(|found| {
-            let position = found.first_event + u64::from(index) - self.first_stored;
-            self.events.get(usize::try_from(position).ok()?)
-        });
+        let stored = self.position_of(batch, index).and_then(|at| self.events.get(at));
+        let stored = stored.filter(|stored| !stored.is_refused);
         let returned = |stored| {
             Ok(Returned {
                 event: self.event_of(stored)?,
@@ -36,6 +31,30 @@ impl Spool {
             })
         };
         stored.map(returned).transpose()
+    }
+
+    /// Marks an event that the ledger did not execute. If its batch is sent again after a resume, the event is not taken a second time.
+    pub fn mark_refused(&mut self, batch: u64, index: u32) {
+        self.put(&Record::Refused { batch, index });
+        self.note_refused(batch, index);
+    }
+
+    pub(super) fn note_refused(&mut self, batch: u64, index: u32) {
+        let position = self.position_of(batch, index);
+        if let Some(stored) = position.and_then(|at| self.events.get_mut(at)) {
+            stored.is_refused = true;
+        }
+    }
+
+    fn position_of(&self, batch: u64, index: u32) -> Option<usize> {
+        let at = self
+            .batches
+            .binary_search_by_key(&batch, |stored| stored.header.sequence);
+        let found = self
+            .batches
+            .get(at.ok()?)
+            .filter(|found| index < found.header.count)?;
+        usize::try_from((found.first_event + u64::from(index)).checked_sub(self.first_stored)?).ok()
     }
 
     /// Number of the first event that is not final.
@@ -99,6 +118,7 @@ impl Spool {
             length: u32::try_from(bytes.len()).unwrap_or(u32::MAX),
             bytes: Some(bytes.into()),
             since_nano,
+            is_refused: false,
         };
         self.events.insert(index as usize, stored);
     }

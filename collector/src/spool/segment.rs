@@ -75,8 +75,7 @@ impl Segment {
     }
 
     /// Opens one; `None` if its own creation was torn. Returns its bytes too.
-    pub fn open(directory: &Path, first_group: u64) -> Result<Option<(Self, Vec<u8>)>, SpoolError> {
-        let path = path_of(directory, first_group);
+    pub fn open(path: PathBuf, first_group: u64) -> Result<Option<(Self, Vec<u8>)>, SpoolError> {
         let opened = OpenOptions::new().read(true).write(true).open(&path);
         let file = opened.map_err(SpoolError::io("open", &path))?;
         let bytes = std::fs::read(&path).map_err(SpoolError::io("read", &path))?;

@@ -18,6 +18,8 @@ pub struct StoredEvent {
     pub bytes: Option<Bytes>,
     /// When its latency began, nanoseconds since the Unix epoch.
     pub since_nano: i64,
+    /// The ledger did not execute it. A copy or a gap stands for it, later in the spool.
+    pub is_refused: bool,
 }
 
 /// A batch that was signed.

@@ -10,7 +10,6 @@ use crate::stats::SharedStats;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::{refusal_remedy, wire};
 use e2l_ledger::ValidationCode;
-use e2l_ledger::proof::ProofError;
 use std::time::Duration;
 
 /// Longest pause that a peer can ask for. An honest peer asks for no more.
@@ -48,7 +47,7 @@ impl Submitter {
             .find(|unfinal| unfinal.batch.sequence == sequence && !unfinal.settled)?;
         unfinal.failures = match failures(&unfinal.batch, done, &self.anchor) {
             Ok(failures) => failures,
-            Err(error @ Unproven::Proof(ProofError::Configuration { .. })) => {
+            Err(ref error @ Unproven::Proof(ref proof)) if proof.may_be_outdated() => {
                 return Some(Ended::Unknown(error.to_string()));
             }
             Err(error) => return Some(Ended::Unproven(error.to_string())),

@@ -20,9 +20,12 @@ impl Submitter {
         match verifier.sender_head_at(self.proving.sender()).await {
             Ok((_, Some(block))) if self.is_given_up(&block) => {
                 // This peer may have proven an old head. The events above it would then be recorded twice.
-                let Ok(Some(SenderPlace { head, .. })) = self.ask_for_newest().await else {
+                let Ok(Some((SenderPlace { head, .. }, _))) = self.ask_for_newest().await else {
                     return self.peers.is_behind(peer);
                 };
+                if self.has_epoch_ended() {
+                    return;
+                }
                 self.take_back();
                 self.take_batches_past(&head);
                 if self.may_still_come(&head, &block) {
@@ -78,7 +81,7 @@ impl Submitter {
     pub(super) fn forget(&mut self, incarnation: u64, head: &SenderHead) {
         self.given_up = self.given_up.max(incarnation);
         self.unfinal.clear();
-        self.proving.begin_after(head);
+        self.proving.reset(head.failed);
     }
 
     /// Whether something that waits will not be taken in any later block than this one, while what is recorded now would be.

@@ -4,12 +4,11 @@ use super::error::SubmitError;
 use super::pause_after_refusals;
 use super::peers::is_final;
 use super::standing::{Refusal, Standings};
-use crate::accepted_loss;
 use crate::backoff::Backoff;
 use crate::spool::Prepared;
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{Member, SenderHead};
+use e2l_ledger::{Header, Member, SenderHead};
 use e2l_reader::SenderPlace;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -33,7 +32,17 @@ pub(super) fn on_its_way_until(anchor: &Anchor) -> Instant {
     Instant::now() + agreed + ON_ITS_WAY
 }
 
-/// The place of a collector that does not remember what it has signed. It first waits for its batches that peers still hold.
+/// The epoch of the state that a verified header proves. It is 0 if a resume has dropped the header's configuration since.
+pub fn epoch_of(anchor: &Anchor, header: &Header) -> u64 {
+    // A block that begins an epoch belongs to it. Until a collector sends again, there may be no later block.
+    let next = anchor.config_at(header.height.saturating_add(1));
+    match next.root() == header.next_config_root {
+        true => next.epoch,
+        false => anchor.config_of(header).map_or(0, |config| config.epoch),
+    }
+}
+
+/// Like [`newest_place`], for a collector that does not remember what it has signed. It first waits for its batches that peers still hold.
 ///
 /// # Errors
 /// Waiting [is hopeless](Standings::is_hopeless).
@@ -41,10 +50,10 @@ pub async fn settled_place(
     client: &LedgerClient,
     anchor: &Arc<Anchor>,
     sender: &Member,
-) -> Result<SenderPlace, SubmitError> {
+) -> Result<(SenderPlace, u64), SubmitError> {
     let mut until = None;
     loop {
-        let place = match newest_place(client, anchor, sender).await {
+        let (place, epoch) = match newest_place(client, anchor, sender).await {
             Err(SubmitError::RefusedByMost { refusals }) => {
                 pause_after_refusals(&refusals).await;
                 client.find_peers().await;
@@ -54,34 +63,34 @@ pub async fn settled_place(
         };
         let until = *until.get_or_insert_with(|| on_its_way_until(anchor));
         if place.waiting.is_none() || Instant::now() >= until {
-            return Ok(place);
+            return Ok((place, epoch));
         }
         tracing::warn!("a batch of this collector waits at the peers: its place on the ledger is waited for");
         sleep(LOOK).await;
     }
 }
 
-/// The newest of what peers say. Each place comes with the height of its proof. The highest block decides, because old keys can forge a
-/// head at an old height.
-fn newest(places: Vec<(u64, SenderPlace)>) -> SenderPlace {
+/// The newest of what peers say, and its epoch. Each place comes with the epoch and height of its proof. The newest block decides,
+/// because old keys can forge a head at an old height.
+fn newest(places: Vec<((u64, u64), SenderPlace)>) -> (SenderPlace, u64) {
     let order = |head: &SenderHead| (head.incarnation, head.sequence);
     let (heads, waiting): (Vec<_>, Vec<_>) = places
         .into_iter()
-        .map(|(height, place)| ((height, place.head), place.waiting))
+        .map(|(block, place)| ((block, place.head), place.waiting))
         .unzip();
-    let (_, head) = heads
+    let ((epoch, _), head) = heads
         .into_iter()
-        .max_by_key(|(height, head)| (*height, order(head)))
+        .max_by_key(|(block, head)| (*block, order(head)))
         .unwrap_or_default();
     let is_near = |waiting: &SenderHead| waiting.incarnation <= head.incarnation.saturating_add(FARTHEST);
     let waiting = waiting.into_iter().flatten().filter(is_near).max_by_key(order);
     // At a peer that is behind there may wait what is on the ledger already.
     let waiting = waiting.filter(|waiting| order(waiting) > order(&head));
-    SenderPlace { head, waiting }
+    (SenderPlace { head, waiting }, epoch)
 }
 
 /// Asks the peers until a majority of those that vote has answered with proof: one alone may be behind. Waits for as long as it
-/// takes.
+/// takes. Returns the place, and the epoch in which it is proven.
 ///
 /// # Errors
 /// Most peers refuse this collector, and no other can be reached.
@@ -89,10 +98,10 @@ pub async fn newest_place(
     client: &LedgerClient,
     anchor: &Arc<Anchor>,
     sender: &Member,
-) -> Result<SenderPlace, SubmitError> {
+) -> Result<(SenderPlace, u64), SubmitError> {
     let mut pauses = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
     loop {
-        let (known, peers) = (anchor.count(), voters(client, anchor));
+        let (known, peers) = (anchor.newest().root(), voters(client, anchor));
         let mut standings = Standings::new(peers.iter().map(|(actor, _)| actor.clone()));
         let (mut places, mut failures) = (Vec::new(), Vec::new());
         let mut answers = FuturesUnordered::new();
@@ -111,7 +120,10 @@ pub async fn newest_place(
             };
             let Ok(Some((index, answer))) = answer else { break };
             match answer {
-                Ok((place, block)) => places.push((block.map_or(0, |block| block.header.height), place)),
+                Ok((place, block)) => {
+                    let block = block.map(|block| (epoch_of(anchor, &block.header), block.header.height));
+                    places.push((block.unwrap_or_default(), place));
+                }
                 Err(error) => {
                     failures.push(format!("{}: {error}", peers[index].0));
                     match error {
@@ -124,7 +136,7 @@ pub async fn newest_place(
             }
         }
         // The answers' proofs may have shown that other actors vote now, or that a key of an earlier answer is revoked.
-        if anchor.count() != known
+        if anchor.newest().root() != known
             || !voting_actors(client, anchor)
                 .iter()
                 .eq(peers.iter().map(|(actor, _)| actor))
@@ -144,7 +156,7 @@ pub async fn newest_place(
         let pause = pauses.fail();
         tracing::warn!(
             %why, retry_ms = pause.as_millis(),
-            "waiting for most peers to say where this collector stands: nothing is signed before. {}", accepted_loss::ADVICE
+            "waiting for most peers to say where this collector stands: nothing is signed before"
         );
         sleep(pause).await;
         // Peers may have moved, or have been replaced.
@@ -210,7 +222,7 @@ mod tests {
 
     /// All places are proven at one height.
     fn newest(places: Vec<SenderPlace>) -> SenderPlace {
-        super::newest(places.into_iter().map(|place| (1, place)).collect())
+        super::newest(places.into_iter().map(|place| ((0, 1), place)).collect()).0
     }
 
     fn head(incarnation: u64, sequence: u64) -> SenderHead {
@@ -233,6 +245,16 @@ mod tests {
         let found = newest(vec![place(head(2, 1), None), place(head(1, 1), Some(head(1, 9)))]);
         assert_eq!(found, place(head(2, 1), None));
         assert_eq!(newest(Vec::new()), SenderPlace::default());
+    }
+
+    #[test]
+    fn a_lower_block_of_a_higher_epoch_is_the_newer_one() {
+        let place = |sequence| SenderPlace {
+            head: head(1, sequence),
+            waiting: None,
+        };
+        let places = vec![((0, 90), place(9)), ((1, 41), place(4)), ((1, 40), place(3))];
+        assert_eq!(super::newest(places), (place(4), 1));
     }
 
     #[test]

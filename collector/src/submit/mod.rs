@@ -15,12 +15,11 @@ mod proving;
 mod standing;
 
 pub use error::SubmitError;
-pub use head::{THE_REST, newest_place, settled_place, voting_actors};
+pub use head::{THE_REST, epoch_of, newest_place, settled_place, voting_actors};
 pub use outcome::Failure;
 pub use place::{Asks, Placed};
 pub use proving::Proven;
 
-use crate::accepted_loss;
 use crate::clock::{Ahead, now_nano};
 use crate::recording::CurrentCode;
 use crate::spool::Prepared;
@@ -33,6 +32,7 @@ use e2l_ledger::{SenderHead, Signer};
 use e2l_reader::{SenderPlace, learn_changes};
 use head::Fit;
 use peers::{Peers, is_final};
+use place::end_of_epoch;
 use proving::{Owing, Proving};
 use standing::Refusal;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -59,8 +59,10 @@ const DISTRUST: Duration = Duration::from_secs(60);
 pub enum Progress {
     /// A peer has called this batch final: the next may be sent.
     Settled(u64),
-    /// They are proven: they need not be kept.
+    /// They are proven: they need not be sent again.
     Proven(Proven),
+    /// A sealed block of this epoch proves this head.
+    Sealed(SenderHead, u64),
     /// The ledger does not execute what it is sent: why.
     NotExecuted(String),
     /// So many events were not executed, and no peer can say which.
@@ -73,6 +75,8 @@ pub enum Progress {
     Stands {
         /// Its last batch, proven, and what waits at the peers.
         place: SenderPlace,
+        /// The epoch in which that batch is proven.
+        epoch: u64,
         /// Most peers were asked: there is no later one.
         is_newest: bool,
         /// What waits there is waited for no more.
@@ -110,6 +114,8 @@ enum Ended {
     Return,
     /// This collector has a new certificate.
     NewIdentity,
+    /// The actors have resumed the ledger.
+    NewEpoch,
 }
 
 /// See the module.
@@ -137,17 +143,19 @@ pub struct Submitter {
     asks: Asks,
     /// Since when batches wait at the peer in use, and none was proven.
     waiting_since: Instant,
-    /// Incarnation and number of the last batch that any peer has proven to be on the ledger.
-    highest_head: (u64, u64),
+    /// The spool's epoch.
+    epoch: u64,
+    /// Epoch, incarnation and number of the last batch that any peer has proven to be on the ledger.
+    highest_head: (u64, u64, u64),
 }
 
 impl Submitter {
     /// Sends what comes from `batches`, at most `window` at a time, in the name of `identity`, and tells `progress`
-    /// how far it is. `failed` calls of the collector have failed before.
+    /// how far it is. `failed` calls of the collector have failed before, and the spool is in `epoch`.
     pub fn new(
         client: &LedgerClient,
         (anchor, identity): (Arc<Anchor>, &CurrentIdentity),
-        (window, failed): (usize, u64),
+        (window, failed, epoch): (usize, u64, u64),
         batches: mpsc::UnboundedReceiver<Prepared>,
         progress: mpsc::UnboundedSender<Progress>,
         (stats, code): (SharedStats, Arc<CurrentCode>),
@@ -172,7 +180,8 @@ impl Submitter {
             client: client.clone(),
             asks,
             waiting_since: Instant::now(),
-            highest_head: (0, 0),
+            epoch,
+            highest_head: (epoch, 0, 0),
         }
     }
 
@@ -183,7 +192,7 @@ impl Submitter {
     pub async fn run(mut self) -> Result<(), SubmitError> {
         loop {
             self.ask_most().await?;
-            if self.is_idle() && !self.next_batch().await {
+            if self.is_idle() && !self.wait_for_work().await {
                 return Ok(());
             }
             if self.peers.follow(&self.client) {
@@ -197,7 +206,7 @@ impl Submitter {
             self.waiting_since = Instant::now();
             match self.stream(peer).await {
                 Ended::Done => return Ok(()),
-                Ended::Return | Ended::NewIdentity | Ended::Renewed => {}
+                Ended::Return | Ended::NewIdentity | Ended::NewEpoch | Ended::Renewed => {}
                 Ended::SamePeer(pause) => {
                     self.peers.is_busy(peer);
                     sleep(pause).await;
@@ -316,8 +325,11 @@ impl Submitter {
         }
     }
 
-    /// Tells the spool what is proven. `Some`: the proof shows that the spool is an older copy.
+    /// Tells the spool what is proven. `Some`: the proof shows that the spool is an older copy, or may be of another epoch.
     async fn proven(&mut self, peer: usize, proven: Proven) -> Option<Ended> {
+        if self.has_epoch_ended() {
+            return Some(Ended::NewEpoch);
+        }
         // A head above the proven batches proves them only if it follows them, which is certain if this spool has signed it.
         let is_sent = |unfinal: &Unfinal| unfinal.batch.digest == proven.head.digest;
         if proven.last < proven.head.sequence && !self.unfinal.iter().any(is_sent) {
@@ -329,7 +341,7 @@ impl Submitter {
                 return Some(ended);
             }
         }
-        self.note_head(&proven.head);
+        self.note_head(&proven.head, self.epoch);
         self.peers.worked(peer);
         self.waiting_since = Instant::now();
         self.hidden.clear();
@@ -360,9 +372,14 @@ impl Submitter {
         })
     }
 
-    async fn next_batch(&mut self) -> bool {
+    /// Waits for a batch or a new epoch. Returns false if no more batches come.
+    async fn wait_for_work(&mut self) -> bool {
         loop {
-            match self.batches.recv().await {
+            let batch = tokio::select! {
+                batch = self.batches.recv() => batch,
+                () = end_of_epoch(&self.anchor, self.epoch) => return true,
+            };
+            match batch {
                 Some(batch) if batch.incarnation <= self.given_up => {}
                 Some(batch) => {
                     self.unfinal.push_back(Unfinal::new(batch));
@@ -475,6 +492,7 @@ impl Submitter {
                 }
                 () = until(back), if may_return => return Ended::Return,
                 Ok(()) = self.identity.changed() => return Ended::NewIdentity,
+                () = end_of_epoch(&self.anchor, self.epoch) => return Ended::NewEpoch,
             }
         }
         Ended::Done
@@ -503,7 +521,7 @@ impl Submitter {
 
     /// Finds out why a batch does not follow: this peer is behind, or others' batches have our numbers.
     async fn resolve_gap(&mut self, peer: usize, why: &str) {
-        tracing::warn!(peer = self.peers.actor(peer), %why, "asking where this collector stands on the ledger. {}", accepted_loss::ADVICE);
+        tracing::warn!(peer = self.peers.actor(peer), %why, "asking where this collector stands on the ledger");
         let verifier = self.proving.verifier(self.peers.client(peer));
         let head = match verifier.sender_head(self.proving.sender()).await {
             Ok(head) => head,

@@ -48,7 +48,7 @@ pub enum Unproven {
 /// The events of a batch that were not executed.
 ///
 /// # Errors
-/// The peer does not prove what it says. With [`ProofError::Configuration`] it may be that a change is not known yet.
+/// The peer does not prove what it says. A change may be unknown here: see [`ProofError::may_be_outdated`].
 pub fn failures(batch: &Prepared, done: &wire::Final, anchor: &Anchor) -> Result<Vec<Failure>, Unproven> {
     let (answered, sent) = (done.codes.len(), batch.since_nano.len());
     if answered != sent {

@@ -151,10 +151,10 @@ impl Proving {
         self.failed += unnamed;
     }
 
-    /// Another incarnation is begun after this place on the ledger: what was called final before is not waited for.
-    pub fn begin_after(&mut self, head: &SenderHead) {
+    /// Forgets what was called final. So many calls have failed before the next batch.
+    pub fn reset(&mut self, failed: u64) {
         self.batches.clear();
-        self.failed = head.failed;
+        self.failed = failed;
     }
 
     /// Waits until more is proven, and returns what is. Nothing is lost when it is

@@ -4,7 +4,7 @@
 use e2l_collector::spool::{Directory, Opening, Owner, Spool, SpoolError};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::event::{Event, EventKind, Observation};
-use e2l_ledger::{Digest, Member, Role};
+use e2l_ledger::{Digest, Member, Role, SenderHead};
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 use time::OffsetDateTime;
@@ -50,9 +50,9 @@ impl Collector {
 
     pub fn begin(&self) -> Spool {
         let opening = Opening {
-            failed: 0,
             incarnation: 1,
-            previous: Digest::ZERO,
+            head: SenderHead::default(),
+            epoch: 0,
             opened_nano: 1,
         };
         Spool::begin(Directory::lock(&self.spool_dir).unwrap(), &self.owner, &opening).unwrap()

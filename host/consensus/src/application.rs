@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use std::collections::BTreeSet;
 use std::fmt;
 
 /// An entry that is committed.
@@ -12,8 +11,6 @@ pub struct Committed {
     pub ordered: OrderedAt,
     /// Canonical bytes of its proposal. Raft's own entries have none.
     pub proposal: Option<Bytes>,
-    /// Where Raft stands after it; to be stored in one write with its effects.
-    pub marker: Vec<u8>,
 }
 
 /// A proposal that a leader wants to append.
@@ -112,12 +109,6 @@ impl ApplicationError {
 
 /// The ledger behind Raft.
 pub trait Application: Send + Sync + 'static {
-    /// The marker of the last entry applied.
-    ///
-    /// # Errors
-    /// It cannot be read.
-    fn applied(&self) -> Result<Option<Vec<u8>>, ApplicationError>;
-
     /// Executes committed entries in order. Durable when it is done.
     ///
     /// # Errors
@@ -127,14 +118,8 @@ pub trait Application: Send + Sync + 'static {
     /// The newest final block; the log may be purged up to there.
     fn snapshot_point(&self) -> Option<SnapshotPoint>;
 
-    /// The newest block, final or not. It is the genesis at first.
+    /// The newest block, final or not. It is the genesis at first. After a start, the entries above its entry are applied again.
     fn newest_block(&self) -> SnapshotPoint;
-
-    /// Stores a marker that no applied entry has brought. Durable when it is done.
-    ///
-    /// # Errors
-    /// The ledger failed; the peer stops.
-    fn go_on_at(&self, marker: Vec<u8>) -> BoxFuture<'_, Result<(), ApplicationError>>;
 
     /// Judges proposals before they are appended; may block.
     ///
@@ -164,13 +149,4 @@ pub trait Application: Send + Sync + 'static {
     fn executed_index(&self, _node: u64) -> Option<u64> {
         None
     }
-
-    /// Raft ids of the peers that order the block after the newest final one.
-    fn voters(&self) -> BTreeSet<u64>;
-
-    /// Whether a node votes in the newest configuration that is known here, executed or not. Asked with every message.
-    fn is_voter(&self, node: u64) -> bool;
-
-    /// The node that holds a new network's first election: the lowest Raft id of the genesis.
-    fn founder(&self) -> Option<u64>;
 }

@@ -3,8 +3,7 @@
 //! vote for it (Raft's "pre-vote"): that changes nothing anywhere. It stands when a majority would.
 
 use crate::application::Application;
-use crate::members::Members;
-use crate::participation::{Participation, SharedParticipation};
+use crate::members::membership;
 use crate::patience::Patience;
 use crate::state_machine::snapshot;
 use crate::transport::{MessageKind, Transport};
@@ -21,7 +20,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// An election takes a few times as long as the question before it: asking the others, and two writes to disks.
@@ -31,8 +30,10 @@ const HOLD_BACK: Duration = Duration::from_secs(3);
 /// How many election timeouts longer a node waits after it has stepped aside.
 const STEP_ASIDE_TIMEOUTS: u32 = 4;
 
-/// How long the other nodes leave a new group's first election to its founder. The founder may never run.
+/// How long the other nodes leave a new network's first election to the first candidate. That node may never run.
 const FOUNDER_FIRST: Duration = Duration::from_secs(30);
+/// Shortest pause between the first candidate's polls.
+const FIRST_PAUSE: Duration = Duration::from_millis(5);
 
 /// How long a leader waits for a majority to follow it. Then it asks for another election.
 const UNFOLLOWED: Duration = Duration::from_secs(5);
@@ -54,7 +55,6 @@ pub(crate) struct Elections {
     /// Whether enough of the others call this node.
     reached: AtomicBool,
     leaderless: watch::Sender<bool>,
-    begun: Notify,
 }
 
 impl Elections {
@@ -67,7 +67,6 @@ impl Elections {
             election_timeout: lease + pause.1,
             reached: AtomicBool::new(true),
             leaderless: watch::Sender::new(false),
-            begun: Notify::new(),
         }
     }
 
@@ -89,12 +88,6 @@ impl Elections {
     /// This node cannot do a leader's work. It gives the others time to miss their leader, and then to hold a few elections.
     pub fn step_aside(&self) {
         *self.held_back.lock() = Instant::now() + self.election_timeout * STEP_ASIDE_TIMEOUTS + HOLD_BACK;
-    }
-
-    /// This node votes from now on.
-    pub fn begin(&self) {
-        self.patience.lock().begin(Instant::now(), chance());
-        self.begun.notify_one();
     }
 
     /// Whether a leader was heard so lately that no other is needed.
@@ -132,10 +125,7 @@ impl Elections {
             if due <= Instant::now() {
                 return;
             }
-            tokio::select! {
-                () = tokio::time::sleep_until(due) => {}
-                () = self.begun.notified() => {}
-            }
+            tokio::time::sleep_until(due).await;
         }
     }
 }
@@ -149,13 +139,14 @@ fn chance() -> f64 {
 /// A node that stands for election when it is needed.
 pub(crate) struct Candidate {
     pub node_id: u64,
-    pub members: Members,
+    pub voters: BTreeSet<u64>,
+    /// Whether this node stands at once, because the group is new. The others wait as for a silent leader.
+    pub is_first: bool,
     pub raft: Raft<TypeConfig>,
-    pub participation: Arc<SharedParticipation>,
     pub elections: Arc<Elections>,
     pub transport: Arc<dyn Transport>,
     pub application: Arc<dyn Application>,
-    /// See [`Lasting::appending`](crate::instance::Lasting::appending).
+    /// Held while the log is changed by a message or a snapshot.
     pub appending: Arc<tokio::sync::Mutex<()>>,
     /// See [`Network::others_first`](crate::network::Network::others_first).
     pub others_first: Duration,
@@ -166,6 +157,9 @@ impl Candidate {
     pub async fn run(self) {
         let started = Instant::now();
         let mut stood = started;
+        if self.is_first {
+            self.elections.patience.lock().stand_at(started);
+        }
         loop {
             self.elections.due().await;
             let metrics = self.raft.metrics().borrow().clone();
@@ -181,11 +175,8 @@ impl Candidate {
                 continue;
             }
             self.elections.tell(true);
-            // The founder stands first: see `RaftNode::initialize`.
-            let is_founded = metrics.current_term > 0
-                || metrics.last_log_index > Some(0)
-                || self.application.newest_block().height > 0;
-            let waits_for_founder = !is_founded && started.elapsed() < FOUNDER_FIRST;
+            let waits_for_founder =
+                !self.is_first && metrics.current_term == 0 && started.elapsed() < FOUNDER_FIRST;
             if waits_for_founder || !self.may_stand() {
                 self.elections.wait(Duration::ZERO);
                 continue;
@@ -198,6 +189,14 @@ impl Candidate {
                 Duration::ZERO
             };
             self.elections.wait(least);
+            // The others join the group a moment later. The pause doubles with each poll.
+            let is_early = self.is_first && started.elapsed() < self.others_first;
+            if is_early && !would_win && !self.elections.is_outdated(started) {
+                self.elections
+                    .patience
+                    .lock()
+                    .stand_at(Instant::now() + started.elapsed().max(FIRST_PAUSE));
+            }
             if would_win && self.lacks_newest_block() {
                 if self.install_newest_block().await.is_err() {
                     return;
@@ -237,15 +236,12 @@ impl Candidate {
             height: block.height,
             header: block.header,
         };
-        let snapshot = snapshot(pointer, log_id(&block.ordered), self.members.stored());
+        let snapshot = snapshot(pointer, log_id(&block.ordered), membership(&self.voters));
         self.raft.install_full_snapshot(vote, snapshot).await.map(drop)
     }
 
     fn may_stand(&self) -> bool {
-        self.participation.get() == Participation::Voting
-            && self.elections.reached.load(Ordering::Acquire)
-            && *self.elections.held_back.lock() <= Instant::now()
-            && self.members.voters.contains(&self.node_id)
+        self.elections.reached.load(Ordering::Acquire) && *self.elections.held_back.lock() <= Instant::now()
     }
 
     /// Whether a majority would vote for this node.
@@ -257,7 +253,6 @@ impl Candidate {
         let poll = Bytes::from(poll);
         let timeout = self.elections.patience.lock().next_poll();
         let mut answers: FuturesUnordered<_> = self
-            .members
             .voters
             .iter()
             .copied()
@@ -271,7 +266,7 @@ impl Candidate {
             })
             .collect();
         let mut agree = BTreeSet::from([self.node_id]);
-        while 2 * agree.len() <= self.members.voters.len() {
+        while 2 * agree.len() <= self.voters.len() {
             match answers.next().await {
                 Some(answer) => agree.extend(answer),
                 None => return false,

@@ -1,6 +1,5 @@
 //! What goes wrong with ordering.
 
-use crate::application::ApplicationError;
 use e2l_store::StoreError;
 
 /// Why ordering cannot be started or used.
@@ -9,9 +8,6 @@ pub enum ConsensusError {
     /// The log.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The application.
-    #[error("the ledger cannot say where it stands: {0}")]
-    Application(#[from] ApplicationError),
     /// The settings.
     #[error("the Raft settings are not usable: {0}")]
     Settings(String),
@@ -19,7 +15,9 @@ pub enum ConsensusError {
     #[error("the system gives no thread: {0}")]
     Thread(#[from] std::io::Error),
     /// A record of the log has an unknown form.
-    #[error("a record of the Raft log cannot be read or written: {0}; start this peer once with --rejoin")]
+    #[error(
+        "a record of the Raft log cannot be read or written: {0}; replace this peer with `e2l peer replace`"
+    )]
     Record(#[from] postcard::Error),
     /// Raft does not start.
     #[error("ordering does not start: {0}")]

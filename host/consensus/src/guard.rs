@@ -9,9 +9,7 @@ pub use error::HandleError;
 
 use crate::application::{Application, Refusal, Retry};
 use crate::elections::Poll;
-use crate::instance::Lasting;
 use crate::network::SnapshotMessage;
-use crate::participation::{Participation, SharedParticipation};
 use crate::refused_leaders::RefusedLeaders;
 use crate::terms::highest_term;
 use crate::turns::Turns;
@@ -19,6 +17,7 @@ use crate::types::{TypeConfig, decode, log_id};
 use e2l_store::RaftLog;
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use openraft::{Entry, LogId, Vote};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
@@ -35,7 +34,7 @@ pub struct Guard {
     /// Index up to which Raft was told to commit. It notes that in the log only after it has answered.
     told_committed: AtomicU64,
     refused: RefusedLeaders,
-    participation: Arc<SharedParticipation>,
+    voters: BTreeSet<u64>,
     /// Held while blocks are fetched for a pointer of a leader.
     fetching: Turns,
 }
@@ -57,25 +56,26 @@ impl Judged {
 }
 
 impl Guard {
-    /// The guard of a node.
-    pub(crate) fn new(node: &Lasting) -> Self {
+    /// The guard of a node. `applied` follows the index of its last applied entry.
+    pub(crate) fn new(
+        application: Arc<dyn Application>,
+        log: RaftLog,
+        applied: Arc<AtomicU64>,
+        voters: BTreeSet<u64>,
+    ) -> Self {
         Self {
-            application: node.application.clone(),
-            log: node.log.clone(),
-            applied: node.applied.clone(),
+            application,
+            log,
+            applied,
             told_committed: AtomicU64::new(0),
             refused: RefusedLeaders::default(),
-            participation: node.participation.clone(),
-
+            voters,
             fetching: Turns::default(),
         }
     }
 
-    fn participation(&self) -> Participation {
-        self.participation.get()
-    }
-
-    fn applied(&self) -> u64 {
+    /// Index of the last entry applied.
+    pub fn applied(&self) -> u64 {
         self.applied.load(Ordering::Acquire)
     }
 
@@ -85,20 +85,12 @@ impl Guard {
             .fetch_max(commit.map_or(0, |id| id.index), Ordering::AcqRel);
     }
 
-    /// Raft was restarted. It knows of no commit but the one in the log.
-    pub fn restarted(&self) {
-        self.told_committed.store(0, Ordering::Release);
-    }
-
     fn check_vote(&self, sender: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
-        if self.participation() == Participation::Waiting {
-            return Err(HandleError::NotReady);
-        }
         let named = vote.leader_id.node_id;
         if named != sender {
             return Err(HandleError::OtherCandidate { sender, named });
         }
-        if !self.application.is_voter(sender) {
+        if !self.voters.contains(&sender) {
             return Err(HandleError::NotAVoter(sender));
         }
         let own = self.own_vote()?.map_or(0, |own| own.leader_id.term);
@@ -131,20 +123,14 @@ impl Guard {
                 "a candidate says that it has won".to_owned(),
             ));
         }
-        if self.participation() != Participation::Voting {
-            return Err(HandleError::Rejoining);
-        }
         Ok(request)
     }
 
     /// A question whether this node would vote for its sender.
     pub fn poll(&self, sender: u64, body: &[u8]) -> Result<Poll, HandleError> {
-        let poll: Poll = parse(body)?;
-        match self.participation() {
-            Participation::Voting if self.application.is_voter(sender) => Ok(poll),
-            Participation::Voting => Err(HandleError::NotAVoter(sender)),
-            Participation::Following => Err(HandleError::Rejoining),
-            Participation::Waiting => Err(HandleError::NotReady),
+        match self.voters.contains(&sender) {
+            true => parse(body),
+            false => Err(HandleError::NotAVoter(sender)),
         }
     }
 

@@ -4,7 +4,9 @@
 //! before Raft sees it. The ledger behind it is an [`Application`], the network a [`Transport`]. A Raft snapshot
 //! is only a pointer to a final height.
 //!
-//! The ledger says who votes. A leader that lies can leave a node with a log that Raft cannot continue. Nothing here repairs that
+//! A [`RaftNode`] belongs to one group with fixed voters. The group's log continues the indexes and terms of the ledger's blocks.
+//!
+//! A leader that lies can leave a node with a log that Raft cannot continue. Nothing here repairs that
 //! (docs/decisions/0020-safety-by-counting.md).
 
 // openraft's errors are large, and its traits fix them.
@@ -19,17 +21,14 @@ mod flusher;
 #[doc(hidden)]
 pub mod forge;
 mod guard;
-mod instance;
 mod leadership;
-mod log_standing;
+mod log_start;
 mod log_store;
 mod members;
 mod network;
 mod node;
 mod options;
-mod participation;
 mod patience;
-mod reached;
 mod recent_entries;
 mod refused_leaders;
 mod runtime;
@@ -47,11 +46,8 @@ pub use application::{
 pub use error::{ConsensusError, ProposeError};
 pub use guard::HandleError;
 pub use leadership::{Leadership, RaftRole};
-pub use log_standing::{BadMarker, LogStanding, begin_rejoining, marker_index};
 pub use node::{RaftNode, Reach};
 pub use options::RaftOptions;
-pub use participation::Participation;
-pub use reached::{Place, Reached};
 pub use transport::{MESSAGE_FORMAT, MessageKind, Transport, TransportError, UnknownMessage};
 
 #[doc(hidden)]
@@ -60,5 +56,5 @@ pub mod conformance {
     pub use crate::log_store::LogStore;
     pub use crate::network::SnapshotMessage;
     pub use crate::state_machine::StateMachine;
-    pub use crate::types::{Marker, Payload, Pointer, TypeConfig, decode, encode};
+    pub use crate::types::{Payload, Pointer, TypeConfig, decode, encode};
 }

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use std::fmt::Debug;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Most bytes of entries in one message to a follower; one entry always goes. A follower on a slow line then says now and
 /// then how far it is, and no message is longer than a node accepts.
@@ -24,6 +25,7 @@ pub struct LogStore {
     log: RaftLog,
     flusher: Flusher,
     recent: Arc<Mutex<RecentEntries>>,
+    is_closed: Arc<AtomicBool>,
 }
 
 type Result<T> = std::result::Result<T, StorageError<u64>>;
@@ -37,6 +39,7 @@ impl LogStore {
         Ok(Self {
             flusher: Flusher::start(log.clone())?,
             recent: Arc::default(),
+            is_closed: Arc::default(),
             log,
         })
     }
@@ -61,6 +64,11 @@ impl LogStore {
     pub fn recent(&self) -> Arc<Mutex<RecentEntries>> {
         self.recent.clone()
     }
+
+    /// Makes all reads from the disk fail from now on. openraft's tasks outlive it for a moment, and must not read the next group's entries.
+    pub(crate) fn close(&self) {
+        self.is_closed.store(true, Ordering::SeqCst);
+    }
 }
 
 impl RaftLogReader<TypeConfig> for LogStore {
@@ -82,6 +90,9 @@ impl RaftLogReader<TypeConfig> for LogStore {
             return Ok(found);
         }
         let found = io!(Logs, Read, self.log.entries(start..end))?;
+        if self.is_closed.load(Ordering::SeqCst) {
+            return io!(Logs, Read, Err("the group has ended"));
+        }
         found
             .iter()
             .map(|(_, bytes)| io!(Logs, Read, decode(bytes)))

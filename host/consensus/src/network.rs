@@ -7,7 +7,6 @@
 use crate::answers::{FalseAnswer, believed_append, believed_vote};
 use crate::application::Application;
 use crate::leadership::Leadership;
-use crate::reached::Reached;
 use crate::transport::{MessageKind, Transport, TransportError};
 use crate::types::{Pointer, TypeConfig, decode, encode, encode_append, entry_size};
 use crate::window::Window;
@@ -53,15 +52,15 @@ pub struct SnapshotMessage {
 pub struct Network {
     /// Carries the messages.
     pub transport: Arc<dyn Transport>,
-    /// How far this node is, as it tells the others.
-    pub reached: Arc<Reached>,
+    /// How many other nodes the group has.
+    pub followers: usize,
     /// Whether this node leads.
     pub leadership: watch::Receiver<Leadership>,
     /// How often a leader shows that it is alive.
     pub heartbeat: Duration,
     /// How long a candidate keeps back an answer that names a later vote. It does not stand again meanwhile.
     pub others_first: Duration,
-    /// Knows who votes.
+    /// Knows the other nodes' clocks and heights.
     pub application: Arc<dyn Application>,
 }
 
@@ -126,8 +125,7 @@ impl Connection {
 
     /// Longest time that a message of so many bytes may take. The copies for all followers share the leader's line.
     fn timeout(&self, bytes: usize) -> Duration {
-        let followers = self.network.application.voters().len().saturating_sub(1);
-        ANSWER + Duration::from_millis((bytes * followers.max(1)) as u64 * 1000 / SLOWEST_LINE)
+        ANSWER + Duration::from_millis((bytes * self.network.followers.max(1)) as u64 * 1000 / SLOWEST_LINE)
     }
 
     async fn call<A: DeserializeOwned>(
@@ -304,8 +302,6 @@ impl RaftNetwork<TypeConfig> for Connection {
     }
 
     async fn vote(&mut self, rpc: VoteRequest<u64>, _option: RPCOption) -> RpcResult<VoteResponse<u64>> {
-        // openraft has written this vote, which is for this node itself.
-        self.network.reached.note(&rpc.vote, None);
         let mut answer: VoteResponse<u64> = self.call(MessageKind::Vote, encode(&rpc), |_| ANSWER).await?;
         answer.vote = believed_vote(&rpc.vote, answer.vote, self.clock_nano()).map_err(CallError::from)?;
         if answer.vote > rpc.vote {

@@ -1,17 +1,14 @@
 //! Settings of ordering.
 
-use crate::participation::Participation;
-use crate::reached::Reached;
-use std::path::PathBuf;
-use std::sync::Arc;
+use std::collections::BTreeSet;
 
 /// Settings of a Raft node. Times in milliseconds.
 #[derive(Debug, Clone)]
 pub struct RaftOptions {
     /// Id of this node.
     pub node_id: u64,
-    /// Directory of the log.
-    pub dir: PathBuf,
+    /// Ids of the group's nodes, this one among them.
+    pub voters: BTreeSet<u64>,
     /// How often a leader shows that it is alive, also while a large block travels.
     pub heartbeat_ms: u64,
     /// A follower asks for votes `election_timeout_max_ms` (the leader's lease) and then a time drawn between these two after
@@ -26,29 +23,20 @@ pub struct RaftOptions {
     pub purge_after: u64,
     /// Entries kept below that height, for a follower that is a little behind.
     pub keep: u64,
-    /// Height that the ledger has reached.
-    pub height: u64,
-    /// How far it takes part until it is told otherwise.
-    pub participation: Participation,
-    /// Where it notes how far it is before it tells others.
-    pub reached: Arc<Reached>,
 }
 
 impl RaftOptions {
     /// The defaults.
-    pub fn new(node_id: u64, dir: PathBuf) -> Self {
+    pub fn new(node_id: u64, voters: BTreeSet<u64>) -> Self {
         Self {
             node_id,
-            dir,
+            voters,
             heartbeat_ms: 150,
             election_timeout_min_ms: 300,
             election_timeout_max_ms: 500,
             max_payload_entries: 64,
             purge_after: 1000,
             keep: 500,
-            height: 0,
-            participation: Participation::default(),
-            reached: Arc::default(),
         }
     }
 }

@@ -56,9 +56,9 @@ impl Patience {
         self.due = now + least + self.draw(chance);
     }
 
-    /// It may take part from now on, and has waited already.
-    pub fn begin(&mut self, now: Instant, chance: f64) {
-        self.due = now + self.pause.0.mul_f64(chance / 2.0);
+    /// An election is due at this moment, unless a leader is heard before.
+    pub fn stand_at(&mut self, moment: Instant) {
+        self.due = moment;
     }
 
     /// This node has voted for another one, which needs time to win.

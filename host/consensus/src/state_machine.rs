@@ -1,8 +1,7 @@
 //! openraft's state machine over the application.
 
-use crate::application::{Application, ApplicationError, Committed, OrderedAt};
-use crate::members::Members;
-use crate::types::{Marker, Pointer, TypeConfig, decode, encode, log_id};
+use crate::application::{Application, Committed, OrderedAt};
+use crate::types::{Pointer, TypeConfig, decode, log_id};
 use e2l_store::RaftLog;
 use openraft::storage::RaftStateMachine;
 use openraft::{
@@ -19,13 +18,11 @@ type Result<T> = std::result::Result<T, StorageError<u64>>;
 pub struct StateMachine {
     application: Arc<dyn Application>,
     last: Option<LogId<u64>>,
-    /// It is not stored: the ledger says who votes.
+    /// It is not stored: the group has fixed voters.
     membership: StoredMembership<u64, EmptyNode>,
     log: RaftLog,
     /// Index of the last entry applied, for the rest of the node.
     applied: Arc<AtomicU64>,
-    /// Whether entries are ignored from now on. It is locked while the application works.
-    retired: Arc<tokio::sync::Mutex<bool>>,
     /// Whether openraft has still to ask for the snapshot that it starts with. Later ones go to followers.
     is_starting: bool,
 }
@@ -40,67 +37,42 @@ fn failed(error: &dyn std::fmt::Display, verb: ErrorVerb) -> StorageError<u64> {
 }
 
 impl StateMachine {
-    /// Goes on where the application stands, without any voters.
-    ///
-    /// # Errors
-    /// Its marker cannot be read.
-    pub fn new(
-        application: Arc<dyn Application>,
-        log: RaftLog,
-    ) -> std::result::Result<Self, ApplicationError> {
-        let stored = application.applied()?.unwrap_or_default();
-        let marker = Marker::read(&stored).map_err(|error| ApplicationError::new(&error))?;
-        Ok(Self {
+    /// A state machine that has applied nothing, and has no voters.
+    pub fn new(application: Arc<dyn Application>, log: RaftLog) -> Self {
+        Self {
             application,
-            last: marker.last,
+            last: None,
             membership: StoredMembership::default(),
             log,
             applied: Arc::default(),
-            retired: Arc::default(),
             is_starting: false,
-        })
+        }
     }
 
-    /// Makes it the state machine of a group with these members. Entry 0, which every node has, counts as applied.
-    pub(crate) fn of_group(self, members: &Members, applied: Arc<AtomicU64>) -> Self {
-        let last = self.last.unwrap_or_default();
-        applied.store(last.index, Ordering::Release);
+    /// Makes it the state machine of a group, with the entries up to `last` applied.
+    pub(crate) fn of_group(self, membership: StoredMembership<u64, EmptyNode>, last: LogId<u64>) -> Self {
+        self.applied.store(last.index, Ordering::Release);
         Self {
             last: Some(last),
-            membership: members.stored(),
-            applied,
+            membership,
             is_starting: true,
             ..self
         }
     }
 
-    /// Id of the last entry applied.
-    pub(crate) fn applied(&self) -> LogId<u64> {
-        self.last.unwrap_or_default()
+    /// Follows the index of the last entry applied.
+    pub(crate) fn applied_index(&self) -> Arc<AtomicU64> {
+        self.applied.clone()
     }
 
-    /// Waits until the application has finished its work. Entries that openraft has queued are ignored from then on.
-    pub(crate) async fn retire(&self) {
-        *self.retired.lock().await = true;
-    }
-
-    /// A pointer to the newest final height. Raft may purge what it covers, so the log notes the height first.
-    fn current(&self) -> Result<Option<Snapshot<TypeConfig>>> {
-        let Some(point) = self.application.snapshot_point() else {
-            return Ok(None);
-        };
-        self.log
-            .note_height(point.height)
-            .map_err(|error| failed(&error, ErrorVerb::Write))?;
+    /// A pointer to the newest final height.
+    fn current(&self) -> Option<Snapshot<TypeConfig>> {
+        let point = self.application.snapshot_point()?;
         let pointer = Pointer {
             height: point.height,
             header: point.header,
         };
-        Ok(Some(snapshot(
-            pointer,
-            log_id(&point.ordered),
-            self.membership.clone(),
-        )))
+        Some(snapshot(pointer, log_id(&point.ordered), self.membership.clone()))
     }
 
     /// Fits a snapshot for openraft's own use. It must end between the last purged and the last applied entry.
@@ -108,7 +80,7 @@ impl StateMachine {
     /// Fetched blocks may lie beyond the applied entry. With their snapshot openraft would purge entries that it has still to apply, and
     /// ignore a leader's pointer to the same block. A snapshot of its own newest block may have purged the log beyond the final block, and openraft would then panic.
     fn within_log(&self, mut snapshot: Snapshot<TypeConfig>) -> Result<Snapshot<TypeConfig>> {
-        let (applied, last) = (self.applied(), &mut snapshot.meta.last_log_id);
+        let (applied, last) = (self.last.unwrap_or_default(), &mut snapshot.meta.last_log_id);
         let purged = self
             .log
             .purged()
@@ -155,26 +127,18 @@ fn empty_snapshot() -> Snapshot<TypeConfig> {
     }
 }
 
-fn marker(last: Option<LogId<u64>>) -> Result<Vec<u8>> {
-    encode(&Marker { last }).map_err(|error| failed(&error, ErrorVerb::Write))
-}
-
-fn committed(entries: Vec<Entry<TypeConfig>>) -> Result<Vec<Committed>> {
-    let convert = |Entry { log_id, payload }: Entry<TypeConfig>| {
-        Ok(Committed {
-            ordered: OrderedAt {
-                index: log_id.index,
-                term: log_id.leader_id.term,
-                leader: log_id.leader_id.node_id,
-            },
-            proposal: match payload {
-                EntryPayload::Normal(payload) => Some(payload.0),
-                EntryPayload::Blank | EntryPayload::Membership(_) => None,
-            },
-            marker: marker(Some(log_id))?,
-        })
-    };
-    entries.into_iter().map(convert).collect()
+fn committed(Entry { log_id, payload }: Entry<TypeConfig>) -> Committed {
+    Committed {
+        ordered: OrderedAt {
+            index: log_id.index,
+            term: log_id.leader_id.term,
+            leader: log_id.leader_id.node_id,
+        },
+        proposal: match payload {
+            EntryPayload::Normal(payload) => Some(payload.0),
+            EntryPayload::Blank | EntryPayload::Membership(_) => None,
+        },
+    }
 }
 
 impl RaftStateMachine<TypeConfig> for StateMachine {
@@ -198,17 +162,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         }
         let answers = vec![(); entries.len()];
         let last = entries.last().map(|entry| entry.log_id).or(self.last);
-        let retired = self.retired.clone().lock_owned().await;
-        if *retired {
-            return Ok(answers);
-        }
-        let applied = self.application.apply(committed(entries)?).await;
+        let applied = self
+            .application
+            .apply(entries.into_iter().map(committed).collect())
+            .await;
         applied.map_err(|error| failed(&error, ErrorVerb::Write))?;
         self.reached(last);
-        let newest = self.application.newest_block();
-        self.log
-            .note_executed(newest.height, newest.ordered.index)
-            .map_err(|error| failed(&error, ErrorVerb::Write))?;
         Ok(answers)
     }
 
@@ -223,20 +182,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     async fn install_snapshot(
         &mut self,
         meta: &SnapshotMeta<u64, EmptyNode>,
-        snapshot: Box<Pointer>,
+        _pointer: Box<Pointer>,
     ) -> Result<()> {
-        let _working = self.retired.clone().lock_owned().await;
-        if let Some(last) = meta.last_log_id {
-            // The ledger gets there before the log does: a crash in between is no loss of entries.
-            self.log
-                .point_to(last.index)
-                .and_then(|()| self.log.note_height(snapshot.height))
-                .map_err(|error| failed(&error, ErrorVerb::Write))?;
-        }
-        self.application
-            .go_on_at(marker(meta.last_log_id)?)
-            .await
-            .map_err(|error| failed(&error, ErrorVerb::Write))?;
+        // The ledger has the block already: see `Guard::point`.
         self.membership = meta.last_membership.clone();
         self.reached(meta.last_log_id);
         Ok(())
@@ -245,7 +193,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>> {
         // openraft ends if a follower needs purged entries and there is no snapshot.
         let is_purged = self.log.purged_index().is_some();
-        let current = self.current()?.or_else(|| is_purged.then(empty_snapshot));
+        let current = self.current().or_else(|| is_purged.then(empty_snapshot));
         if std::mem::take(&mut self.is_starting) {
             return current.map(|snapshot| self.within_log(snapshot)).transpose();
         }
@@ -255,6 +203,6 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
 impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>> {
-        self.within_log(self.current()?.unwrap_or_else(empty_snapshot))
+        self.within_log(self.current().unwrap_or_else(empty_snapshot))
     }
 }

@@ -41,23 +41,6 @@ openraft::declare_raft_types!(
         AsyncRuntime = Runtime,
 );
 
-/// Where Raft stands after an entry: stored by the application with the entry's effects.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Marker {
-    /// Last entry applied.
-    pub last: Option<LogId<u64>>,
-}
-
-impl Marker {
-    /// Decodes a stored marker. Empty bytes mean that nothing is applied yet.
-    pub(crate) fn read(bytes: &[u8]) -> Result<Self, postcard::Error> {
-        match bytes {
-            [] => Ok(Self::default()),
-            bytes => decode(bytes),
-        }
-    }
-}
-
 /// The proposal that an entry holds, if it holds one.
 pub fn proposal(entry: &Entry<TypeConfig>) -> Option<&[u8]> {
     match &entry.payload {

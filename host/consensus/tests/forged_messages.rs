@@ -6,8 +6,9 @@ mod snapshots;
 use crate::support;
 
 use bytes::Bytes;
-use e2l_consensus::conformance::{Marker, Payload, Pointer, SnapshotMessage, TypeConfig, encode};
-use e2l_consensus::{HandleError, MessageKind, RaftNode, RaftOptions, Reached};
+use e2l_consensus::conformance::{Payload, Pointer, SnapshotMessage, TypeConfig, encode};
+use e2l_consensus::{ConsensusError, HandleError, MessageKind, RaftNode, RaftOptions};
+use e2l_store::RaftLog;
 use futures::FutureExt;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Membership, Vote};
@@ -17,7 +18,7 @@ use support::{MemoryLedger, Wires, eventually};
 /// The node under test; node 1 leads it in term 1.
 struct Follower {
     node: RaftNode,
-    reached: Arc<Reached>,
+    log: RaftLog,
     ledger: Arc<MemoryLedger>,
     _directory: tempfile::TempDir,
 }
@@ -56,18 +57,22 @@ fn append(
     }
 }
 
+async fn start(log: &RaftLog, ledger: &Arc<MemoryLedger>) -> Result<RaftNode, ConsensusError> {
+    let (options, transport) = (
+        RaftOptions::new(2, [1, 2, 3].into()),
+        Arc::new(Wires::default()).end(2),
+    );
+    RaftNode::start(options, log.clone(), ledger.clone(), transport).await
+}
+
 impl Follower {
-    /// Holds entry 0, a blank and two proposals; up to the first proposal all is committed.
+    /// Holds a blank and two proposals; up to the first proposal all is committed.
     async fn new() -> Self {
         let directory = tempfile::tempdir().unwrap();
-        let ledger = MemoryLedger::new(&[1, 2, 3]);
-        let options = RaftOptions::new(2, directory.path().join("log"));
-        let reached = options.reached.clone();
-        let transport = Arc::new(Wires::default()).end(2);
-        let node = RaftNode::start(options, ledger.clone(), transport).await.unwrap();
+        let (log, ledger) = (RaftLog::open(directory.path()).unwrap(), Arc::default());
         let follower = Self {
-            node,
-            reached,
+            node: start(&log, &ledger).await.unwrap(),
+            log,
             ledger,
             _directory: directory,
         };
@@ -144,6 +149,12 @@ async fn a_sender_is_who_its_certificate_says() {
         "{error}"
     );
     follower.append(&Follower::heartbeat(1)).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_node_outside_the_group_is_not_heard() {
+    let error = Follower::new().await.refused(&Follower::heartbeat(4)).await;
+    assert!(matches!(error, HandleError::NotAVoter(4)), "{error}");
 }
 
 #[tokio::test]
@@ -301,7 +312,6 @@ async fn a_leader_cuts_off_nothing_that_it_has_sent() {
         let follower = Follower::new().await;
         let own = append(3, previous, vec![proposal(3, 4, "third")], None);
         follower.append(&own).await.unwrap();
-        assert_eq!(follower.reached.get().entry, 4);
         let error = follower.refused(&cut).await;
         assert!(matches!(error, HandleError::Cut { index: 3, term: 3 }), "{error}");
         assert_eq!(follower.node.reach().last, 4);
@@ -416,13 +426,6 @@ async fn a_pointer_that_nobody_proves_is_refused() {
     let answer = follower.node.handle(1, 1, MessageKind::Snapshot, body).await;
     let error = answer.unwrap_err();
     assert!(matches!(error, HandleError::Pointer { height: 1, .. }), "{error}");
-    assert_eq!(
-        follower
-            .ledger
-            .installed
-            .load(std::sync::atomic::Ordering::SeqCst),
-        0
-    );
     follower.append(&Follower::heartbeat(1)).await.unwrap();
 }
 
@@ -434,7 +437,7 @@ fn next(state: &mut u64, end: usize) -> usize {
     usize::try_from(*state % end.max(1) as u64).unwrap()
 }
 
-/// What fuzzing would do for Raft's messages and markers: changed at random, sent by the
+/// What fuzzing would do for Raft's messages: changed at random, sent by the
 /// leader itself, they stop nothing and take back nothing that is applied.
 #[tokio::test]
 async fn mutated_messages_neither_stop_a_node_nor_change_what_is_applied() {
@@ -445,9 +448,6 @@ async fn mutated_messages_neither_stop_a_node_nor_change_what_is_applied() {
         vec![proposal(1, 4, "third")],
         Some(log_id(1, 1, 3)),
     );
-    let marker = Marker {
-        last: Some(log_id(1, 1, 2)),
-    };
     let bodies = [
         (
             MessageKind::AppendEntries,
@@ -460,7 +460,6 @@ async fn mutated_messages_neither_stop_a_node_nor_change_what_is_applied() {
         ),
         (MessageKind::Snapshot, pointer([7; 32]).to_vec()),
     ];
-    let marker = encode(&marker).unwrap();
     let mut state = 0x9e37_79b9_7f4a_7c15;
     let mut refused = 0;
     for number in 0..4000 {
@@ -474,11 +473,6 @@ async fn mutated_messages_neither_stop_a_node_nor_change_what_is_applied() {
                 _ => body[at] ^= 1 << next(&mut state, 8),
             }
         }
-        let mut position = marker.clone();
-        let at = next(&mut state, position.len());
-        position[at] = next(&mut state, 256) as u8;
-        // Whatever it says, it says without a panic.
-        let _ = e2l_consensus::marker_index(&position[..next(&mut state, position.len() + 1)]);
         let answer = follower.node.handle(1, 1, *kind, Bytes::from(body)).await;
         refused += usize::from(answer.is_err());
     }
@@ -493,37 +487,6 @@ async fn mutated_messages_neither_stop_a_node_nor_change_what_is_applied() {
         Some(&b"first"[..]),
         "{applied:?}"
     );
-}
-
-#[tokio::test]
-async fn a_node_notes_how_far_it_is_before_it_tells_others() {
-    let follower = Follower::new().await;
-    let place = || (follower.reached.get().term, follower.reached.get().entry);
-    assert_eq!(place(), (1, 3), "what it has confirmed");
-    let request = VoteRequest {
-        vote: Vote::new(5, 3),
-        last_log_id: Some(log_id(1, 1, 3)),
-    };
-    let body = Bytes::from(encode(&request).unwrap());
-    // It votes for nobody while it takes the leader for alive.
-    eventually("it votes", || async {
-        let asked = follower.node.handle(3, 3, MessageKind::Vote, body.clone());
-        asked.await.unwrap();
-        place() == (5, 0)
-    })
-    .await;
-    // What is refused tells nobody anything.
-    let forged = VoteRequest {
-        vote: Vote::new(9, 1),
-        last_log_id: None,
-    };
-    let body = encode(&forged).unwrap().into();
-    follower
-        .node
-        .handle(3, 3, MessageKind::Vote, body)
-        .await
-        .unwrap_err();
-    assert_eq!(place(), (5, 0));
 }
 
 #[tokio::test]

@@ -89,7 +89,7 @@ async fn who_was_away_longer_than_the_log_reaches_comes_back_through_a_pointer()
     let away = group.ids().into_iter().find(|id| *id != leader).unwrap();
     // openraft postpones a purge while it is sending those entries, so one absence may not be enough.
     let mut next = 3;
-    while group.ledger(away).installed.load(Ordering::SeqCst) == 0 {
+    while group.ledger(away).fetches.load(Ordering::SeqCst) == 0 {
         assert!(next < 500, "the log still held everything: no pointer was needed");
         group.stop(away).await;
         propose_all(&group, next..next + 117).await;
@@ -281,49 +281,6 @@ async fn nodes_whose_logs_end_before_their_newest_block_elect_a_leader() {
     assert!(is_in_order(&group.agreed(2).await));
     let reach = group.node(group.leader().await).reach();
     assert!(reach.last > index && reach.term > term, "{reach:?}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn voters_change_without_a_leader_and_without_the_old_majority() {
-    let mut group = Group::found().await;
-    propose_all(&group, 0..1).await;
-    group.agreed(1).await;
-    let leader = group.leader().await;
-    let stays = group.ids().into_iter().find(|id| *id != leader).unwrap();
-    for id in group.ids().into_iter().filter(|id| *id != stays) {
-        group.stop(id).await;
-    }
-    decide_on(&group, stays, &[stays]).await;
-    propose_all(&group, 1..2).await;
-    assert!(is_in_order(&group.agreed(2).await));
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_keeps_the_lead_when_the_voters_change() {
-    let mut group = Group::found().await;
-    propose_all(&group, 0..1).await;
-    group.agreed(1).await;
-    let leader = group.leader().await;
-    let before = group.node(leader).reach();
-    group
-        .stop(group.ids().into_iter().find(|id| *id != leader).unwrap())
-        .await;
-    for id in group.ids() {
-        decide_on(&group, id, &group.ids()).await;
-    }
-    propose_all(&group, 1..2).await;
-    group.agreed(2).await;
-    let after = group.node(leader).reach();
-    // A leader signs the index of its next entry, so the change must not add one.
-    assert_eq!((after.term, after.last), (before.term, before.last + 1));
-}
-
-/// A node's ledger names these voters from now on.
-async fn decide_on(group: &Group, id: u64, voters: &[u64]) {
-    *group.ledger(id).later.lock() = Some(voters.iter().copied().collect());
-    assert!(!group.node(id).has_ledgers_voters());
-    group.node(id).adopt_voters().await;
-    assert!(group.node(id).has_ledgers_voters());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

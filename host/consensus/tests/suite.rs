@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod forged_messages;
-mod log_standing;
+mod next_group;
 mod openraft_suite;
 mod raft_group;
 mod support;

@@ -107,6 +107,8 @@ pub struct Replica {
     /// A verified proof that continues the own chain, until its block is final here.
     target: Option<FinalityProof>,
     halt: Option<Halt>,
+    /// See [`Replica::hold`].
+    is_held: bool,
 }
 
 impl Replica {
@@ -124,7 +126,14 @@ impl Replica {
             tally: Tally::default(),
             target: None,
             halt,
+            is_held: false,
         }
+    }
+
+    /// While it is held, the peer signs no new block, and votes in no group. Hold it after a start, until other peers
+    /// have shown what its key has signed. Otherwise an [old copy](Halt::OldCopy) could overtake those signatures unnoticed.
+    pub fn hold(&mut self, is_held: bool) {
+        self.is_held = is_held;
     }
 
     /// The newest final block.
@@ -152,7 +161,7 @@ impl Replica {
         let current = self.last_final().next_group();
         self.signer_file()
             .group
-            .filter(|joined| *joined == current && self.halt.is_none())
+            .filter(|joined| *joined == current && self.halt.is_none() && !self.is_held)
     }
 
     /// Whether the block after the tip may be executed. Call [`on_executed`](Self::on_executed) when it is on the chain.
@@ -312,7 +321,7 @@ impl Replica {
             return Some(Action::Sign(next));
         }
         let signed = unsigned.next_back().or(Some(next));
-        Some(Action::SyncSignerFile(SignerFile { signed, ..file }))
+        (!self.is_held).then_some(Action::SyncSignerFile(SignerFile { signed, ..file }))
     }
 
     fn next_certificate(&self, chain: &impl Chain) -> Option<QuorumCertificate> {
@@ -331,10 +340,13 @@ impl Replica {
         proven.or_else(|| self.tally.certificate(chain))
     }
 
+    /// The next action that joins the current group. It may be performed before the other actions.
+    ///
     /// A voter creates a group's storage, notes the group in its signer file, and only then votes. It never joins an earlier group again.
-    fn join_group(&self) -> Option<Action> {
+    pub fn join_group(&self) -> Option<Action> {
         let (file, group) = (self.signer_file(), self.last_final().next_group());
-        if file.group >= Some(group) || !self.last_final().next_configuration().has_key(&self.key) {
+        let is_voter = self.last_final().next_configuration().has_key(&self.key);
+        if file.group >= Some(group) || !is_voter || self.halt.is_some() || self.is_held {
             return None;
         }
         if self.stored.group < Some(group) {

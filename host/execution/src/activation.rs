@@ -7,11 +7,11 @@ use crate::governance::{apply, cannot_apply};
 use crate::host::CallHost;
 use crate::overlay::SharedArgument;
 use e2l_ledger::governance::{
-    CannotApply, GovernanceProposal, ProposalIndex, ProposalRecord, ProposalStatus, may_decide,
+    CannotApply, GovernanceProposal, ProposalIndex, ProposalRecord, ProposalStatus, Resume, may_decide,
 };
 use e2l_ledger::{
-    ActorConfig, Canonical, ChaincodeDefinition, Digest, InForce, Limits, Provenance, Refused, StateKey,
-    Suffrage, ValidationCode,
+    ActorConfig, Canonical, ChaincodeDefinition, Digest, Envelope, InForce, Limits, Provenance, Refused,
+    SignedProposal, StateKey, Suffrage, TransactionResult, ValidationCode,
 };
 use e2l_runtime::{Admitted, Outcome};
 use std::sync::Arc;
@@ -52,17 +52,42 @@ impl BlockRun<'_> {
             }
         }
         if let Some(next) = &changed {
-            let known = self.config.revocations.count;
-            for (key, number) in next.revoked_since(known).iter().zip(known..) {
-                let number = number.to_be_bytes().to_vec();
-                self.overlay().put_system(StateKey::revoked(key), number);
-            }
-            self.reset_quotas(next)?;
-            self.close_obsolete(next)?;
-            let from = self.height + 1;
-            self.overlay().put_config(from, next.config())?;
+            self.put_config(next)?;
         }
         Ok(changed)
+    }
+
+    /// Executes the block of a resume. Its approvals are its transactions. Returns the configuration that it brings.
+    pub(crate) fn resume(&mut self, proposal: &SignedProposal) -> Result<InForce, ExecutionError> {
+        let (before, (_, next)) = (self.config, Resume::verify(proposal, self.config)?);
+        for envelope in &proposal.envelopes {
+            if let Envelope::Request(request) = &**envelope {
+                self.results.push(TransactionResult {
+                    id: request.header.transaction_id(),
+                    code: ValidationCode::Valid,
+                    fuel: 0,
+                    output: Vec::new(),
+                });
+            }
+        }
+        for (key, value) in former_members::records(before, &next) {
+            self.overlay().put_system(key, value);
+        }
+        self.put_config(&next)?;
+        Ok(next)
+    }
+
+    /// Writes the configuration of the next height, and what follows from it.
+    fn put_config(&mut self, next: &InForce) -> Result<(), ExecutionError> {
+        let known = self.config.revocations.count;
+        for (key, number) in next.revoked_since(known).iter().zip(known..) {
+            let number = number.to_be_bytes().to_vec();
+            self.overlay().put_system(StateKey::revoked(key), number);
+        }
+        self.reset_quotas(next)?;
+        self.close_obsolete(next)?;
+        let from = self.height + 1;
+        Ok(self.overlay().put_config(from, next.config())?)
     }
 
     /// Closes the open proposals that the next configuration makes [obsolete](why_obsolete).
@@ -167,7 +192,9 @@ impl BlockRun<'_> {
             return Ok(Err(refused));
         }
         self.migrated = self.overlay().written_by_call().plus(self.migrated);
-        former_members::note(self.overlay(), before, &next);
+        for (key, value) in former_members::records(before, &next) {
+            self.overlay().set(key, Some(value));
+        }
         self.overlay().keep_call(&approved.caller);
         Ok(Ok(next))
     }

@@ -12,8 +12,9 @@ use crate::write_shares::WriteShares;
 use e2l_ledger::governance::{CALLS_PER_BLOCK, GOVERNANCE, Written};
 use e2l_ledger::{
     Call, Canonical, Certificate, Digest, Envelope, Header, InForce, Inspection, LogHead, Member,
-    ProposalHeader, Provenance, QuotaUse, Refused, Role, SenderHead, StateKey, TransactionResult,
-    ValidationCode, check_code, check_envelope, failures, over_quota, refused_certificate, refused_envelope,
+    ProposalHeader, Provenance, QuotaUse, Refused, Role, SenderHead, SignedProposal, StateKey,
+    TransactionResult, ValidationCode, check_code, check_envelope, failures, over_quota, refused_certificate,
+    refused_envelope,
 };
 use e2l_runtime::{CallContext, Failure, Outcome, RejectionKind, Session};
 use std::collections::HashMap;
@@ -34,7 +35,7 @@ pub(crate) struct BlockRun<'a> {
     sessions: HashMap<Arc<str>, Session<CallHost>>,
     /// Lent to the session that runs a call; always here in between. Boxed, because each call moves it several times.
     pub(crate) overlay: Option<Box<Overlay>>,
-    results: Vec<TransactionResult>,
+    pub(crate) results: Vec<TransactionResult>,
     outputs: OutputShares,
     written: WriteShares,
     /// Entries that the calls of the current envelope have written.
@@ -135,8 +136,25 @@ impl<'a> BlockRun<'a> {
         Ok(!matches!(member.role, Role::Client | Role::Auditor))
     }
 
+    /// Executes a leader's proposal. Returns the configuration of the next height, if that is another one.
+    pub(crate) fn proposal(
+        &mut self,
+        proposal: &SignedProposal,
+        inspections: &[Arc<Inspection>],
+    ) -> Result<Option<InForce>, ExecutionError> {
+        // No digest covers the leader's signature. Peers agree on its certificate only if the proposal brings that certificate.
+        if proposal.brought_signer().is_some() {
+            self.note_leader(&proposal.signature.certificate)?;
+        }
+        for (envelope, inspection) in proposal.envelopes.iter().zip(inspections) {
+            self.envelope(envelope, inspection)?;
+        }
+        self.charge_leader()?;
+        self.put_in_force()
+    }
+
     /// Notes who holds the key that has signed the proposal. Its signature was checked before the block began.
-    pub(crate) fn note_leader(&mut self, certificate: &Digest) -> Result<(), ExecutionError> {
+    fn note_leader(&mut self, certificate: &Digest) -> Result<(), ExecutionError> {
         self.certificate(certificate)?
             .map_or(Ok(()), |certificate| self.note_holder(&certificate))
     }
@@ -172,7 +190,7 @@ impl<'a> BlockRun<'a> {
     }
 
     /// Counts what the proposal has brought in vain against the quota of the peer that has proposed it.
-    pub(crate) fn charge_leader(&mut self) -> Result<(), ExecutionError> {
+    fn charge_leader(&mut self) -> Result<(), ExecutionError> {
         if self.refused_bytes == 0 {
             return Ok(());
         }
@@ -185,11 +203,7 @@ impl<'a> BlockRun<'a> {
     }
 
     /// Judges an envelope, and runs its transactions if it is good.
-    pub(crate) fn envelope(
-        &mut self,
-        envelope: &Arc<Envelope>,
-        inspection: &Inspection,
-    ) -> Result<(), ExecutionError> {
+    fn envelope(&mut self, envelope: &Arc<Envelope>, inspection: &Inspection) -> Result<(), ExecutionError> {
         if let Err(refused) = self.judge(envelope, inspection)? {
             self.refused_bytes = self.refused_bytes.saturating_add(refused_envelope(envelope));
             self.results.push(TransactionResult {

@@ -7,6 +7,9 @@ use e2l_store::StoreError;
 /// Why a block could not be executed.
 #[derive(Debug, thiserror::Error)]
 pub enum ExecutionError {
+    /// A resume does not hold.
+    #[error("the resume cannot be executed: {0}")]
+    Resume(#[from] e2l_ledger::governance::InvalidResume),
     /// The store cannot be read.
     #[error(transparent)]
     Store(#[from] StoreError),

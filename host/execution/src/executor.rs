@@ -177,7 +177,7 @@ impl Executor {
         Ok(())
     }
 
-    /// Executes a proposal that [`crate::check_proposal`] and [`crate::check_chain`] accepted, on top of
+    /// Executes a proposal that [`crate::check_proposal`] and [`crate::check_chain`] accepted, or a valid resume, on top of
     /// `previous`, whose state is `base`. The caller must write the result before it executes the next.
     ///
     /// # Errors
@@ -208,15 +208,10 @@ impl Executor {
         );
         run.append_header(previous)?;
         run.register_certificates(&proposal.certificates)?;
-        // No digest covers the leader's signature. Peers agree on its certificate only if the proposal brings that certificate.
-        if proposal.brought_signer().is_some() {
-            run.note_leader(&proposal.signature.certificate)?;
-        }
-        for (envelope, inspection) in proposal.envelopes.iter().zip(&inspections) {
-            run.envelope(envelope, inspection)?;
-        }
-        run.charge_leader()?;
-        let next_config = run.put_in_force()?;
+        let next_config = match proposal.is_resume() {
+            true => Some(run.resume(&proposal)?),
+            false => run.proposal(&proposal, &inspections)?,
+        };
         let (writes, changes, caches, results) = run.finish();
         let config_root = config.root();
         let next_config_root = next_config.as_ref().map_or(config_root, |next| next.root());

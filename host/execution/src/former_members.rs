@@ -5,27 +5,29 @@ use crate::overlay::Overlay;
 use e2l_ledger::governance::{GovernanceProposal, authorities_digest};
 use e2l_ledger::{Member, NetworkConfig, PeerConfig, PublicKey, StateKey};
 
-/// Records who is in `before` and not in `next`. Writes within the overlay's current call.
-pub(crate) fn note(overlay: &mut Overlay, before: &NetworkConfig, next: &NetworkConfig) {
+/// The state's records of those who are in `before` and not in `next`.
+pub(crate) fn records(before: &NetworkConfig, next: &NetworkConfig) -> Vec<(StateKey, Vec<u8>)> {
+    let mut records = Vec::new();
     for actor in before
         .actors
         .iter()
         .filter(|actor| next.actor(&actor.name).is_none())
     {
         let authorities = authorities_digest(&actor.authorities).as_bytes().to_vec();
-        overlay.set(StateKey::former_actor(&actor.name), Some(authorities));
+        records.push((StateKey::former_actor(&actor.name), authorities));
     }
     for (member, peer) in peers_only_in(before, next) {
         let raft_id = peer.raft_id.to_be_bytes().to_vec();
-        overlay.set(StateKey::former_peer(&member), Some(raft_id.clone()));
-        overlay.set(StateKey::former_signing_key(&peer.signing_key), Some(raft_id));
+        records.push((StateKey::former_peer(&member), raft_id.clone()));
+        records.push((StateKey::former_signing_key(&peer.signing_key), raft_id));
     }
+    records
 }
 
 /// Why a proposal that leads from `before` to `next` may not use one of its names or signing keys.
 ///
 /// - An actor may return only with the authorities that it had. Otherwise somebody else could continue its histories.
-/// - A peer's name never returns. A peer finds its Raft id by its name, so the new peer would take the former one's.
+/// - A peer's name never returns. The former peer's certificate would be the new one's too.
 /// - A signing key never returns. A new peer does not know what the key has signed, so it could sign a second chain.
 pub(crate) fn name_conflict(
     overlay: &Overlay,

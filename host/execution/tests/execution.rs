@@ -395,7 +395,6 @@ fn a_state_that_does_not_hash_to_the_header_is_refused() {
             state: done.writes.state,
             logs: done.writes.logs,
             packed: Vec::new(),
-            raft_applied: b"applied",
         };
         peer.store.write_block(&write).unwrap();
         let runtime = Arc::new(e2l_runtime::Runtime::new().unwrap());
@@ -435,7 +434,6 @@ fn a_state_that_lacks_a_key_has_too_few() {
             state: done.writes.state,
             logs: done.writes.logs,
             packed: Vec::new(),
-            raft_applied: b"applied",
         };
         peer.store.write_block(&write).unwrap();
         let view = peer.store.view();

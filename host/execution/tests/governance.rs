@@ -4,6 +4,7 @@ mod configuration;
 mod contracts;
 mod deciding;
 mod limits;
+mod resume;
 mod senders;
 mod stolen_keys;
 

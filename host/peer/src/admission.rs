@@ -92,6 +92,12 @@ impl Brought {
 /// # Errors
 /// Why it is refused.
 pub fn check(node: &Node, brought: &Brought, certificate: Certificate) -> Result<Pooled, Refusal> {
+    if node.agreement.is_halted() {
+        return Err(refusal(
+            Reason::Unavailable,
+            "this peer has halted: try another peer",
+        ));
+    }
     let config = node.config();
     let limits = &config.limits;
     let limit = brought.limit(limits, certificate.member().role);
@@ -114,12 +120,6 @@ pub fn check(node: &Node, brought: &Brought, certificate: Certificate) -> Result
         check_code_at_door(node, &batch.header, &config)?;
     }
     if let Envelope::Request(request) = &envelope {
-        if node.is_left_out(&request.header.sender.actor) {
-            return Err(refusal(
-                Reason::Unavailable,
-                "this peer's operator has left your actor out",
-            ));
-        }
         let height = node.newest().header.height;
         let latest = height + limits.request_lifetime_blocks;
         if request.header.expires_at <= height || request.header.expires_at > latest {

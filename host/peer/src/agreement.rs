@@ -13,10 +13,10 @@ mod executed_chain;
 mod outbox;
 
 use crate::node::Configs;
-use e2l_core::{Action, BlockId, Chain, Halt, Key, Refusal, Replica, SignerFile, Source, Stored, Verdict};
+use e2l_core::{Action, BlockId, Chain, Group, Halt, Key, Refusal, Replica, Source, Stored, Verdict};
 use e2l_ledger::proof::{ConfigVersion, FinalHeaderProof};
 use e2l_ledger::{Digest, Header, InForce, PublicKey, SignedVote, SigningKey, Vote};
-use e2l_store::{LedgerStore, SignerStore, StoreError};
+use e2l_store::{LedgerStore, RaftLog, SignerStore, StoreError};
 use executed_chain::ExecutedChain;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,7 +34,7 @@ pub struct Agreement {
     signer_store: Mutex<SignerStore>,
     state: Mutex<State>,
     outbox: Outbox,
-    /// The final height, and whether this peer has halted.
+    /// Changes with the final height, and when this peer halts or is released.
     progress: watch::Sender<(u64, bool)>,
 }
 
@@ -49,11 +49,12 @@ struct State {
 
 impl Agreement {
     /// Goes on from what the stores hold. `versions` are all configurations that the ledger has executed, and `configs` knows the final ones.
+    /// `group` is that of the Raft log. The key signs nothing new, and joins no group, until it is [released](Self::release).
     ///
     /// # Errors
     /// The headers from the final block on cannot be read, or are no chain.
     pub fn load(
-        (key, signer_store): (SigningKey, SignerStore),
+        (key, signer_store, group): (SigningKey, SignerStore, Option<Group>),
         store: LedgerStore,
         versions: &[ConfigVersion],
         configs: Arc<Configs>,
@@ -62,15 +63,15 @@ impl Agreement {
         // A crash may have lost the final height, and kept a later sealed one.
         let sealed_height = Some(store.sealed_height()).filter(|sealed| *sealed <= last_final.id.height);
         let sealed_height = sealed_height.unwrap_or(0);
-        let voters = chain.config_at(sealed_height).voters();
+        let voters = chain.signers_at(sealed_height).voters();
         let reached = voters
             .map(|(_, peer)| (peer.signing_key, sealed_height))
             .collect();
         let stored = Stored {
-            signer_file: signer_file(signer_store.signed()),
+            signer_file: signer_store.content(),
             last_final,
             sealed_height,
-            group: None,
+            group,
         };
         let mut state = State {
             replica: Replica::start(core_key(key.public_key()), stored),
@@ -78,6 +79,7 @@ impl Agreement {
             reached,
             conflicts: BTreeMap::new(),
         };
+        state.replica.hold(true);
         for (_, vote) in store.newest_votes() {
             state.count(&vote, key.public_key());
         }
@@ -110,6 +112,60 @@ impl Agreement {
         self.progress.subscribe()
     }
 
+    /// Waits for a condition on the final height, the halt or the group.
+    pub async fn until(&self, holds: impl Fn(&Self) -> bool) {
+        let mut progress = self.watch();
+        while !holds(self) {
+            // The sender is a part of `self`, so the channel stays open.
+            let _ = progress.changed().await;
+        }
+    }
+
+    /// Other peers have shown what this key has signed. Call [`sign`](Self::sign) afterwards.
+    pub fn release(&self) {
+        self.state.lock().replica.hold(false);
+        self.progress.send_modify(|_| {});
+    }
+
+    /// The Raft group in which this peer may vote now.
+    pub fn group(&self) -> Option<Group> {
+        self.state.lock().replica.group()
+    }
+
+    /// The Raft group that orders the block after the newest executed one.
+    pub fn next_group(&self) -> Group {
+        self.state.lock().chain.tip().next_group()
+    }
+
+    /// Whether an executed block with this header digest has opened a group.
+    pub fn knows_group(&self, opener: &[u8]) -> bool {
+        self.state.lock().chain.has_opener(opener)
+    }
+
+    /// Whether [`join_group`](Self::join_group) has something to do.
+    pub fn can_join(&self) -> bool {
+        self.state.lock().replica.join_group().is_some()
+    }
+
+    /// Gives the log to the current group, and notes that in the signer file. No Raft node may be running.
+    ///
+    /// # Errors
+    /// The log or the signer file cannot be written. The peer must stop.
+    pub fn join_group(&self, log: &RaftLog) -> Result<(), StoreError> {
+        let mut signer_store = self.signer_store.lock();
+        loop {
+            let Some(action) = self.state.lock().replica.join_group() else {
+                return Ok(());
+            };
+            match &action {
+                Action::CreateGroup(group) => log.begin_group(*group)?,
+                Action::SyncSignerFile(file) => signer_store.save(*file)?,
+                Action::Sign(_) | Action::StoreCertificate(_) => return Ok(()),
+            }
+            self.complete(action);
+        }
+    }
+
     /// Height of the newest final block.
     pub fn final_height(&self) -> u64 {
         self.state.lock().final_height()
@@ -135,6 +191,13 @@ impl Agreement {
         self.state.lock().chain.config_at(u64::MAX).clone()
     }
 
+    /// The newest epoch that this peer has executed, or has voted in.
+    pub fn newest_epoch(&self) -> u64 {
+        let state = self.state.lock();
+        let joined = state.replica.signer_file().group.map_or(0, |group| group.epoch);
+        joined.max(state.chain.config_at(u64::MAX).epoch)
+    }
+
     /// First height of the [executed configuration](Self::executed_config).
     pub fn executed_config_from(&self) -> u64 {
         self.state.lock().chain.newest_from()
@@ -143,7 +206,7 @@ impl Agreement {
     /// The voters that have signed the block of this height or a descendant, sorted, and the number of all its voters.
     pub fn endorsers(&self, height: u64) -> (Vec<String>, usize) {
         let state = self.state.lock();
-        let config = state.chain.config_at(height);
+        let config = state.chain.signers_at(height);
         let signed = config
             .voters()
             .filter(|(_, peer)| state.reached(&peer.signing_key) >= height);
@@ -155,7 +218,7 @@ impl Agreement {
     pub fn awaited(&self) -> BTreeSet<String> {
         let state = self.state.lock();
         let next = state.final_height() + 1;
-        let voters = state.chain.config_at(next).voters();
+        let voters = state.chain.signers_at(next).voters();
         let missing = voters
             .filter(|(_, peer)| state.reached(&peer.signing_key) < next && next <= state.chain.height());
         missing.map(|(actor, _)| actor.name.clone()).collect()
@@ -178,11 +241,13 @@ impl Agreement {
         Some((signed, state.chain.contains(signed)))
     }
 
-    /// Whether the next block may be executed, if Raft has committed it.
-    pub fn may_execute(&self) -> bool {
+    /// Checks that the next block may be executed. A fetched block is [admitted](Self::admit) instead.
+    ///
+    /// # Errors
+    /// Why it may not.
+    pub fn may_execute(&self, source: Source) -> Result<(), Refusal> {
         let State { replica, chain, .. } = &*self.state.lock();
-        let source = Source::Raft(chain.tip().next_group());
-        replica.may_execute(chain, source).is_ok()
+        replica.may_execute(chain, source)
     }
 
     /// Checks that the next block may be executed under this verified proof. Call [`settle`](Self::settle) afterwards.
@@ -190,10 +255,16 @@ impl Agreement {
     /// # Errors
     /// Why it may not.
     pub fn admit(&self, proof: &FinalHeaderProof) -> Result<(), Refusal> {
-        let mut state = self.state.lock();
-        state.judge(proof);
-        let source = Source::Fetched(proof.header.digest());
-        state.replica.may_execute(&state.chain, source)
+        self.on_proof(proof);
+        self.may_execute(match self.is_of_resume(proof) {
+            true => Source::Base,
+            false => Source::Fetched(proof.header.digest()),
+        })
+    }
+
+    /// The signatures on a resume are counted as votes when its block is executed.
+    fn is_of_resume(&self, proof: &FinalHeaderProof) -> bool {
+        self.configs.anchor().resumes_at(proof.certified_header().height)
     }
 
     /// A block is executed and durable. `next` is the configuration that it brings, if any. Call [`sign`](Self::sign) afterwards.
@@ -201,6 +272,13 @@ impl Agreement {
         let state = &mut *self.state.lock();
         state.chain.push(header, next);
         state.replica.on_executed(&state.chain);
+        let brought = state.chain.config_at(header.height + 1);
+        // The voters of a resume must find each other before its block can become final.
+        if brought.epoch > state.chain.config_at(header.height).epoch {
+            for (from, config) in state.chain.changes(state.final_height() + 1..=header.height) {
+                self.configs.enter(from, config);
+            }
+        }
         state.count_stored(&self.store, header.height, self.key.public_key());
     }
 
@@ -211,7 +289,10 @@ impl Agreement {
 
     /// Compares a verified and stored proof with this peer's chain. Call [`settle`](Self::settle) afterwards.
     pub fn on_proof(&self, proof: &FinalHeaderProof) -> Verdict {
-        self.state.lock().judge(proof)
+        match self.is_of_resume(proof) {
+            true => Verdict::Ahead,
+            false => self.state.lock().judge(proof),
+        }
     }
 
     /// An actor's peer has sent a final block whose parent is not this peer's block at `height`.
@@ -219,46 +300,27 @@ impl Agreement {
         self.state.lock().note_conflict(actor, height);
     }
 
-    /// Syncs the signer file for the executed blocks that the key is to sign. Call [`settle`](Self::settle) before and afterwards.
+    /// Syncs the signer file for the executed blocks that the key is to sign. Returns whether there is something to
+    /// [`settle`](Self::settle). Call this again after that.
     ///
     /// # Errors
     /// The signer file cannot be written. The peer must stop.
-    pub fn sign(&self) -> Result<(), StoreError> {
-        self.replace_signer_file(|state| match state.replica.next_action(&state.chain)? {
-            Action::SyncSignerFile(file) => Some(file),
-            _ => None,
-        })
-    }
-
-    /// Raises the signer file to a vote of this key that another peer has shown. This peer's files have lost it.
-    ///
-    /// # Errors
-    /// The signer file cannot be written.
-    pub fn remember_signed(&self, vote: &Vote) -> Result<(), StoreError> {
-        self.replace_signer_file(|state| {
-            let known = state.replica.signer_file().signed;
-            let is_new = known.is_none_or(|known| known.height < vote.height);
-            is_new.then(|| signer_file(Some((vote.height, vote.header))))
-        })
-    }
-
-    /// Empties the signer file. The caller must know that the ledger will get the signed blocks again.
-    ///
-    /// # Errors
-    /// The signer file cannot be written.
-    pub fn forget_signed(&self) -> Result<(), StoreError> {
-        self.replace_signer_file(|_| Some(SignerFile::default()))
-    }
-
-    fn replace_signer_file(&self, new: impl FnOnce(&State) -> Option<SignerFile>) -> Result<(), StoreError> {
+    pub fn sign(&self) -> Result<bool, StoreError> {
         let mut signer_store = self.signer_store.lock();
-        let Some(file) = new(&self.state.lock()) else {
-            return Ok(());
+        let action = {
+            let state = self.state.lock();
+            state.replica.next_action(&state.chain)
         };
-        signer_store.save(file.signed.map(|block| (block.height, block.digest)))?;
+        if let Some(Action::SyncSignerFile(file)) = action {
+            signer_store.save(file)?;
+            self.complete(Action::SyncSignerFile(file));
+        }
+        Ok(!matches!(action, None | Some(Action::CreateGroup(_))))
+    }
+
+    fn complete(&self, action: Action) {
         let State { replica, chain, .. } = &mut *self.state.lock();
-        replica.complete(chain, Action::SyncSignerFile(file));
-        Ok(())
+        replica.complete(chain, action);
     }
 
     /// Signs what the signer file covers, and makes final what has a quorum. It syncs only for a change of the configuration.
@@ -271,7 +333,7 @@ impl Agreement {
             let done = match &action {
                 Action::Sign(block) => self.vote(state, *block),
                 Action::StoreCertificate(certificate) => self.finalize(state, certificate.header.id.height),
-                // `sign` syncs. One Raft group orders the blocks of all configurations.
+                // `sign` and `join_group` wait for the disk.
                 Action::SyncSignerFile(_) | Action::CreateGroup(_) => break,
             };
             written = written.and(done);
@@ -296,7 +358,7 @@ impl Agreement {
         let vote = SignedVote::sign(vote, &self.key);
         self.outbox.push(&vote);
         state.note_reached(vote.key, block.height);
-        let actor = state.chain.config_at(block.height).voter_with(&vote.key);
+        let actor = state.chain.signers_at(block.height).voter_with(&vote.key);
         let own = actor.map(|actor| (actor.name.clone(), vote));
         self.store.save_votes(own.as_slice())
     }
@@ -307,7 +369,7 @@ impl Agreement {
         for (from, config) in state.chain.changes(state.final_height() + 1..=height) {
             // A signer may leave with this change, and would not send its signature again.
             written = written.and_then(|()| self.store.sync());
-            self.configs.on_final(from, config);
+            self.configs.enter(from, config);
         }
         written
     }
@@ -339,10 +401,24 @@ impl State {
         }
     }
 
-    /// Counts a voter's signature on an executed block. This peer's own counts when it signs.
+    /// Counts a voter's signature on an executed block. This peer's own counts when it signs, and shows an old copy if it is unknown.
     fn count(&mut self, vote: &SignedVote, own_key: PublicKey) {
         let Vote { height, header, .. } = vote.vote;
-        let voter = self.chain.config_at(height).voter_with(&vote.key);
+        let signed = self
+            .replica
+            .signer_file()
+            .signed
+            .map_or(0, |signed| signed.height);
+        // A stored vote may have been altered, and this one halts the peer.
+        if vote.key == own_key && height > signed && vote.is_authentic() {
+            let block = BlockId {
+                height,
+                digest: header,
+            };
+            self.replica.on_signature(&self.chain, core_key(own_key), block);
+            return;
+        }
+        let voter = self.chain.signers_at(height).voter_with(&vote.key);
         let Some(actor) = voter.map(|actor| actor.name.clone()) else {
             return;
         };
@@ -375,11 +451,4 @@ impl State {
 
 fn core_key(key: PublicKey) -> Key {
     Key(Digest(key.0))
-}
-
-fn signer_file(signed: Option<(u64, Digest)>) -> SignerFile {
-    SignerFile {
-        signed: signed.map(|(height, digest)| BlockId { height, digest }),
-        ..SignerFile::default()
-    }
 }

@@ -89,8 +89,6 @@ pub enum Cause {
     CorruptLedger,
     /// This peer has halted.
     Halted,
-    /// This peer must catch up before it votes.
-    Rejoining,
     /// This peer's key has signed a block that its ledger lacks.
     CannotSign,
     /// No installed release has the network's engine.
@@ -103,8 +101,6 @@ pub enum Cause {
     UnusableAddress,
     /// Other peers answer this one, but do not reach it.
     NotReached,
-    /// The operator has left out actors.
-    LeftOut,
     /// Another voter's clock differs from this peer's.
     ClockDrift,
     /// The newest block is dated in the future.
@@ -124,9 +120,9 @@ impl Cause {
         match self {
             Self::Conflict(_) | Self::Evidence(_) => Kind::Contradiction,
             Self::Damage | Self::RepairFailed | Self::WriteFailed | Self::CorruptLedger => Kind::Storage,
-            Self::Halted | Self::Rejoining | Self::CannotSign | Self::MissingEngine => Kind::NotVoting,
+            Self::Halted | Self::CannotSign | Self::MissingEngine => Kind::NotVoting,
             Self::Standstill => Kind::Standstill,
-            Self::PeerAway(_) | Self::UnusableAddress | Self::NotReached | Self::LeftOut => Kind::Unreachable,
+            Self::PeerAway(_) | Self::UnusableAddress | Self::NotReached => Kind::Unreachable,
             Self::ClockDrift | Self::LedgerAhead | Self::Backdated(_) => Kind::Clock,
             Self::CertificateExpires => Kind::Certificate,
             Self::SilentCollectors(_) | Self::UnwatchedCollectors(_) => Kind::Collectors,

@@ -5,7 +5,7 @@ use crate::link::{Announcements, Link};
 use crate::node::Node;
 use crate::outlook::outlook;
 use crate::proofs::final_header;
-use crate::votes_in::take_votes;
+use crate::votes_in::{take_own_vote, take_votes};
 use bytes::Bytes;
 use e2l_client::wire::{AnnounceReply, AnnounceRequest};
 use e2l_consensus::Leadership;
@@ -80,7 +80,7 @@ fn awaited_certificate(node: &Node, link: &Link) -> Vec<Bytes> {
         && applied <= node.agreement.final_height()
         && node.anchor.version_at(applied + 1).from == applied + 1;
     let proof = waits.then(|| final_header(node, applied).ok()).flatten();
-    let votes = proof.map(|proof| proof.votes(&node.anchor.config_at(applied)));
+    let votes = proof.map(|proof| proof.votes(&node.anchor.signers_at(applied)));
     votes
         .into_iter()
         .flatten()
@@ -108,6 +108,7 @@ fn hear(node: &Node, link: &Link, reply: &AnnounceReply) {
     if let Err(why) = take_votes(node, votes) {
         tracing::warn!(peer = %link.actor, %why, "votes in an answer are not acceptable");
     }
+    take_own_vote(node, &reply.callers_vote);
     node.heard_peers.on_outlook(&link.actor, reply.outlook);
     let heights = (reply.applied_height, reply.final_height);
     node.heard_peers.on_link(&link.actor, Some(heights));

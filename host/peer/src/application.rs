@@ -2,7 +2,7 @@
 
 use crate::admission::inspect;
 use crate::backdating::check_not_backdated;
-use crate::block_time::{TimeError, allowed_drift_ms, check_time, slowest_clock_nano};
+use crate::block_time::{TimeError, check_time, slowest_clock_nano};
 use crate::catch_up::{catch_up, ordered_at};
 use crate::chain::{ChainError, check_calls, leader_certificate};
 use crate::chain_thread::ChainThread;
@@ -15,14 +15,12 @@ use crate::proposal_cache::Kept;
 use e2l_consensus::{
     Application, ApplicationError, Committed, Incoming, OrderedAt, Refusal, Retry, SnapshotPoint,
 };
+use e2l_core::Group;
 use e2l_execution::{VoidProposal, check_proposal, is_preparing};
-use e2l_ledger::{
-    Canonical, Certificate, Digest, InForce, NetworkConfig, PackedProposal, ProposalHeader, SignedProposal,
-};
+use e2l_ledger::{Canonical, Certificate, Digest, InForce, PackedProposal, ProposalHeader, SignedProposal};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -57,19 +55,24 @@ fn early(why: String) -> Objection {
     Objection { why, retry }
 }
 
-/// Whether a proposal is for the height after the newest block, whose configuration is in force. Only then can all its rules be checked.
+/// Whether a proposal is for the height after the newest block. Only then can the rules be checked that depend on the state.
 fn comes_next(node: &Node, header: &ProposalHeader, newest: u64) -> bool {
     header.height == newest.saturating_add(1) && !node.is_at_barrier()
 }
 
-/// Executes committed entries, each when the window and the barrier allow it. It never returns if the peer halts or stops before.
+/// Executes committed entries, each when the window allows it. It never returns if the peer halts or stops before.
 ///
 /// # Errors
 /// The store or the engine failed.
-async fn execute(node: &Node, chain: &ChainThread, mut entries: Vec<Committed>) -> Result<(), ChainError> {
+async fn execute(
+    node: &Node,
+    chain: &ChainThread,
+    group: Group,
+    mut entries: Vec<Committed>,
+) -> Result<(), ChainError> {
     loop {
         let mut progress = node.agreement.watch();
-        let executed = chain.run(move |chain| chain.apply(entries));
+        let executed = chain.run(move |chain| chain.apply(group, entries));
         entries = executed.await.map_err(|_| ChainError::Stopped)??;
         if entries.is_empty() {
             return Ok(());
@@ -79,35 +82,35 @@ async fn execute(node: &Node, chain: &ChainThread, mut entries: Vec<Committed>) 
     }
 }
 
-/// The latest time of a proposal that this peer has accepted. It stays acceptable if the clock is put back.
-#[derive(Clone, Copy)]
-struct LatestTime {
-    nano: i64,
-    /// The drift that was allowed for that proposal.
-    drift_ms: u64,
-}
-
-/// The ledger, as Raft sees it.
+/// The ledger, as one Raft group sees it.
 pub struct LedgerApplication {
     node: Arc<Node>,
     chain: ChainThread,
     links: Arc<Links>,
-    latest_time: Mutex<LatestTime>,
+    group: Group,
+    /// The configuration of all blocks that the group orders.
+    config: Arc<InForce>,
+    /// The latest time of a proposal that this peer has accepted. It stays acceptable if the clock is put back.
+    latest_nano: Mutex<i64>,
     budgets: ProposalBudgets,
 }
 
 impl LedgerApplication {
-    /// Connects Raft to the chain.
-    pub fn new(node: Arc<Node>, chain: ChainThread, links: Arc<Links>) -> Self {
+    /// Connects a group to the chain.
+    pub fn new(
+        node: Arc<Node>,
+        chain: ChainThread,
+        links: Arc<Links>,
+        group: Group,
+        config: Arc<InForce>,
+    ) -> Self {
         Self {
             node,
             chain,
             links,
-            latest_time: Mutex::new(LatestTime {
-                nano: i64::MIN,
-                drift_ms: 0,
-            }),
-
+            group,
+            config,
+            latest_nano: Mutex::new(i64::MIN),
             budgets: ProposalBudgets::default(),
         }
     }
@@ -118,21 +121,13 @@ impl LedgerApplication {
         let packed = PackedProposal::decode(entry.payload).map_err(|error| error.to_string())?;
         check_lookahead(&packed, self.node.newest().header.height).map_err(early)?;
         check_not_backdated(&self.node, leader, &packed)?;
-        loop {
-            let config = self.node.config();
-            let judged = self.judge_under(leader, &config, entry, &packed);
-            // A block that was executed meanwhile may have changed the rules, also so that nothing is wrong any more.
-            if judged.is_ok() || Arc::ptr_eq(&config, &self.node.config()) {
-                if judged.is_err() && entry.is_inherited {
-                    // The leader may have taken it before it could judge it, and cannot drop it. Refusing would end every term of that leader.
-                    // The chain checks all rules again, except for the time.
-                    self.check_time(leader, &packed.header)?;
-                } else {
-                    judged?;
-                }
-                return self.check_room(leader, entry, &packed);
-            }
+        match self.check_content(leader, entry) {
+            // The leader may have taken it before it could judge it, and cannot drop it. Refusing would end every term of that leader.
+            // The chain checks all rules again, except for the time.
+            Err(_) if entry.is_inherited => self.check_time(leader, &packed.header)?,
+            checked => checked?,
         }
+        self.check_room(leader, entry, &packed)
     }
 
     /// Checks that the leader's budget has room for an entry, and counts it.
@@ -154,12 +149,7 @@ impl LedgerApplication {
             block: self.node.newest().ordered.index,
             applied: entry.applied,
         };
-        // All peers of one actor share a budget, or each replacement would bring a new one.
-        let first_peer = first_peer_of_actor(&self.node, leader).unwrap_or(leader);
-        if self
-            .budgets
-            .has_room(first_peer, charge, progress, Instant::now())
-        {
+        if self.budgets.has_room(leader, charge, progress, Instant::now()) {
             return Ok(());
         }
         Err(early(
@@ -167,17 +157,10 @@ impl LedgerApplication {
         ))
     }
 
-    fn judge_under(
-        &self,
-        leader: u64,
-        config: &InForce,
-        entry: &Incoming<'_>,
-        packed: &PackedProposal,
-    ) -> Result<(), Objection> {
-        let inspected = match inspect(&self.node, entry.payload, &config.limits) {
-            Ok(inspected) => inspected,
-            Err(error) => return self.unless_out_of_turn(leader, packed, error.to_string()),
-        };
+    fn check_content(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
+        let config = &self.config;
+        let inspected =
+            inspect(&self.node, entry.payload, &config.limits).map_err(|error| error.to_string())?;
         let proposal = &inspected.proposal;
         let header = &proposal.header;
         if header.term > entry.term {
@@ -193,16 +176,11 @@ impl LedgerApplication {
         let certificate =
             certificate.ok_or_else(|| early("its signer's certificate is not known here".to_owned()))?;
         let node = &self.node;
-        match check_proposal(proposal, &certificate, &node.network, config, &node.signatures) {
-            Ok(()) => {}
-            Err(error) if error.depends_on_configuration() => {
-                return self.unless_out_of_turn(leader, packed, error.to_string());
-            }
-            Err(error) => return Err(error.to_string().into()),
-        }
+        check_proposal(proposal, &certificate, &node.network, config, &node.signatures)
+            .map_err(|error| error.to_string())?;
         check_calls(&inspected).map_err(|void| void.to_string())?;
         self.check_not_idle(proposal)?;
-        self.check_quota(proposal, config)?;
+        self.check_quota(proposal)?;
         self.check_time(leader, header)?;
         self.verify_envelopes(proposal);
         let limits = config.limits.clone();
@@ -213,21 +191,10 @@ impl LedgerApplication {
 
     /// No leader may date a block far ahead of this peer's clock.
     fn check_time(&self, leader: u64, header: &ProposalHeader) -> Result<(), Objection> {
-        let (nano, drift_ms) = (header.time_nano, allowed_drift_ms(&self.node, header.height));
-        let latest = *self.latest_time.lock();
-        let mut reached_nano = self.node.newest().header.time_nano;
-        // A time that only a higher limit has allowed counts when it is in a block. Its proposal may be void, or unknown to the other peers.
-        if latest.drift_ms <= drift_ms {
-            reached_nano = reached_nano.max(latest.nano);
-        }
-        match check_time(&self.node, leader, drift_ms, nano, reached_nano) {
-            Err(TimeError::Refused(why)) if nano <= latest.nano => return Err(early(why)),
-            checked => checked?,
-        }
-        let mut latest = self.latest_time.lock();
-        if nano > latest.nano {
-            *latest = LatestTime { nano, drift_ms };
-        }
+        let reached_nano = self.node.newest().header.time_nano.max(*self.latest_nano.lock());
+        check_time(&self.node, leader, header.time_nano, reached_nano)?;
+        let mut latest = self.latest_nano.lock();
+        *latest = header.time_nano.max(*latest);
         Ok(())
     }
 
@@ -246,32 +213,16 @@ impl LedgerApplication {
 
     /// A leader whose proposals were refused too often is not heard: no block would come of what it sends, and the log would grow. What comes
     /// later the chain judges.
-    fn check_quota(&self, proposal: &SignedProposal, config: &NetworkConfig) -> Result<(), String> {
+    fn check_quota(&self, proposal: &SignedProposal) -> Result<(), String> {
         let header = &proposal.header;
         let used = self.node.quota_use(&header.leader);
         let used = used.map_err(|error| error.to_string())?;
         if !comes_next(&self.node, header, self.node.newest().header.height)
-            || used.may_propose(config.limits.actor_daily_bytes, header.time_nano)
+            || used.may_propose(self.config.limits.actor_daily_bytes, header.time_nano)
         {
             return Ok(());
         }
         Err(VoidProposal::LeaderOverQuota(header.leader.to_string()).to_string())
-    }
-
-    /// A proposal that breaks a rule of the configuration that this peer has come to: it is refused if it comes next.
-    /// Blocks that this peer has still to execute may change the configuration, and then the chain decides: whoever
-    /// refuses what the others accept is never told that those blocks are committed. Blocks that it has executed, before
-    /// Raft came to them, may have changed it: no block comes of such a proposal.
-    fn unless_out_of_turn(&self, leader: u64, packed: &PackedProposal, why: String) -> Result<(), Objection> {
-        if comes_next(&self.node, &packed.header, self.node.newest().header.height) {
-            return Err(why.into());
-        }
-        let statement = packed.clone().into_statement();
-        check_signed(&self.node, &statement).map_err(early)?;
-        // The chain has no clock.
-        self.check_time(leader, &statement.header)?;
-        tracing::debug!(%why, "a proposal is judged by the chain, when its turn comes");
-        Ok(())
     }
 
     /// Checks the senders' signatures now, off the execution thread, so that execution finds them checked. A
@@ -300,19 +251,9 @@ impl LedgerApplication {
 }
 
 impl Application for LedgerApplication {
-    fn applied(&self) -> Result<Option<Vec<u8>>, ApplicationError> {
-        let marker = self
-            .node
-            .store
-            .tip()
-            .map_err(|error| ApplicationError::new(&error))?
-            .raft_applied;
-        Ok(marker)
-    }
-
     fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>> {
         async {
-            execute(&self.node, &self.chain, entries)
+            execute(&self.node, &self.chain, self.group, entries)
                 .await
                 .map_err(|error| ApplicationError::new(&error))
         }
@@ -335,17 +276,6 @@ impl Application for LedgerApplication {
 
     fn newest_block(&self) -> SnapshotPoint {
         point_of(&self.node.newest())
-    }
-
-    fn go_on_at(&self, marker: Vec<u8>) -> BoxFuture<'_, Result<(), ApplicationError>> {
-        let saved = self.chain.run(move |chain| chain.save_marker(marker));
-        async {
-            saved
-                .await
-                .unwrap_or(Err(ChainError::Stopped))
-                .map_err(|error| ApplicationError::new(&error))
-        }
-        .boxed()
     }
 
     fn validate(&self, leader: u64, entries: &[Incoming<'_>]) -> Result<(), Refusal> {
@@ -387,22 +317,6 @@ impl Application for LedgerApplication {
         let proposal = newest.view.proposal_statement(claimed.min(newest.header.height));
         Some(proposal.ok()??.header.raft_index)
     }
-
-    fn voters(&self) -> BTreeSet<u64> {
-        voters(&self.node.config())
-    }
-
-    fn is_voter(&self, node: u64) -> bool {
-        self.node
-            .anchor
-            .newest()
-            .voters()
-            .any(|(_, peer)| peer.raft_id == node)
-    }
-
-    fn founder(&self) -> Option<u64> {
-        voters(&self.node.anchor.config_at(0)).first().copied()
-    }
 }
 
 fn point_of(block: &Executed) -> SnapshotPoint {
@@ -437,18 +351,4 @@ fn is_of_peer(node: &Node, certificate: &Certificate) -> bool {
     versions
         .iter()
         .any(|version| certificate.check_issued(&version.config).is_ok())
-}
-
-/// Raft ids of a configuration's voters.
-fn voters(config: &NetworkConfig) -> BTreeSet<u64> {
-    config.voters().map(|(_, peer)| peer.raft_id).collect()
-}
-
-/// Raft id of the first voting peer that the actor of this one has had. An actor can replace its peer by itself.
-fn first_peer_of_actor(node: &Node, raft_id: u64) -> Option<u64> {
-    let versions = node.anchor.versions();
-    let peers = || versions.iter().flat_map(|version| version.config.voters());
-    let (actor, _) = peers().find(|(_, peer)| peer.raft_id == raft_id)?;
-    let (_, first) = peers().find(|(other, _)| other.name == actor.name)?;
-    Some(first.raft_id)
 }

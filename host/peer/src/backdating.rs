@@ -104,7 +104,7 @@ fn is_executed_elsewhere(node: &Node, header: &ProposalHeader) -> bool {
 fn describe(header: &ProposalHeader, behind_nano: i64) -> String {
     format!(
         "{} has dated block {} at {}, which is {} s before one of its batches and this peer's clock; that can hide events from \
-         readings by time: see \"A block is backdated\" in docs/how-to/recovery.md",
+         readings by time: see \"A block is backdated\" in docs/how-to/alarms.md",
         header.leader.actor,
         header.height,
         rfc3339(header.time_nano),

@@ -1,7 +1,6 @@
 //! Which block times a follower accepts, and the alarm about clocks that differ.
 
 use crate::alarms::Cause;
-use crate::lookahead::FARTHEST;
 use crate::node::Node;
 use crate::votes_in::now_nano;
 use e2l_ledger::NetworkConfig;
@@ -22,40 +21,23 @@ pub enum TimeError {
     SignerUnknown(String),
 }
 
-/// How far the block of a height may be dated ahead, in milliseconds: the highest `clock_drift_ms` of that height and the [`FARTHEST`] below it.
-///
-/// A follower takes a proposal before it has executed the blocks below, so it may not know yet that the limit was lowered. The other
-/// followers must accept that proposal too, or a leader could leave them unable to agree.
-pub fn allowed_drift_ms(node: &Node, height: u64) -> u64 {
-    let lowest = height.saturating_sub(FARTHEST);
-    let versions = std::iter::successors(Some(node.anchor.version_at(height)), |version| {
-        (version.from > lowest).then(|| node.anchor.version_at(version.from - 1))
-    });
-    versions.fold(0, |most, version| most.max(version.config.limits.clock_drift_ms))
-}
-
 /// Checks that the leader with this Raft id does not date a proposal too far ahead. That leader may be this peer.
-/// `drift_ms` is the [allowed drift](allowed_drift_ms) of the proposal's height. `reached_nano` is the latest time that was accepted before.
+/// `reached_nano` is the latest time that was accepted before.
 ///
 /// # Errors
 /// See [`TimeError`].
-pub fn check_time(
-    node: &Node,
-    leader: u64,
-    drift_ms: u64,
-    time_nano: i64,
-    reached_nano: i64,
-) -> Result<(), TimeError> {
+pub fn check_time(node: &Node, leader: u64, time_nano: i64, reached_nano: i64) -> Result<(), TimeError> {
     // If the clocks were put back, blocks keep the ledger's time until the clocks have reached it.
     if time_nano <= reached_nano.max(node.clocks.accepted_nano()) {
         return Ok(());
     }
     let config = node.config();
+    let drift_ms = config.limits.clock_drift_ms;
     let earliest_clock = time_nano.saturating_sub(nano_of(drift_ms));
     if now_nano() < earliest_clock {
         return Err(TimeError::Refused(format!(
             "its time {} is more than {drift_ms} ms ahead of this peer's clock: check both clocks, and see \"A clock was ahead\" in \
-             docs/how-to/recovery.md",
+             docs/how-to/alarms.md",
             rfc3339(time_nano),
         )));
     }
@@ -121,7 +103,7 @@ pub fn compare_clocks(node: &Node) {
 /// Raises or ends the alarm that the newest block is dated in the future. Quotas refill by block time, which stands still until then.
 pub fn check_ledger_time(node: &Node) {
     let newest = node.newest().header;
-    let drift = nano_of(allowed_drift_ms(node, newest.height));
+    let drift = nano_of(node.anchor.config_at(newest.height).limits.clock_drift_ms);
     if newest.time_nano <= now_nano().saturating_add(drift) {
         return node.alarms.clear(&Cause::LedgerAhead);
     }

@@ -166,7 +166,7 @@ pub(crate) async fn fetch_up_to(
             take_certificate(node, &proof)?;
             taken += 1;
             let fetched = block.header.height;
-            match chain.import(block, proof).await {
+            match chain.import(block, Some(proof)).await {
                 Err(ChainError::Foreign { height, why }) => return Ok(Err(format!("block {height}: {why}"))),
                 imported => imported?,
             }

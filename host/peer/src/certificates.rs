@@ -9,6 +9,7 @@ use crate::fetched::{block_of, checked_proof, fetch_proof};
 use crate::links::{BLOCK_TIMEOUT, Fetch, Link};
 use crate::node::Node;
 use crate::proofs::final_header;
+use crate::resume::follow_resume;
 use crate::votes_in::take_certificate;
 use e2l_core::{Verdict, WINDOW};
 use e2l_ledger::Block;
@@ -68,6 +69,7 @@ pub async fn watch_for_fork(node: Arc<Node>, link: Arc<Link>) {
     let cause = Cause::Conflict(actor.clone());
     loop {
         tokio::time::sleep(FORK_INTERVAL).await;
+        follow_resume(&node, &link).await;
         let Some(height) = node.agreement.conflict(actor) else {
             node.alarms.clear(&cause);
             continue;

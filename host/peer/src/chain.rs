@@ -9,9 +9,11 @@ use crate::evidence::check_ledger_batch;
 use crate::node::{Executed, HeadError, Node};
 use crate::signed_tip::sign_receipt;
 use e2l_consensus::{Committed, OrderedAt};
+use e2l_core::{Group, Refusal, Source};
 use e2l_execution::{
     ChainTip, Execution, ExecutionError, Executor, VoidProposal, check_chain, check_proposal, is_preparing,
 };
+use e2l_ledger::governance::Resume;
 use e2l_ledger::proof::{FinalHeaderProof, MapProof};
 use e2l_ledger::{
     Block, Canonical, Certificate, Digest, Domain, Envelope, Header, InForce, InspectedProposal,
@@ -84,8 +86,6 @@ pub struct Chain {
     tip: Header,
     /// Of the next height.
     config: Arc<InForce>,
-    marker: Vec<u8>,
-
     /// Whether the executor is ahead of the store. Nothing is executed any more.
     is_spoiled: bool,
 }
@@ -103,41 +103,35 @@ impl Chain {
             node,
             executor,
             tip: tip.header,
-            marker: tip.raft_applied.unwrap_or_default(),
-
             is_spoiled: false,
         })
     }
 
-    /// Executes committed entries in order. Returns those from the first proposal on that must wait, for finality or for the next start.
+    /// Executes a group's committed entries in order. Returns those from the first proposal on that must wait, for finality or for the next start.
     ///
     /// # Errors
     /// The store or the engine failed; the peer must stop.
-    pub fn apply(&mut self, entries: Vec<Committed>) -> Result<Vec<Committed>, ChainError> {
-        let (mut entries, mut saved, mut postponed) = (entries.into_iter(), true, Vec::new());
+    pub fn apply(&mut self, group: Group, entries: Vec<Committed>) -> Result<Vec<Committed>, ChainError> {
+        let mut entries = entries.into_iter();
         while let Some(entry) = entries.next() {
-            let is_open = self.node.agreement.may_execute() && !self.node.stopping.has_begun();
+            let is_open = match self.node.agreement.may_execute(Source::Raft(group)) {
+                // A block has closed the group, so its later entries are void.
+                Err(Refusal::OtherGroup) => break,
+                allowed => allowed.is_ok() && !self.node.stopping.has_begun(),
+            };
             if !is_open
                 && entry
                     .proposal
                     .as_ref()
                     .is_some_and(|bytes| !self.is_executed(bytes))
             {
-                postponed = [entry].into_iter().chain(entries).collect();
-                break;
+                return Ok([entry].into_iter().chain(entries).collect());
             }
-            let valid = self.valid_proposal(&entry)?;
-            self.marker = entry.marker;
-            // The marker is written with a block.
-            saved = valid.is_some();
-            if let Some(inspected) = valid {
+            if let Some(inspected) = self.valid_proposal(&entry)? {
                 self.execute(inspected)?;
             }
         }
-        if !saved {
-            self.node.store.save_raft_applied(&self.marker)?;
-        }
-        Ok(postponed)
+        Ok(Vec::new())
     }
 
     /// The proposal of an entry, if the next block can come of it.
@@ -145,7 +139,6 @@ impl Chain {
         let Committed {
             ordered,
             proposal: Some(bytes),
-            ..
         } = entry
         else {
             return Ok(None);
@@ -242,13 +235,12 @@ impl Chain {
             packed,
             next_config,
         } = execution;
-        sign_receipt(&self.node, &block.header)?;
+        sign_receipt(&self.node.store, self.node.agreement.key(), &block.header)?;
         self.node.store.write_block(&BlockWrite {
             block: &block,
             state: writes.state,
             logs: writes.logs,
             packed,
-            raft_applied: &self.marker,
         })?;
         self.tip = block.header.clone();
         let executed = Executed {
@@ -271,25 +263,58 @@ impl Chain {
         Ok(self.node.sign()?)
     }
 
-    /// Executes a block that another peer has sent. The caller has verified and stored its proof.
+    /// Executes a resume whose base is the newest block.
+    ///
+    /// # Errors
+    /// It does not hold, or has another base; this peer has halted; store and engine failures.
+    pub fn resume(&mut self, proposal: SignedProposal) -> Result<(), ChainError> {
+        self.check_foreign(&proposal, self.node.agreement.may_execute(Source::Resume))?;
+        let (inspected, base) = (InspectedProposal::of(proposal), self.node.newest().view);
+        let execution = self.executor.execute(inspected, &self.tip, &self.config, base)?;
+        self.write(execution)
+    }
+
+    /// Checks a proposal that Raft has not brought. `admitted` is what the agreement says of it.
+    fn check_foreign(
+        &self,
+        proposal: &SignedProposal,
+        admitted: Result<(), Refusal>,
+    ) -> Result<(), ChainError> {
+        let height = proposal.header.height;
+        let foreign = |why: String| ChainError::Foreign { height, why };
+        admitted.map_err(|refusal| foreign(format!("it may not be executed now ({refusal:?})")))?;
+        self.check_can_execute()?;
+        if proposal.is_resume() {
+            let (resume, _) =
+                Resume::verify(proposal, &self.config).map_err(|error| foreign(error.to_string()))?;
+            return (resume.base == self.tip)
+                .then_some(())
+                .ok_or_else(|| foreign("it resumes another chain".to_owned()));
+        }
+        self.check(proposal).map_err(|judged| match judged {
+            Judged::Void(why) => foreign(why.to_string()),
+            Judged::Failed(error) => error,
+        })
+    }
+
+    /// Executes a block that another peer has sent. The caller has verified and stored its proof. A block without one must be the
+    /// base of a resume, or an ancestor of that.
     ///
     /// # Errors
     /// It does not follow, or execution gives another header; store and engine failures.
-    pub fn import(&mut self, block: Block, proof: &FinalHeaderProof) -> Result<(), ChainError> {
-        let height = block.header.height;
+    pub fn import(&mut self, block: Block, proof: Option<&FinalHeaderProof>) -> Result<(), ChainError> {
+        let (height, agreement) = (block.header.height, &self.node.agreement);
         if height <= self.tip.height {
             return Ok(());
         }
-        let foreign = |why: String| ChainError::Foreign { height, why };
-        let admitted = self.node.agreement.admit(proof);
+        let admitted = match proof {
+            // The administrators' signatures admit it.
+            _ if block.proposal.is_resume() => agreement.may_execute(Source::Resume),
+            Some(proof) => agreement.admit(proof),
+            None => agreement.may_execute(Source::Base),
+        };
         self.node.advance();
-        admitted.map_err(|refusal| foreign(format!("it may not be executed now ({refusal:?})")))?;
-        self.check_can_execute()?;
-        match self.check(&block.proposal) {
-            Ok(()) => {}
-            Err(Judged::Void(why)) => return Err(foreign(why.to_string())),
-            Err(Judged::Failed(error)) => return Err(error),
-        }
+        self.check_foreign(&block.proposal, admitted)?;
         let base = self.node.newest().view;
         let execution = self.executor.execute(
             InspectedProposal::of(block.proposal),
@@ -378,15 +403,6 @@ impl Chain {
     /// The newest state, and the number of keys that it must have.
     pub fn state(&self) -> (Arc<View>, usize) {
         (self.node.newest().view, self.executor.state_keys())
-    }
-
-    /// Raft goes on at `marker`, which no block carries. What it had committed before will not be executed.
-    ///
-    /// # Errors
-    /// The store failed.
-    pub fn save_marker(&mut self, marker: Vec<u8>) -> Result<(), ChainError> {
-        self.marker = marker;
-        Ok(self.node.store.save_raft_applied(&self.marker)?)
     }
 }
 

@@ -73,11 +73,11 @@ impl ChainThread {
     ///
     /// # Errors
     /// [`ChainError::Stopped`], or as [`Chain::import`].
-    pub async fn import(&self, block: Block, proof: FinalHeaderProof) -> Result<(), ChainError> {
+    pub async fn import(&self, block: Block, proof: Option<FinalHeaderProof>) -> Result<(), ChainError> {
         let place = self.import.clone().acquire_owned().await;
         let imported = self.run(move |chain| {
             let _until_executed = place;
-            chain.import(block, &proof)
+            chain.import(block, proof.as_ref())
         });
         imported.await.map_err(|_| ChainError::Stopped)?
     }

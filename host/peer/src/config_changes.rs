@@ -1,23 +1,26 @@
 //! Proves the changes of the configuration to callers.
 
-use crate::node::Node;
+use crate::node::{Node, missing};
 use crate::proofs::{NoProof, final_header};
 use e2l_ledger::Canonical;
-use e2l_ledger::proof::ConfigChange;
+use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof};
+use e2l_store::{StoreError, View};
 
 /// An answer takes no further change once it has this many bytes. Another actor chooses the size of a change, and callers may have a slow line.
 const ANSWER_BYTES: usize = 64 << 10;
 
-/// The first final changes that are in force from heights above `after`, in order. Callers ask again for the rest.
+/// The first final changes that are in force from heights above `after`, or in epochs above `epoch`, in order. Callers ask again for the rest.
 ///
 /// # Errors
 /// See [`NoProof`].
-pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoProof> {
-    let (final_height, versions) = (node.agreement.final_height(), node.anchor.versions());
-    let pairs = versions.iter().zip(versions.iter().skip(1));
+pub fn config_changes(node: &Node, after: u64, epoch: u64) -> Result<Vec<ConfigChange>, NoProof> {
+    let (final_height, view) = (node.agreement.final_height(), node.newest().view);
+    let versions = node.anchor.versions().into_iter().skip(1);
+    let wanted = versions
+        .filter(|next| (after < next.from || epoch < next.config.epoch) && next.from <= final_height + 1);
     let (mut changes, mut bytes) = (Vec::new(), 0);
-    for (before, next) in pairs.filter(|(_, next)| after < next.from && next.from <= final_height + 1) {
-        let change = ConfigChange::new(&before.config, &next.config, final_header(node, next.from - 1)?);
+    for next in wanted {
+        let change = change_of(&node.anchor, &view, final_header(node, next.from - 1)?)?;
         bytes += change.encode().len();
         changes.push(change);
         if bytes >= ANSWER_BYTES {
@@ -25,4 +28,22 @@ pub fn config_changes(node: &Node, after: u64) -> Result<Vec<ConfigChange>, NoPr
         }
     }
     Ok(changes)
+}
+
+/// The change that a final block makes.
+///
+/// # Errors
+/// It rests on a resume whose block cannot be read.
+pub fn change_of(
+    anchor: &Anchor,
+    view: &View,
+    finality: FinalHeaderProof,
+) -> Result<ConfigChange, StoreError> {
+    let (height, certified) = (finality.header.height, finality.certified_header().height);
+    let resume = match anchor.resumes_at(certified) {
+        true => Some(view.block(certified)?.ok_or_else(|| missing(certified))?.proposal),
+        false => None,
+    };
+    let change = ConfigChange::new(&anchor.config_at(height), &anchor.config_at(height + 1), finality);
+    Ok(ConfigChange { resume, ..change })
 }

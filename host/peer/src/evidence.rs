@@ -4,7 +4,6 @@ use crate::alarms::Cause;
 use crate::chain::leader_certificate;
 use crate::evidence_book::Piece;
 use crate::node::Node;
-use crate::pinned_blocks::pinned_height;
 use bytes::Bytes;
 use e2l_ledger::proof::{Evidence, Signed};
 use e2l_ledger::{
@@ -41,7 +40,7 @@ pub fn check_vote(node: &Node, (actor, vote): &ActorVote, heard: &[ActorVote]) -
         return Ok(node.header_at(height) == Some(header));
     }
     // Verifying evidence is costly, so it is skipped where the evidence would not be kept.
-    let config = node.anchor.config_at(height);
+    let config = node.anchor.signers_at(height);
     let peer = config.actor(actor).and_then(|known| known.peer.as_ref());
     if let Some(rival) = rivals.first()
         && peer.is_some_and(|peer| node.evidence.has_room(&Member::peer(actor, &peer.name)))
@@ -152,11 +151,10 @@ pub fn receive(node: &Node, pieces: &[Bytes]) -> Result<(), StoreError> {
     decoded.try_for_each(|evidence| convict(node, &evidence))
 }
 
-/// Whether a key of this evidence against a peer was out of use at the newest sealed or pinned block. Nobody guards such a key any
+/// Whether a key of this evidence against a peer was out of use at the newest sealed block. Nobody guards such a key any
 /// more, so it must not convict its former holder.
 fn has_retired_key(node: &Node, evidence: &Evidence, guilty: &Member) -> bool {
-    let pinned = pinned_height(node).min(node.newest().header.height);
-    let settled = node.agreement.sealed_height().max(pinned);
+    let settled = node.agreement.sealed_height();
     let mut configs = node.anchor.versions();
     configs.drain(..configs.partition_point(|version| version.from <= settled + 1) - 1);
     // An actor cannot take back what it has signed by leaving.
@@ -167,9 +165,10 @@ fn has_retired_key(node: &Node, evidence: &Evidence, guilty: &Member) -> bool {
         return false;
     }
     match evidence {
-        Evidence::Votes { .. } => configs
-            .iter()
-            .all(|version| version.config.peer_of(guilty).is_none()),
+        Evidence::Votes { lower, .. } => configs.iter().all(|version| {
+            let peer = version.config.peer_of(guilty);
+            peer.is_none_or(|(_, peer)| peer.signing_key != lower.key)
+        }),
         Evidence::Proposals(one, other) => {
             // Expiry is judged by a block's time, so that a wrong clock hides nothing.
             let header = node.newest().view.header(settled).ok().flatten();

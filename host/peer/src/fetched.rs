@@ -71,7 +71,11 @@ pub(crate) async fn fetch_proof(node: &Node, link: &Link, height: u64) -> Result
     Ok(proof)
 }
 
-async fn fetch_one(link: &Link, what: Fetch, height: u64) -> Result<GetBlockReply, String> {
+/// One answer of a peer about a height.
+///
+/// # Errors
+/// It sends none.
+pub(crate) async fn fetch_one(link: &Link, what: Fetch, height: u64) -> Result<GetBlockReply, String> {
     let replies = link.fetch(what, height, 1).await;
     let mut replies = replies.map_err(|status| status.message().to_owned())?;
     let reply = link.next_block(&mut replies, BLOCK_TIMEOUT).await?;
@@ -104,7 +108,11 @@ pub(crate) async fn checked_block(
     Ok((block, proof))
 }
 
-fn endorsed_block(bytes: &[u8], header: Digest) -> Result<Block, String> {
+/// Decodes a block that must have this header.
+///
+/// # Errors
+/// It has another, or its content is not what the header commits to.
+pub(crate) fn endorsed_block(bytes: &[u8], header: Digest) -> Result<Block, String> {
     let block = Block::decode(bytes).map_err(|error| error.to_string())?;
     check_certificates(block.proposal.certificates.len(), block.proposal.envelopes.len())?;
     // `is_complete` skips the calls of refused envelopes, but execution depends on them too.

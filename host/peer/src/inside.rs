@@ -19,14 +19,13 @@ use crate::options::PeerOptions;
 use crate::proofs;
 use crate::repair::Repairer;
 use crate::scrubber::{ScrubOptions, Scrubber};
-use crate::standing::ask_all;
 use anyhow::{Context, Result};
 use e2l_client::wire::{EventsReply, EventsRequest, GetBlockReply};
 use e2l_consensus::Leadership;
 use e2l_execution::{QueryCall, QueryRunner};
 use e2l_identity::{ExpectedPeer, Trust, client_config};
 use e2l_ledger::proof::{AncestryProof, LogPageProof, Receipt, SenderHeadProof};
-use e2l_ledger::{Digest, Member, Vote};
+use e2l_ledger::{Digest, Member};
 use e2l_runtime::Runtime;
 use futures::TryStreamExt;
 use std::sync::Arc;
@@ -48,7 +47,6 @@ pub struct Mender {
     node: Arc<Node>,
     chain: ChainThread,
     queries: QueryThreads,
-    links: Arc<Links>,
     runtime: tokio::runtime::Runtime,
 }
 
@@ -83,7 +81,6 @@ impl Mender {
             chain: ChainThread::start(Chain::new(node.clone(), executor)?)?,
             queries: QueryThreads::new(Arc::new(runner), node.clone()),
             node,
-            links,
             runtime,
         })
     }
@@ -219,12 +216,6 @@ impl Mender {
     pub fn incidents(&self) -> Result<Vec<Incident>> {
         let kept = self.node.store.incidents_before(None, usize::MAX)?;
         Ok(readable_incidents(&self.node, kept))
-    }
-
-    /// Votes with this peer's own signature, as the other peers have heard them.
-    pub fn own_votes(&self) -> Vec<Vote> {
-        let answers = self.runtime.block_on(ask_all(&self.node, &self.links));
-        answers.into_iter().filter_map(|answer| answer.own_vote).collect()
     }
 
     /// Ends everything that holds the ledger open.

@@ -5,18 +5,15 @@ use crate::catch_up::fetch_up_to;
 use crate::chain::ChainError;
 use crate::chain_thread::ChainThread;
 use crate::links::Links;
-use crate::membership::{hand_on_removal, keep_company};
+use crate::membership::hand_on_removal;
 use crate::node::Node;
 use crate::own_request::own_request;
-use crate::standing::{ask_all, majority_of_others};
 use anyhow::{Result, bail};
-use e2l_consensus::Leadership;
 use e2l_ledger::governance::function;
 use futures::future::join_all;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::sync::watch;
 
 /// Pause before the others are asked again for new blocks.
 const PAUSE: Duration = Duration::from_millis(150);
@@ -32,14 +29,20 @@ const NEAR: u64 = 32;
 /// Waits until the configuration has this peer, executing on the way all that led there; returns its Raft id.
 ///
 /// # Errors
-/// A final block has removed this peer; its own store or engine fails.
-pub async fn join(node: &Arc<Node>, links: &Arc<Links>, chain: &ChainThread) -> Result<u64> {
+/// A final block has removed this peer; `check_key` fails; its own store or engine fails.
+pub async fn join(
+    node: &Arc<Node>,
+    links: &Arc<Links>,
+    chain: &ChainThread,
+    check_key: impl Fn() -> Result<()>,
+) -> Result<u64> {
     let mut said: Option<Instant> = None;
     loop {
         if let Some(raft_id) = node.seat() {
             return Ok(raft_id);
         }
         refuse_if_removed(node, links).await?;
+        check_key()?;
         if said.is_none_or(|at| at.elapsed() >= REMINDER) {
             said = Some(Instant::now());
             tracing::warn!(
@@ -64,7 +67,7 @@ pub fn no_peer_since(node: &Node, from: u64) -> String {
     )
 }
 
-async fn refuse_if_removed(node: &Arc<Node>, links: &Arc<Links>) -> Result<()> {
+async fn refuse_if_removed(node: &Node, links: &Links) -> Result<()> {
     let versions = node.anchor.versions();
     let left = versions
         .iter()
@@ -76,11 +79,7 @@ async fn refuse_if_removed(node: &Arc<Node>, links: &Arc<Links>) -> Result<()> {
     }
     if node.newest().header.height + 1 == from {
         // This peer may have stopped with the only copy of its last signature.
-        let (_sender, leadership) = watch::channel(Leadership::default());
-        tokio::select! {
-            () = keep_company(node.clone(), links.clone(), leadership) => {}
-            () = hand_on_removal(node, links, from - 1) => {}
-        }
+        hand_on_removal(node, links, from - 1).await;
     }
     bail!(no_peer_since(node, from));
 }
@@ -102,7 +101,7 @@ pub async fn observe(node: &Arc<Node>, links: &Links, chain: &ChainThread) -> Re
         }
         // Repeat the request until this peer has its vote. A liar may report it as final and drop it.
         let is_due = Instant::now() >= due && node.config().is_staging_peer(node.me.member());
-        if is_due && has_caught_up(node, links).await {
+        if is_due && has_caught_up(node, links) {
             match say_ready(node, links, attempts).await {
                 Ok(()) => tracing::info!(height, "this peer has said that it is ready to vote"),
                 Err(why) => tracing::warn!(why, "this peer cannot say now that it is ready to vote"),
@@ -137,18 +136,20 @@ pub async fn fetch_new(
 }
 
 /// Whether a majority of those that vote have hardly more than this peer.
-async fn has_caught_up(node: &Node, links: &Links) -> bool {
-    let answers = ask_all(node, links).await;
+fn has_caught_up(node: &Node, links: &Links) -> bool {
     let height = node.newest().header.height.saturating_add(NEAR);
-    let reached = answers.iter().filter(|answer| answer.final_height <= height);
-    reached.count() > majority_of_others(node)
+    let reached = links
+        .claimed_heights()
+        .into_values()
+        .filter(|claimed| *claimed <= height);
+    reached.count() > node.majority_of_others()
 }
 
 /// Checks that most voters can call this peer. One voter's word is not enough, because it may lie.
 async fn check_callable(node: &Node, links: &Links) -> Result<(), String> {
     let links = links.all();
     let answers = join_all(links.iter().map(|link| link.calls_back())).await;
-    if answers.iter().flatten().count() > majority_of_others(node) {
+    if answers.iter().flatten().count() > node.majority_of_others() {
         return Ok(());
     }
     let failures = links

@@ -6,6 +6,7 @@
 //! | [`Peer`] | puts everything together; `daemon` runs it as a process |
 //! | `node` | what the parts share |
 //! | `admission`, `pool`, `forwarder`, `proposer` | an envelope's way to the leader's proposal |
+//! | `ordering` | the Raft group of the configuration in force |
 //! | `application`, `chain`, `chain_thread`, `catch_up` | a proposal's way to a block |
 //! | `lookahead`, `proposal_budget` | bounds on what a leader can leave behind |
 //! | `agreement`, `votes_in`, `announcer`, `certificates` | a block's way to finality |
@@ -14,7 +15,8 @@
 //! | `links`, `membership`, `join` | connections to other peers, who votes, and those that do not |
 //! | `soundness`, `proofs`, `read_check`, `scrubber`, `repair`, `incident_log` | nothing unproven is served, and what is damaged is mended |
 //! | `lookout`, `outlook`, `situation`, `silence`, `alarms`, `metrics` | what an operator is told |
-//! | `open_ledger`, `restore`, `standing`, `told_standing`, `take_part` | a start after damage or a rollback |
+//! | `open_ledger`, `restore`, `own_files` | a start after damage or a rollback |
+//! | `resume` | this peer's part in `e2l network resume` |
 //! | `program`, `engine`, `releases` | the command line; which release executes what the network has agreed on |
 
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
@@ -55,14 +57,12 @@ mod index_check;
 #[doc(hidden)]
 pub mod inside;
 mod join;
-mod left_out;
 mod link;
 mod links;
 mod log_references;
 mod log_roots;
 mod lookahead;
 mod lookout;
-mod lost_data;
 mod membership;
 mod metrics;
 mod moved_peers;
@@ -71,10 +71,11 @@ mod off_workers;
 pub mod offline;
 mod open_ledger;
 mod options;
+mod ordering;
 mod outlook;
+mod own_files;
 mod own_request;
 mod peer;
-mod pinned_blocks;
 mod pool;
 mod program;
 mod proofs;
@@ -86,6 +87,7 @@ mod read_check;
 mod releases;
 mod repair;
 mod restore;
+mod resume;
 mod rotation;
 mod scrubber;
 mod signed_tip;
@@ -94,9 +96,6 @@ mod silence;
 mod situation;
 mod soundness;
 mod stale;
-mod standing;
-mod take_part;
-mod told_standing;
 mod votes_in;
 mod waiters;
 

@@ -6,8 +6,8 @@ use e2l_client::wire::ledger_client::LedgerClient;
 use e2l_client::wire::peering_client::PeeringClient;
 use e2l_client::wire::submit_reply::Outcome;
 use e2l_client::wire::{
-    AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, ForwardReply,
-    ForwardRequest, GetBlockReply, RaftReply, RaftRequest, StandingReply, StandingRequest, SubmitRequest,
+    AnnounceReply, AnnounceRequest, ConfigChangesRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest,
+    ForwardReply, ForwardRequest, GetBlockReply, RaftReply, RaftRequest, SubmitRequest,
 };
 use e2l_client::{Channel, MAX_MESSAGE_BYTES, Target, Threads, connect_lazy};
 use e2l_ledger::{ActorConfig, PeerConfig, StateKey};
@@ -30,7 +30,7 @@ const LONG_ANSWER: Duration = Duration::from_secs(30);
 const SLOW_FOR: Duration = Duration::from_secs(600);
 /// Messages between Raft nodes up to this size go with those that must not wait.
 const SMALL_MESSAGE: usize = 16 << 10;
-/// Longest answer to an announcement, bytes. It holds a vote and a certificate.
+/// Longest answer to an announcement, bytes. It holds two votes.
 const MAX_SHORT_ANSWER: usize = 64 << 10;
 
 /// Longest wait until what was submitted is final.
@@ -52,6 +52,8 @@ fn patience(bytes: usize, sharing: usize) -> Duration {
 pub enum Fetch {
     /// Final blocks with their proofs.
     Blocks,
+    /// Also blocks that are not final, without proofs.
+    Executed,
     /// Only the proofs of final blocks.
     Proofs,
 }
@@ -168,11 +170,8 @@ impl Link {
 
     async fn reconnect(&self) -> Result<(), Status> {
         let lines = Lines::to(&self.target, &self.bulk);
-        within(
-            RENEWAL_TIMEOUT,
-            peering(&lines.quick).standing(StandingRequest {}),
-        )
-        .await?;
+        let nothing = tokio_stream::empty::<AnnounceRequest>();
+        within(RENEWAL_TIMEOUT, peering(&lines.quick).announce(nothing)).await?;
         self.lines.send_replace(lines);
         Ok(())
     }
@@ -249,6 +248,7 @@ impl Link {
             from_height,
             limit,
             proofs_only: what == Fetch::Proofs,
+            unfinal: what == Fetch::Executed,
         };
         // The answer waits behind what the other side has already sent of an abandoned one.
         self.long_answer(self.bulk().fetch_blocks(request)).await
@@ -342,6 +342,18 @@ impl Link {
         next_within(&mut replies, SETTLE_TIMEOUT).await.map(drop)
     }
 
+    /// Asks for the next changes of the configuration after a height, or of later epochs.
+    ///
+    /// # Errors
+    /// No link, or the other side refuses.
+    pub async fn config_changes(&self, after: u64, epoch: u64) -> Result<Vec<Bytes>, Status> {
+        let mut stub = self.ledger();
+        Ok(self
+            .long_answer(stub.config_changes(ConfigChangesRequest { after, epoch }))
+            .await?
+            .changes)
+    }
+
     /// Asks what entries of a log refer to.
     ///
     /// # Errors
@@ -350,14 +362,6 @@ impl Link {
         let log = log.as_bytes().to_vec().into();
         let request = FetchLogRequest { log, from, limit };
         self.long_answer(self.bulk().fetch_log(request)).await
-    }
-
-    /// Asks what the other side knows of itself and of this peer.
-    ///
-    /// # Errors
-    /// No link, or the other side refuses.
-    pub async fn standing(&self) -> Result<StandingReply, Status> {
-        within(CALL_TIMEOUT, self.quick().standing(StandingRequest {})).await
     }
 }
 

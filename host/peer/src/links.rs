@@ -10,6 +10,7 @@ use bytes::Bytes;
 use e2l_client::wire::RaftRequest;
 use e2l_client::{Target, connect};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, Transport, TransportError};
+use e2l_core::Group;
 use e2l_ledger::{ActorConfig, Member, PeerConfig};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -78,7 +79,7 @@ impl Links {
             .filter(|actor| self.node.me.raft_id().is_none() && moves.contains_key(&actor.name))
             .filter_map(|actor| Some((actor, actor.peer.as_ref()?)));
         for (actor, peer) in named.chain(voters()).chain(later) {
-            if actor.name == self.node.me.member().actor || self.node.is_left_out(&actor.name) {
+            if actor.name == self.node.me.member().actor {
                 continue;
             }
             let moved = moves.get(&actor.name).copied();
@@ -176,17 +177,6 @@ impl Links {
         named.into_values().collect()
     }
 
-    /// The other actors whose peers the operator has named, except those that are known to have lost their vote.
-    pub fn named_actors(&self) -> Vec<String> {
-        let (unknown, proven) = (self.unknown_peers(), self.node.anchor.newest());
-        let mut named = self.unexecuted_moves();
-        named.retain(|name, peer| {
-            unknown.contains(peer) || proven.voters().any(|(actor, _)| actor.name == *name)
-        });
-        named.retain(|name, _| *name != self.node.me.member().actor && !self.node.is_left_out(name));
-        named.into_keys().collect()
-    }
-
     /// Whether a link goes where the operator has said. A later block ends that.
     pub fn follows_operator(&self) -> bool {
         !self.peers.read().moved.is_empty()
@@ -221,6 +211,19 @@ impl Links {
         links
     }
 
+    /// The final height that each answering peer claims, by actor.
+    pub fn claimed_heights(&self) -> BTreeMap<String, u64> {
+        let claim = |link: Arc<Link>| {
+            let heard = self
+                .node
+                .heard_peers
+                .get(&link.actor)
+                .filter(|heard| heard.linked)?;
+            Some((link.actor.clone(), heard.final_height))
+        };
+        self.all().into_iter().filter_map(claim).collect()
+    }
+
     /// Waits until another peer should be asked for a block that has not come: for [`BLOCK_TIMEOUT`], or longer on a busy line.
     pub async fn pause_before_another_copy(&self) {
         self.downloads.pause_before_another_copy(BLOCK_TIMEOUT).await;
@@ -243,7 +246,15 @@ impl Links {
     }
 }
 
-impl Transport for Links {
+/// Carries the messages of one Raft group.
+pub struct GroupTransport {
+    /// To the group's other voters.
+    pub links: Arc<Links>,
+    /// Each message names it.
+    pub group: Group,
+}
+
+impl Transport for GroupTransport {
     fn call(
         &self,
         target: u64,
@@ -252,24 +263,21 @@ impl Transport for Links {
         timeout: Duration,
     ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
         let request = RaftRequest {
-            sender: self.node.me.raft_id().unwrap_or_default(),
+            sender: self.links.node.me.raft_id().unwrap_or_default(),
             target,
             kind: kind.into(),
             body,
             format: MESSAGE_FORMAT,
-            standing: self.node.raft_standing(),
+            group: self.group.opened_by.digest.0.to_vec().into(),
         };
         async move {
-            let Some(link) = self.get(target) else {
+            let Some(link) = self.links.get(target) else {
                 return Err(TransportError::Unreachable(format!(
                     "no peer has Raft id {target}"
                 )));
             };
             match link.raft(request, timeout).await {
-                Ok(reply) => {
-                    self.node.standing.hear(target, &reply.standing);
-                    Ok(reply.body)
-                }
+                Ok(reply) => Ok(reply.body),
                 Err(status) if status.code() == tonic::Code::FailedPrecondition => {
                     Err(TransportError::Refused(status.message().to_owned()))
                 }

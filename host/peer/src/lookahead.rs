@@ -7,7 +7,7 @@
 use e2l_ledger::{PackedEnvelope, PackedProposal, StatementHeader};
 
 /// Heights ahead for the smallest proposals: those of two full messages.
-pub(crate) const FARTHEST: u64 = 128;
+const FARTHEST: u64 = 128;
 /// Heights ahead for the largest batches.
 const NEAREST: u64 = 8;
 /// Heights ahead for a proposal with a request, which may take seconds. An honest leader has three proposals under way at most.

@@ -4,10 +4,10 @@ use crate::alarms::Cause;
 use crate::block_time::{check_ledger_time, compare_clocks};
 use crate::links::Links;
 use crate::node::Node;
+use crate::ordering::Ordering;
 use crate::outlook::named_by_others;
 use crate::reach;
 use crate::situation::{Leaderless, PATIENCE, Sight};
-use e2l_consensus::{Participation, RaftNode};
 use e2l_ledger::ActorConfig;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,11 +17,11 @@ use std::time::{Duration, Instant};
 const LOOK: Duration = Duration::from_millis(500);
 
 /// Runs until the peer stops.
-pub async fn look_out(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>) {
+pub async fn look_out(node: Arc<Node>, ordering: Arc<Ordering>, links: Arc<Links>) {
     let mut stopping = node.stopping.begun();
     loop {
         let now = Instant::now();
-        node.situation.lock().see(sight(&node, &raft, now), now);
+        node.situation.lock().see(sight(&node, &ordering, now), now);
         update_alarms(&node, &links, now);
         compare_clocks(&node);
         check_ledger_time(&node);
@@ -32,7 +32,7 @@ pub async fn look_out(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>) {
     }
 }
 
-fn sight(node: &Node, raft: &RaftNode, now: Instant) -> Sight {
+fn sight(node: &Node, ordering: &Ordering, now: Instant) -> Sight {
     let config = node.config();
     let me = &node.me.member().actor;
     let (mut away, mut work_of_others) = (BTreeSet::new(), BTreeSet::new());
@@ -48,8 +48,8 @@ fn sight(node: &Node, raft: &RaftNode, now: Instant) -> Sight {
             work_of_others.insert(actor.name.clone());
         }
     }
-    let orders = raft.participation() == Participation::Voting && node.me.votes_under(&config);
-    let leaderless = orders.then(|| leaderless(node, raft, &away, now)).flatten();
+    let orders = node.is_voter();
+    let leaderless = orders.then(|| leaderless(node, ordering, &away, now)).flatten();
     Sight {
         final_height: node.agreement.final_height(),
         block_timeout: Duration::from_millis(config.limits.block_timeout_ms),
@@ -62,9 +62,9 @@ fn sight(node: &Node, raft: &RaftNode, now: Instant) -> Sight {
 }
 
 /// Why this peer, which takes part in ordering, has no leader that it could follow, or that could take its work.
-fn leaderless(node: &Node, raft: &RaftNode, away: &BTreeSet<String>, now: Instant) -> Option<Leaderless> {
+fn leaderless(node: &Node, ordering: &Ordering, away: &BTreeSet<String>, now: Instant) -> Option<Leaderless> {
     let (config, me) = (node.config(), &node.me.member().actor);
-    let leader = raft.leadership().borrow().leader;
+    let leader = ordering.leadership().borrow().leader;
     let Some((leader, _)) = leader.and_then(|leader| config.actor_of_raft_id(leader)) else {
         return Some(as_others_say(node, away, now));
     };

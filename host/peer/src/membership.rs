@@ -1,4 +1,4 @@
-//! Follows the configuration: links to the peers that vote, who is in the Raft group, and whether this peer still is.
+//! Follows the configuration: links to the peers that vote, whether this peer votes, and whether it is still a member.
 
 use crate::alarms::Cause;
 use crate::announcer::announce;
@@ -6,12 +6,10 @@ use crate::certificates::{follow_finality, watch_for_fork};
 use crate::chain_thread::ChainThread;
 use crate::join::{fetch_new, no_peer_since, observe};
 use crate::links::{Link, Links};
-use crate::lost_data::Marks;
 use crate::node::Node;
-use crate::take_part::{recover_without_vote, take_part};
-use e2l_consensus::{Leadership, RaftNode};
+use crate::ordering::Ordering;
+use e2l_consensus::Leadership;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -19,8 +17,6 @@ use tokio::task::AbortHandle;
 
 /// How often a peer checks whether it knows a leader.
 const TICK: Duration = Duration::from_millis(250);
-/// Longest time for which the old voters go on after a block that has changed them. They tell each other that it is committed.
-const HAND_OVER: Duration = Duration::from_secs(2);
 /// How long a removed peer keeps running after the others last needed it.
 const LINGER: Duration = Duration::from_secs(5);
 /// How long it waits to hear that its removal is final.
@@ -96,74 +92,16 @@ pub async fn keep_company(node: Arc<Node>, links: Arc<Links>, leadership: watch:
     }
 }
 
-/// Gives Raft the voters that the ledger names. No leader has a say in that. Runs until the process ends.
-pub async fn follow_voters(node: Arc<Node>, raft: Arc<RaftNode>) {
+/// Fetches the final blocks whenever the configuration gives this peer no vote. Runs until the process ends. A failure stops the peer.
+pub async fn observe_without_vote(node: Arc<Node>, links: Arc<Links>, chain: ChainThread) {
+    let mut config = node.configs.watch_next();
     loop {
-        until(&node, || !raft.has_ledgers_voters()).await;
-        hand_over(&raft).await;
-        raft.adopt_voters().await;
-        if raft.fatal().borrow().is_some() {
-            return;
+        if let Err(error) = observe(&node, &links, &chain).await {
+            return node.stopping.demand(error.to_string());
         }
-        tracing::info!("the Raft group has the voters that the actors have decided on");
-    }
-}
-
-/// Waits until a leader's proposals are applied, for at most [`HAND_OVER`].
-async fn hand_over(raft: &RaftNode) {
-    let settled = async {
-        while raft.leadership().borrow().is_leader() && raft.reach().applied < raft.reach().last {
-            tokio::time::sleep(HAND_OVER / 200).await;
-        }
-    };
-    let _ = tokio::time::timeout(HAND_OVER, settled).await;
-}
-
-/// Votes while the configuration says so, and observes otherwise. Runs until the process ends.
-///
-/// # Errors
-/// The log or the ledger cannot be read or written.
-pub async fn serve_in_role(
-    node: Arc<Node>,
-    raft: Arc<RaftNode>,
-    links: Arc<Links>,
-    chain: ChainThread,
-    data_dir: PathBuf,
-) -> anyhow::Result<()> {
-    let observing = async {
-        let mut config = node.configs.watch_next();
-        loop {
-            observe(&node, &links, &chain).await?;
-            // The sender is a part of `node`, so the channel stays open.
-            let _ = config.wait_for(|config| !node.me.votes_under(config)).await;
-            tracing::warn!("this peer does not vote any more");
-        }
-    };
-    let voting = async {
-        let marks = Marks { data_dir: &data_dir };
-        loop {
-            recover_without_vote(&node, &links, &marks).await?;
-            until(&node, || node.is_voter()).await;
-            tokio::select! {
-                Err(error) = take_part(node.clone(), raft.clone(), links.clone(), &marks) => return Err(error),
-                () = until(&node, || !node.is_voter()) => raft.resign().await,
-            }
-            // A peer without a vote no longer waits to use it.
-            node.alarms.clear(&Cause::Rejoining);
-        }
-    };
-    tokio::select! {
-        failed = observing => failed,
-        failed = voting => failed,
-    }
-}
-
-/// Waits until a condition holds that depends on the configuration in force, or on whether this peer has halted.
-async fn until(node: &Node, holds: impl Fn() -> bool) {
-    let mut progress = node.agreement.watch();
-    while !holds() {
         // The sender is a part of `node`, so the channel stays open.
-        let _ = progress.changed().await;
+        let _ = config.wait_for(|config| !node.me.votes_under(config)).await;
+        tracing::warn!("this peer does not vote any more");
     }
 }
 
@@ -209,10 +147,11 @@ fn is_needed(node: &Node, links: &Links) -> bool {
 }
 
 /// Fetches the final blocks that Raft does not bring to a voter. Runs until the process ends.
-pub async fn keep_up(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, chain: ChainThread) {
+pub async fn keep_up(node: Arc<Node>, ordering: Arc<Ordering>, links: Arc<Links>, chain: ChainThread) {
     loop {
         tokio::select! {
-            () = until_leaderless(&raft) => {}
+            () = ordering.until_unknown_group() => {}
+            () = until_leaderless(&ordering) => {}
             () = until_left_behind(&node, &links) => {}
         }
         if node.is_voter()
@@ -221,12 +160,14 @@ pub async fn keep_up(node: Arc<Node>, raft: Arc<RaftNode>, links: Arc<Links>, ch
             tracing::error!(%error, "what became final without this peer cannot be executed");
             return;
         }
+        // A liar can name an unknown group in every message.
+        tokio::time::sleep(TICK).await;
     }
 }
 
 /// Waits until this peer has known no leader for [`LEADERLESS`]. It may have missed a change of the voters.
-async fn until_leaderless(raft: &RaftNode) {
-    let (leadership, mut heard) = (raft.leadership(), Instant::now());
+async fn until_leaderless(ordering: &Ordering) {
+    let (leadership, mut heard) = (ordering.leadership(), Instant::now());
     while heard.elapsed() < LEADERLESS {
         tokio::time::sleep(TICK).await;
         if leadership.borrow().leader.is_some() {

@@ -5,9 +5,9 @@ use crate::api::kept::readable_incidents;
 use crate::api::status;
 use crate::node::Node;
 use crate::options::ConnectionOptions;
+use crate::ordering::Ordering;
 use crate::pool::PoolOptions;
 use e2l_client::{Monitored, OpenConnections};
-use e2l_consensus::{Participation, RaftNode};
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
@@ -20,7 +20,7 @@ pub struct Watched {
     /// The ledger.
     pub node: Arc<Node>,
     /// Ordering.
-    pub raft: Arc<RaftNode>,
+    pub ordering: Arc<Ordering>,
     /// Counts connections.
     pub connections: OpenConnections,
     /// Bounds, which are shown beside what they bound.
@@ -38,11 +38,11 @@ impl Monitored for Watched {
         let (config, me) = (self.node.config(), self.node.me.member());
         // An auditor's peer never does.
         let votes = config.is_voting_peer(me) || config.is_staging_peer(me);
-        if votes && self.raft.participation() != Participation::Voting {
-            return Err("this peer does not take part in ordering yet".to_owned());
-        }
         if self.node.agreement.is_halted() {
             return Err("this peer finalizes nothing more: see its alarms with `e2l peer status`".to_owned());
+        }
+        if votes && self.ordering.running().is_none() {
+            return Err("this peer does not take part in ordering yet".to_owned());
         }
         let trouble = self.node.situation.lock().trouble(Instant::now());
         trouble.map_or(Ok(()), Err)
@@ -50,7 +50,7 @@ impl Monitored for Watched {
 
     /// Whether the ledger moves, who leads, and who is away.
     fn notes(&self) -> Vec<String> {
-        let status = status::status(&self.node, &self.raft);
+        let status = status::status(&self.node, &self.ordering);
         let away: Vec<&str> = status
             .peers
             .iter()
@@ -72,7 +72,7 @@ fn or_none(text: &str) -> &str {
 type OfActor = Family<[(&'static str, String); 1], Gauge>;
 
 fn gather(watched: &Watched) -> Result<String, String> {
-    let status = status::status(&watched.node, &watched.raft);
+    let status = status::status(&watched.node, &watched.ordering);
     let store = &watched.node.store;
     let kept = store.incidents_before(None, usize::MAX);
     let incidents = readable_incidents(&watched.node, kept.map_err(|error| error.to_string())?);
@@ -120,7 +120,7 @@ fn gather(watched: &Watched) -> Result<String, String> {
         "When this peer's certificate ends, Unix time",
         u64::try_from(status.certificate_expires).unwrap_or(0),
     );
-    let votes = watched.raft.participation() == Participation::Voting;
+    let votes = watched.ordering.running().is_some();
     gauge("votes", "1 if this peer votes in elections", u64::from(votes));
     gauge(
         "pool_envelopes",

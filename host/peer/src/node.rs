@@ -23,10 +23,8 @@ use crate::proposal_cache::ProposalCache;
 use crate::scrubber::ScrubProgress;
 use crate::silence::SilentCollectors;
 use crate::situation::Situation;
-use crate::told_standing::ToldStanding;
 use crate::votes_in::now_nano;
 use crate::waiters::Waiters;
-use bytes::Bytes;
 use callers::Callers;
 use damage_reports::DamageReports;
 use e2l_execution::SignatureCache;
@@ -77,10 +75,6 @@ pub struct Node {
     pub clocks: Clocks,
     /// Who has called this peer.
     pub callers: Callers,
-    /// How far this peer and the others are in ordering, as they have told each other.
-    pub standing: ToldStanding,
-    /// See [`Node::leave_out`].
-    pub left_out: std::sync::OnceLock<std::collections::BTreeSet<String>>,
     /// Held while a vote is compared with what is kept of its signer, and until it is kept itself.
     pub keeping_votes: Mutex<()>,
     /// What convicts others.
@@ -125,6 +119,11 @@ impl Node {
         self.config().voters().count().saturating_sub(1).max(1)
     }
 
+    /// How many other voters make a majority with this peer.
+    pub fn majority_of_others(&self) -> usize {
+        self.config().voters().count() / 2
+    }
+
     /// Uses another X.509 key from now on, if it is this peer's and the configuration in force trusts its certificate;
     /// says whether it is another. Its signing key stays.
     ///
@@ -141,12 +140,6 @@ impl Node {
         };
         self.me.identity.publish(successor);
         Ok(true)
-    }
-
-    /// What this peer tells the others of how far it is in ordering: a signed [`RaftStanding`](e2l_ledger::RaftStanding).
-    pub fn raft_standing(&self) -> Bytes {
-        let raft_id = self.me.raft_id().unwrap_or_default();
-        self.standing.own(self.network, raft_id, self.agreement.key())
     }
 
     /// The newest height executed here.

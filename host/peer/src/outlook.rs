@@ -13,6 +13,7 @@ pub fn outlook(node: &Node, leadership: &Leadership) -> Outlook {
         has_work: node.has_work(),
         term: leadership.term,
         leader: leadership.leader.unwrap_or_default(),
+        epoch: node.config().epoch,
     }
 }
 
@@ -60,6 +61,7 @@ mod tests {
                 has_work,
                 term,
                 leader,
+                epoch: 0,
             },
         )
     }

@@ -18,6 +18,13 @@ pub fn own_request(node: &Node, function: &str, argument: Vec<u8>) -> Bytes {
     let mut nonce = [0; 16];
     let unique = Domain::Value.hash(&now_nano().to_be_bytes());
     nonce.copy_from_slice(&unique.0[..16]);
-    let request = SignedRequest::sign(node.network, nonce, expires_at, call, &*node.me.signer());
+    let request = SignedRequest::sign(
+        node.network,
+        node.config().epoch,
+        nonce,
+        expires_at,
+        call,
+        &*node.me.signer(),
+    );
     Envelope::Request(request).encode().into()
 }

@@ -1,7 +1,6 @@
 //! Puts a peer together and runs it.
 
 use crate::api::{LedgerApi, PeeringApi};
-use crate::application::LedgerApplication;
 use crate::chain::Chain;
 use crate::chain_query::QueryThreads;
 use crate::chain_thread::ChainThread;
@@ -10,19 +9,19 @@ use crate::forwarder::forward;
 use crate::join::join;
 use crate::links::Links;
 use crate::lookout::look_out;
-use crate::lost_data::{Marks, confirm_ledger};
-use crate::membership::{follow_voters, keep_company, keep_up, leave_when_removed, serve_in_role};
+use crate::membership::{keep_company, keep_up, leave_when_removed, observe_without_vote};
 use crate::metrics::Watched;
-use crate::moved_peers::catch_up_with_moved;
+use crate::moved_peers::learn_from;
 use crate::node::Node;
 use crate::open_ledger::{OpenLedger, Opening};
 use crate::options::PeerOptions;
-use crate::pinned_blocks::{check_pins, fetch_pinned};
-use crate::proposer::propose;
+use crate::ordering::{Groups, Ordering};
+use crate::own_files::check_own_files;
 use crate::reach::watch_reach;
 use crate::releases::{tell_engines, until_change_is_handed_on};
 use crate::repair::Repairer;
 use crate::restore::restore;
+use crate::resume::Pending;
 use crate::rotation::{get_introduced, rotate, tell_expiry};
 use crate::scrubber::scrub;
 use crate::silence::watch_silence;
@@ -30,9 +29,8 @@ use crate::stale::drop_expired;
 use crate::votes_in::now_nano;
 use anyhow::{Context, Result, bail};
 use e2l_client::{TlsIncoming, ledger_server, peering_server, serve, serve_metrics};
-use e2l_consensus::{Participation, RaftNode, RaftOptions};
 use e2l_identity::{
-    CurrentIdentity, ExpectedPeer, Wanted, client_config, introduction_config, read_pins, read_signing_key,
+    CurrentIdentity, ExpectedPeer, Wanted, client_config, introduction_config, read_signing_key,
     server_config,
 };
 use e2l_ledger::{Genesis, GenesisFile, Role, Signer};
@@ -41,7 +39,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
-use tokio::task::JoinHandle;
 use tonic::service::Routes;
 
 /// How long calls under way may take when the peer stops.
@@ -50,10 +47,6 @@ const GRACE: Duration = Duration::from_secs(2);
 /// What an operator has decided, and no peer decides by itself.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Decisions {
-    /// Give up the Raft log, and vote when this peer has caught up with the others.
-    pub rejoin: bool,
-    /// Actors whose peers are treated as if they were down, and are not waited for.
-    pub without: std::collections::BTreeSet<String>,
     /// Accept blocks that are dated up to this time, whatever the clocks show. Nanoseconds since the Unix epoch.
     pub accept_time_nano: Option<i64>,
 }
@@ -61,8 +54,7 @@ pub struct Decisions {
 /// A peer that is ready to serve.
 pub struct Peer {
     node: Arc<Node>,
-    raft: Arc<RaftNode>,
-    in_role: JoinHandle<Result<()>>,
+    ordering: Arc<Ordering>,
     routes: Routes,
     incoming: TlsIncoming,
     address: String,
@@ -91,31 +83,34 @@ impl Peer {
         let opening = Opening {
             options,
             genesis: &genesis,
-            pins: read_pins(&options.genesis, &genesis.digest())?,
             identity: identity.clone(),
             signing_key: read_signing_key(&options.signing_key)?,
             runtime: Arc::new(options.engine.runtime()?),
             components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),
         };
-        let marks = Marks {
-            data_dir: &options.data_dir,
+        let ledger = opening.open()?;
+        let resume = Pending::read(&options.data_dir)?;
+        // A key that a resume brings is in no earlier configuration.
+        let is_resumed = resume.is_some();
+        let check_key = |node: &Node| {
+            if is_resumed {
+                Ok(())
+            } else {
+                check_signing_key(node, options)
+            }
         };
-        marks.note_if_empty()?;
-        let accepts_loss = marks.if_loss_is_accepted(|| opening.accept_loss())?;
-        let mut ledger = opening.open()?;
-        check_signing_key(&ledger.node, options)?;
-        check_pins(&ledger.node)?;
-        let mut log = ledger.compare_log(options, decisions.rejoin)?;
-        // Another release may take over here. It must still find the operator's files.
-        ledger.node.engine.check(&ledger.node.config())?;
-        if accepts_loss {
-            marks.note_loss_accepted()?;
-        }
-        if let Some(why) = &ledger.restoring {
+        check_key(&ledger.node)?;
+        let moved = resume.iter().flat_map(Pending::peers);
+        let moved = Vec::from_iter(moved.chain(options.moved.iter().cloned()));
+        let resume = resume.filter(|resume| !resume.is_done(&ledger.node));
+        // Another release may take over here. A resume is executed on its base, final or not.
+        ledger.node.engine.check(&*match resume {
+            Some(_) => ledger.node.agreement.executed_config(),
+            None => ledger.node.config(),
+        })?;
+        if let Some(why) = ledger.restoring.as_ref().filter(|_| resume.is_none()) {
             tracing::error!(%why, "this peer's ledger is restored from the other peers; it serves nothing until then");
         }
-        let is_unconfirmed = marks.needs_confirmation()? || ledger.restoring.is_some();
-        ledger.node.leave_out(decisions.without, is_unconfirmed)?;
         if let Some(nano) = decisions.accept_time_nano {
             ledger.node.clocks.accept_until(nano);
             let until = e2l_reader::rfc3339(nano);
@@ -124,7 +119,8 @@ impl Peer {
         let OpenLedger {
             node,
             executor,
-            restoring,
+            log,
+            mut restoring,
         } = ledger;
         warn_if_not_trusted(&node);
         let queries = QueryThreads::new(Arc::new(executor.query_runner()), node.clone());
@@ -132,46 +128,42 @@ impl Peer {
 
         let trust: Arc<dyn e2l_identity::Trust> = node.clone();
         let tls = client_config(&identity, trust.clone(), ExpectedPeer::Any)?;
-        let links = Links::new(&node, &tls, &options.moved);
+        let links = Links::new(&node, &tls, &moved);
         let introduction = introduction_config(&identity, identity.network())?;
         node.run(get_introduced(node.clone(), links.clone(), introduction.clone()));
         // A restore or a join can outlast the certificate.
         node.run(rotate(node.clone(), links.clone(), source));
-        // Without its Raft id, this peer orders nothing.
-        if let Some(raft_id) = node.seat()
-            && !is_unconfirmed
-        {
-            node.me.take_part_as(raft_id);
+        for peer in links.unknown_peers() {
+            node.run(learn_from(
+                node.clone(),
+                links.clone(),
+                introduction.clone(),
+                peer.clone(),
+            ));
         }
-        catch_up_with_moved(&node, &links, &chain, &introduction, &log).await?;
-        fetch_pinned(&node, &links, &chain).await?;
-        confirm_ledger(&node, &links, &chain, options, &mut log).await?;
-        if let Some(why) = restoring {
-            restore(&node, &links, &chain, &log, why).await?;
+        if let Some(resume) = resume {
+            resume.carry_out(&node, &links, &chain, options).await?;
+            restoring = None;
         }
-        let my_raft_id = join(&node, &links, &chain).await?;
-        check_signing_key(&node, options)?;
-        node.me.take_part_as(my_raft_id);
+        let ordering = Arc::<Ordering>::default();
+        node.run(keep_company(node.clone(), links.clone(), ordering.leadership()));
+        node.run(check_own_files(node.clone()));
+        let caught_up = async {
+            if let Some(why) = restoring {
+                restore(&node, &links, &chain, &log, why).await?;
+            }
+            join(&node, &links, &chain, || check_key(&node)).await
+        };
+        let mut reason = node.stopping.reason();
+        let raft_id = tokio::select! {
+            biased;
+            raft_id = caught_up => raft_id?,
+            // A halted peer executes no more blocks.
+            () = node.agreement.until(|agreement| agreement.is_halted()) => bail!(node.why_halted().unwrap_or_default()),
+            Ok(why) = reason.wait_for(Option::is_some) => bail!(why.clone().unwrap_or_default()),
+        };
+        node.me.take_part_as(raft_id);
         links.follow_configuration();
-        let raft_dir = options.data_dir.join("raft");
-        let application = LedgerApplication::new(node.clone(), chain.clone(), links.clone());
-        let raft = RaftNode::start(
-            RaftOptions {
-                heartbeat_ms: options.raft.heartbeat_ms,
-                election_timeout_min_ms: options.raft.election_min_ms,
-                election_timeout_max_ms: options.raft.election_max_ms,
-                purge_after: options.raft.purge_after,
-                keep: options.raft.keep,
-                height: node.newest().header.height,
-                participation: Participation::Waiting,
-                reached: node.standing.reached(),
-                ..RaftOptions::new(my_raft_id, raft_dir)
-            },
-            Arc::new(application),
-            links.clone(),
-        )
-        .await?;
-        let raft = Arc::new(raft);
 
         let listener = TcpListener::bind(&options.listen).await.with_context(|| {
             format!(
@@ -190,30 +182,44 @@ impl Peer {
         let routes = Routes::new(ledger_server(LedgerApi::new(
             node.clone(),
             links.clone(),
-            raft.clone(),
+            ordering.clone(),
             queries,
             chain.clone(),
         )))
-        .add_service(peering_server(PeeringApi::new(node.clone(), raft.clone())));
+        .add_service(peering_server(PeeringApi::new(node.clone(), ordering.clone())));
         let watched = Watched {
             node: node.clone(),
-            raft: raft.clone(),
+            ordering: ordering.clone(),
             connections: incoming.connections(),
             limits: (options.connections.clone(), options.pool.clone()),
         };
         serve_metrics(&options.metrics, Arc::new(watched)).await?;
-        spawn_work(&node, &raft, &links);
+        spawn_work(&node, &ordering, &links);
         if let Some(reports) = node.damage.take() {
             node.run(Repairer::new(node.clone(), links.clone()).run(reports));
         }
         node.run(scrub(node.clone(), chain.clone(), options.scrub.clone()));
-        node.run(keep_up(node.clone(), raft.clone(), links.clone(), chain.clone()));
+        node.run(keep_up(
+            node.clone(),
+            ordering.clone(),
+            links.clone(),
+            chain.clone(),
+        ));
         node.run(tell_engines(node.clone(), options.releases.clone()));
-        let role = serve_in_role(node.clone(), raft.clone(), links, chain, options.data_dir.clone());
+        node.run(observe_without_vote(node.clone(), links.clone(), chain.clone()));
+        let groups = Groups {
+            node: node.clone(),
+            ordering: ordering.clone(),
+            links,
+            chain,
+            log,
+            raft_id,
+            settings: options.raft.clone(),
+        };
+        node.run(groups.run());
         Ok(Self {
-            in_role: tokio::spawn(role),
             node,
-            raft,
+            ordering,
             routes,
             incoming,
             address,
@@ -233,54 +239,31 @@ impl Peer {
     pub async fn serve(self, stop: impl Future<Output = ()>) -> Result<()> {
         let Self {
             node,
-            raft,
-            in_role,
+            ordering,
             routes,
             incoming,
             releases,
             ..
         } = self;
-        let (mut ordering, mut ledger) = (raft.fatal(), node.stopping.reason());
+        let mut reason = node.stopping.reason();
         let failed = async {
-            let out_of_role = async {
-                match in_role.await {
-                    Ok(Ok(())) => std::future::pending().await,
-                    Ok(Err(error)) => error.to_string(),
-                    Err(error) => error.to_string(),
-                }
-            };
-            // A channel closes when what it watches has stopped on its own.
-            let failure = tokio::select! {
-                _ = ordering.wait_for(|failure| failure.is_some()) => None,
-                _ = ledger.wait_for(|failure| failure.is_some()) => None,
-                failure = out_of_role => Some(failure),
-            };
+            // The sender is a part of `node`, so the channel stays open.
+            let _ = reason.wait_for(Option::is_some).await;
             until_change_is_handed_on(&node, releases).await;
-            failure
         };
-        let mut out_of_role = None;
-        let served = serve(
-            routes,
-            incoming,
-            async {
-                tokio::select! {
-                    () = stop => {}
-                    failure = failed => out_of_role = failure,
-                }
-                node.stopping.begin();
-            },
-            GRACE,
-        );
-        served.await?;
-        let failure = raft.fatal().borrow().clone();
-        let damage = node.stopping.reason().borrow().clone();
-        // A restart of openraft may be waiting for entries that are not executed any more.
-        let _ = tokio::time::timeout(GRACE, raft.shutdown()).await;
-        drop(node);
-        match (failure.or(out_of_role), damage) {
-            (_, Some(why)) => bail!(why),
-            (Some(why), None) => bail!("ordering has stopped: {why}"),
-            (None, None) => Ok(()),
+        let stopping = async {
+            tokio::select! {
+                () = stop => {}
+                () = failed => {}
+            }
+            node.stopping.begin();
+        };
+        serve(routes, incoming, stopping, GRACE).await?;
+        let failure = node.stopping.reason().borrow().clone();
+        ordering.leave().await;
+        match failure {
+            Some(why) => bail!(why),
+            None => Ok(()),
         }
     }
 }
@@ -294,7 +277,6 @@ pub fn open_ledger(options: &PeerOptions) -> Result<OpenLedger> {
     let opening = Opening {
         options,
         genesis: &genesis,
-        pins: read_pins(&options.genesis, &genesis.digest())?,
         identity: CurrentIdentity::new(options.identity_in_files()?),
         signing_key: read_signing_key(&options.signing_key)?,
         runtime: Arc::new(options.engine.runtime()?),
@@ -303,17 +285,14 @@ pub fn open_ledger(options: &PeerOptions) -> Result<OpenLedger> {
     opening.open()
 }
 
-fn spawn_work(node: &Arc<Node>, raft: &Arc<RaftNode>, links: &Arc<Links>) {
-    node.run(keep_company(node.clone(), links.clone(), raft.leadership()));
-    node.run(follow_voters(node.clone(), raft.clone()));
+fn spawn_work(node: &Arc<Node>, ordering: &Arc<Ordering>, links: &Arc<Links>) {
     node.run(leave_when_removed(node.clone(), links.clone()));
-    node.run(look_out(node.clone(), raft.clone(), links.clone()));
-    node.run(drop_expired(node.clone(), raft.leadership()));
+    node.run(look_out(node.clone(), ordering.clone(), links.clone()));
+    node.run(drop_expired(node.clone(), ordering.leadership()));
     node.run(tell_expiry(node.clone()));
     node.run(watch_silence(node.clone()));
-    node.run(watch_reach(node.clone(), raft.clone()));
-    node.run(propose(node.clone(), raft.clone(), raft.leadership()));
-    node.run(forward(node.clone(), links.clone(), raft.leadership()));
+    node.run(watch_reach(node.clone(), ordering.clone()));
+    node.run(forward(node.clone(), links.clone(), ordering.leadership()));
 }
 
 pub(crate) fn read_genesis(options: &PeerOptions) -> Result<Genesis> {

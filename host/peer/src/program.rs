@@ -3,6 +3,7 @@
 use crate::daemon::{Ended, serve};
 use crate::offline::{read_ledger, replay};
 use crate::releases::take_over;
+use crate::resume::Step;
 use crate::{Decisions, Engine, GRACE, PeerOptions, wait_until_closed};
 use anyhow::{Context, Result};
 use clap::Parser;
@@ -34,31 +35,20 @@ struct Arguments {
     /// Stop when standard input closes, so that no peer outlives the program that started it.
     #[arg(long)]
     exit_with_parent: bool,
-    /// Give up the Raft log, which is damaged or was lost, and rejoin: follow without voting until every other
-    /// voting peer has answered and all that was committed is here again. The old log is kept aside.
-    #[arg(long)]
-    rejoin: bool,
-    /// Refuse this actor's peer and administrators, and do not wait for its peer when rejoining. For the time in which the other actors
-    /// remove one that attacks them: see docs/how-to/recovery.md.
-    #[arg(long, value_name = "ACTOR")]
-    without: Vec<String>,
     /// Accept blocks that are dated up to this time, such as 2027-01-31T12:00:00Z. For when another peer's clock was ahead, or a block
-    /// looks backdated, and nothing becomes final: see docs/how-to/recovery.md.
+    /// looks backdated, and nothing becomes final: see docs/how-to/alarms.md.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     accept_time: Option<i64>,
 }
 
 impl Arguments {
-    /// The options that also hold for a release that takes over. `--rejoin` has been carried out by then.
+    /// The options that also hold for a release that takes over.
     fn lasting(&self) -> Vec<OsString> {
         let mut options = vec!["--config".into(), self.config.clone().into_os_string()];
         options.extend(
             self.exit_with_parent
                 .then(|| OsString::from("--exit-with-parent")),
         );
-        for actor in &self.without {
-            options.push(format!("--without={actor}").into());
-        }
         if let Some(nano) = self.accept_time {
             options.push(format!("--accept-time={}", e2l_reader::rfc3339(nano)).into());
         }
@@ -94,6 +84,13 @@ enum Tool {
         #[arg(long)]
         chaincode_dir: PathBuf,
     },
+    /// Do a stopped peer's part in one step of `e2l network resume`
+    #[command(hide = true)]
+    Resume {
+        step: Step,
+        #[arg(long)]
+        config: PathBuf,
+    },
 }
 
 impl Tool {
@@ -101,6 +98,11 @@ impl Tool {
         let mut output = std::io::BufWriter::new(std::io::stdout().lock());
         match self {
             Self::Engine => Ok(writeln!(output, "{}", serde_json::to_string(engine.profile())?)?),
+            Self::Resume { step, config } => step.run(
+                &PeerOptions::load(&config)?,
+                &mut std::io::stdin().lock(),
+                &mut output,
+            ),
             Self::ReadLedger { data_dir, genesis } => Ok(read_ledger(&data_dir, &genesis, &mut output)?),
             Self::Replay {
                 genesis,
@@ -135,9 +137,6 @@ pub fn program(engine: Engine) -> Result<()> {
     options.engine = engine.clone();
     let log = start_log(&options.log)?;
     let decisions = Decisions {
-        rejoin: arguments.rejoin,
-
-        without: arguments.without.iter().cloned().collect(),
         accept_time_nano: arguments.accept_time,
     };
     let Ended { result, was_asked } = serve(&options, arguments.exit_with_parent, decisions)?;

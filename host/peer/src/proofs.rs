@@ -9,11 +9,11 @@ use e2l_client::blocking;
 use e2l_core::WINDOW;
 use e2l_execution::ExecutionError;
 use e2l_ledger::proof::{
-    AncestryProof, FinalHeaderProof, HeaderRange, LogPageProof, MapProof, PageEntry, ProofError, Receipt,
-    SenderHeadProof, StateValueProof, prove_range_with,
+    AncestryProof, Anchor, FinalHeaderProof, HeaderRange, LogPageProof, MapProof, PageEntry, ProofError,
+    Receipt, SenderHeadProof, StateValueProof, prove_range_with,
 };
 use e2l_ledger::{
-    Block, Certificate, Digest, Domain, Envelope, Member, NetworkConfig, SenderHead, SignedVote, StateKey,
+    Block, Certificate, Digest, Domain, Envelope, Header, Member, SenderHead, SignedVote, StateKey,
 };
 use e2l_store::{LedgerStore, StoreError, View};
 use std::ops::Range;
@@ -134,8 +134,8 @@ fn not_proven(height: u64, error: &ProofError) -> NoProof {
 /// # Errors
 /// See [`NoProof`].
 pub fn final_header(node: &Node, height: u64) -> Result<FinalHeaderProof, NoProof> {
-    let (view, config) = (node.newest().view, node.anchor.config_at(height));
-    let find = |counts| stored_proof(&node.store, &view, &config, height, counts);
+    let view = node.newest().view;
+    let find = |counts| stored_proof(&node.store, &view, &node.anchor, height, counts);
     let proof = find(|_| true)?.ok_or(NoProof::NotEndorsed(height))?;
     if proof.verify(&node.anchor).is_ok() {
         return Ok(proof);
@@ -148,31 +148,34 @@ pub fn final_header(node: &Node, height: u64) -> Result<FinalHeaderProof, NoProo
     Ok(proof)
 }
 
-/// The shortest proof of a height that the stored votes make, unverified. `config` is in force at that height.
+/// The shortest proof of a height that the stored votes make, unverified.
 ///
 /// # Errors
 /// The store cannot be read.
 pub(crate) fn stored_proof(
     store: &LedgerStore,
     view: &View,
-    config: &NetworkConfig,
+    anchor: &Anchor,
     height: u64,
     counts: fn(&SignedVote) -> bool,
 ) -> Result<Option<FinalHeaderProof>, StoreError> {
     let read = |height| view.header(height)?.ok_or_else(|| missing(height));
     let (mut header, mut descendants) = (read(height)?, Vec::new());
-    for certified in height..=view.height().min(height.saturating_add(WINDOW - 1)) {
+    for certified in height..=view.height().min(height.saturating_add(WINDOW)) {
         if certified > height {
+            // Only a resume can prove a block beyond the window, or a change of the configuration.
+            let below: &Header = descendants.last().unwrap_or(&header);
+            let is_in_reach = certified - height < WINDOW && below.next_config_root == below.config_root;
+            if !is_in_reach && !anchor.resumes_at(certified) {
+                break;
+            }
             descendants.push(read(certified)?);
         }
         let votes = store.votes(certified)?.into_iter().map(|(_, vote)| vote);
-        let proof = FinalHeaderProof::new(header, descendants, config, votes.filter(counts));
+        let config = anchor.signers_at(certified);
+        let proof = FinalHeaderProof::new(header, descendants, &config, votes.filter(counts));
         if proof.signatures.len() >= config.quorum() {
             return Ok(Some(proof));
-        }
-        // No proof runs past a change of the configuration.
-        if proof.certified_header().next_config_root != proof.header.config_root {
-            break;
         }
         (header, descendants) = (proof.header, proof.descendants);
     }

@@ -45,7 +45,7 @@ pub struct Progress {
     pub applied: u64,
 }
 
-/// The budgets of all leaders, by the Raft id of their actor's first peer and by whether the entries are inherited.
+/// The budgets of all leaders, by Raft id and by whether the entries are inherited.
 #[derive(Default)]
 pub struct ProposalBudgets(Mutex<BTreeMap<(u64, bool), Budget>>);
 

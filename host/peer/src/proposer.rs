@@ -4,7 +4,7 @@ mod brought;
 
 use crate::admission::is_request_on_ledger;
 use crate::backdating::would_be_backdated;
-use crate::block_time::{TimeError, allowed_drift_ms, check_time};
+use crate::block_time::{TimeError, check_time};
 use crate::forwarder::refuse;
 use crate::node::Node;
 use crate::pool::{Load, Pooled};
@@ -16,14 +16,13 @@ use bytes::Bytes;
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
 use e2l_consensus::{Leadership, RaftNode};
-use e2l_core::WINDOW;
+use e2l_core::{Group, WINDOW};
 use e2l_execution::is_preparing;
 use e2l_ledger::{
     Canonical, Digest, Envelope, InspectedProposal, PackedProposal, ProposalHeader, SignedProposal, Signer,
     request_fits,
 };
 use futures::stream::{FuturesUnordered, StreamExt};
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
@@ -35,15 +34,15 @@ const PACE: Duration = Duration::from_millis(20);
 /// How often a leader that waits for finality, or for a block to fill, looks again.
 const RECHECK: Duration = Duration::from_millis(5);
 
-/// Runs until the process ends.
-pub async fn propose(node: Arc<Node>, raft: Arc<RaftNode>, mut leadership: watch::Receiver<Leadership>) {
-    let mut signed = Signed::default();
+/// Proposes whenever this peer leads a group. Runs until that group's Raft node is gone.
+pub async fn propose(node: &Node, raft: &RaftNode, group: Group) {
+    let (mut signed, mut leadership) = (Signed::default(), raft.leadership());
     loop {
         let now = leadership.borrow_and_update().clone();
-        if now.is_leader() && node.is_voter() {
+        if now.is_leader() {
             // Everything of earlier terms must be executed here before the chain can be continued.
             match raft.linearizable().await {
-                Ok(()) => lead(&node, &raft, now.term, &mut leadership, &mut signed).await,
+                Ok(()) => lead(node, raft, group, now.term, &mut leadership, &mut signed).await,
                 Err(error) => {
                     tracing::debug!(%error, "leadership is not confirmed yet");
                     tokio::time::sleep(RECHECK).await;
@@ -58,7 +57,7 @@ pub async fn propose(node: Arc<Node>, raft: Arc<RaftNode>, mut leadership: watch
 }
 
 /// The last proposal this peer signed. Two proposals of one term and height would be evidence against it. A
-/// restarted peer is a follower, so a term's record need not outlive the process.
+/// peer leads no term twice, so the record need not outlive the group or the process.
 #[derive(Default)]
 struct Signed {
     term: u64,
@@ -104,6 +103,7 @@ struct Next {
 async fn lead(
     node: &Node,
     raft: &RaftNode,
+    group: Group,
     term: u64,
     leadership: &mut watch::Receiver<Leadership>,
     signed: &mut Signed,
@@ -144,15 +144,14 @@ async fn lead(
         };
         let cut = if in_flight.len() >= IN_FLIGHT || head.is_undecided(node) {
             Cut::Wait
-        } else if node.is_at_barrier() || !raft.has_ledgers_voters() {
-            // The old voters must not commit a block that the new ones vote about.
-            Cut::Soon
+        } else if node.agreement.next_group() != group {
+            // A block has closed the group.
+            Cut::Wait
         } else {
             // A proposal with a wrong time would stay in this peer's log, and a later leader could commit it here alone.
             match check_time(
                 node,
                 node.me.raft_id().unwrap_or_default(),
-                allowed_drift_ms(node, next.height),
                 next.time_nano,
                 head.time_nano,
             ) {
@@ -262,10 +261,6 @@ fn cut(node: &Node, next: Next, in_flight: usize, head: &Head, oldest: &mut Opti
     let config = node.config();
     let limits = &config.limits;
     let waiting = node.pool.unproposed(next.term);
-    if !node.is_voter() {
-        *oldest = None;
-        return Cut::Wait;
-    }
     if waiting == Load::default() {
         *oldest = None;
         return cut_empty(node, in_flight, head);

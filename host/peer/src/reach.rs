@@ -4,7 +4,7 @@
 
 use crate::alarms::Cause;
 use crate::node::Node;
-use e2l_consensus::RaftNode;
+use crate::ordering::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ fn is_majority(calling: usize, voters: usize) -> bool {
 }
 
 /// Keeps this peer from leading while too few of the others reach it. Runs until the process ends.
-pub async fn watch_reach(node: Arc<Node>, raft: Arc<RaftNode>) {
+pub async fn watch_reach(node: Arc<Node>, ordering: Arc<Ordering>) {
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
@@ -39,7 +39,10 @@ pub async fn watch_reach(node: Arc<Node>, raft: Arc<RaftNode>) {
         let calling = others
             .iter()
             .filter(|actor| !node.callers.silent_for(actor, SILENCE));
-        raft.reached(is_majority(calling.count(), others.len() + 1)).await;
+        let is_reached = is_majority(calling.count(), others.len() + 1);
+        if let Some((_, raft)) = ordering.running() {
+            raft.reached(is_reached).await;
+        }
         // Who does not answer either is away, which is another matter.
         let mut one_way = others;
         one_way.retain(|actor| does_not_call(&node, actor));

@@ -2,8 +2,8 @@
 
 use crate::node::Node;
 use crate::proofs::{NoProof, final_header};
-use e2l_ledger::{Digest, Domain, Header};
-use e2l_store::StoreError;
+use e2l_ledger::{Digest, Domain, Header, SigningKey};
+use e2l_store::{LedgerStore, StoreError};
 
 /// Notes that this peer has executed the block that it writes next.
 ///
@@ -11,9 +11,8 @@ use e2l_store::StoreError;
 ///
 /// # Errors
 /// The store cannot be written.
-pub fn sign_receipt(node: &Node, header: &Header) -> Result<(), StoreError> {
-    let receipt = node.agreement.key().sign(&receipt_digest(header));
-    node.store.save_tip_receipt(header.height, &receipt)
+pub fn sign_receipt(store: &LedgerStore, key: &SigningKey, header: &Header) -> Result<(), StoreError> {
+    store.save_tip_receipt(header.height, &key.sign(&receipt_digest(header)))
 }
 
 /// No statement of the protocol is signed in this domain.

@@ -4,6 +4,7 @@ use crate::chain::{ChainError, leader_certificate};
 use crate::node::Node;
 use crate::proofs::{self, NoProof};
 use e2l_execution::check_proposal;
+use e2l_ledger::governance::Resume;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, NetworkConfig, SignedVote};
 use e2l_store::StoreError;
@@ -132,7 +133,7 @@ pub fn vote_holds(node: &Node, height: u64, actor: &str, vote: &SignedVote) -> b
             .is_some_and(|voter| voter.name == actor)
     };
     // A vote that comes before its block is judged by an earlier configuration.
-    let is_actors = has_key(&node.anchor.config_at(height))
+    let is_actors = has_key(&node.anchor.signers_at(height))
         || node
             .anchor
             .versions()
@@ -148,6 +149,11 @@ pub fn vote_holds(node: &Node, height: u64, actor: &str, vote: &SignedVote) -> b
 /// The store cannot be read.
 pub fn leader_fault(node: &Node, block: &Block) -> Result<Option<String>, StoreError> {
     let proposal = &block.proposal;
+    if proposal.is_resume() {
+        return Ok(Resume::of(proposal)
+            .err()
+            .map(|error| format!("its resume: {error}")));
+    }
     let Some(certificate) = leader_certificate(node, proposal)? else {
         let why = "the certificate that its leader signed with is not on the ledger";
         return Ok(Some(why.to_owned()));

@@ -55,7 +55,7 @@ pub fn take_votes(node: &Node, votes: &[Bytes]) -> Result<(), VotesError> {
         let mut verified = Vec::with_capacity(some.len());
         for bytes in some {
             let vote = verify(node, bytes)?;
-            let config = node.anchor.config_at(vote.vote.height);
+            let config = node.anchor.signers_at(vote.vote.height);
             if let Some(voter) = config.voter_with(&vote.key)
                 && vote.vote.height <= horizon
             {
@@ -65,6 +65,16 @@ pub fn take_votes(node: &Node, votes: &[Bytes]) -> Result<(), VotesError> {
         keep(node, &verified, false)?;
     }
     Ok(())
+}
+
+/// Takes what another peer shows as this peer's newest vote. One above the signer file halts this peer. Anything else is ignored.
+pub fn take_own_vote(node: &Node, bytes: &[u8]) {
+    if let Ok(vote) = verify(node, bytes)
+        && vote.key == node.agreement.key().public_key()
+    {
+        node.agreement.on_vote(&vote);
+        node.advance();
+    }
 }
 
 fn verify(node: &Node, bytes: &[u8]) -> Result<SignedVote, VotesError> {
@@ -85,7 +95,7 @@ fn verify(node: &Node, bytes: &[u8]) -> Result<SignedVote, VotesError> {
 pub fn take_certificate(node: &Node, proof: &FinalHeaderProof) -> Result<(), StoreError> {
     keep(
         node,
-        &proof.votes(&node.anchor.config_at(proof.header.height)),
+        &proof.votes(&node.anchor.signers_at(proof.certified_header().height)),
         true,
     )
 }

@@ -237,6 +237,7 @@ mod tests {
             name: "admin".to_owned(),
         };
         let header = RequestHeader {
+            epoch: 0,
             network: Digest::ZERO,
             sender,
             nonce: [nonce; 16],

@@ -62,7 +62,6 @@ fn main() {
                 state: prepared.state,
                 logs: prepared.logs,
                 packed: Vec::new(),
-                raft_applied: b"",
             })
             .unwrap();
         wall += start.elapsed();

@@ -212,7 +212,6 @@ impl LedgerStore {
             state: Vec::new(),
             logs: Vec::new(),
             packed: Vec::new(),
-            raft_applied: &[],
         };
         write.put(database, &mut batch, &skeleton)?;
         database.write(batch, true)?;

@@ -16,7 +16,7 @@ use rocksdb::{
 use std::path::{Path, PathBuf};
 
 const REMEDY: &str = "a damaged ledger is set aside and restored from the other peers when the peer starts; a \
-                      damaged Raft log needs `e2l-peer --rejoin` (docs/how-to/recovery.md)";
+                      peer with a damaged Raft log must be replaced with `e2l peer replace` (docs/how-to/recovery.md)";
 
 pub(crate) struct Database {
     db: DB,

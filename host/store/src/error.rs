@@ -18,8 +18,7 @@ pub enum StoreError {
     /// Its records have a form that this release does not read.
     #[error(
         "the database in {dir} has format {format}, written by event2ledger {release}, and event2ledger {this} reads format {own}: use \
-         that release or a newer one; if none has ever run here somebody has altered it: see docs/how-to/recovery.md \
-         (`e2l-peer --rejoin`)",
+         that release or a newer one; if none has ever run here somebody has altered it: see docs/how-to/recovery.md",
         this = env!("CARGO_PKG_VERSION")
     )]
     Format {

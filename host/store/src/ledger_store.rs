@@ -19,7 +19,6 @@ use std::sync::Arc;
 
 const GENESIS: &str = "genesis";
 const TIP: &str = "tip";
-const RAFT_APPLIED: &str = "raft applied";
 const FINAL: &str = "final height";
 const SEALED: &str = "sealed height";
 const RESTORING: &str = "restoring";
@@ -35,17 +34,14 @@ pub struct Tip {
     pub header_digest: Digest,
     /// Digest of its proposal, of the genesis at height 0: what the next proposal names.
     pub proposal_digest: Digest,
-    /// Raft's applied state as it was saved last, with this block or after it.
-    pub raft_applied: Option<Vec<u8>>,
 }
 
 impl Tip {
-    fn of(header: Header, header_digest: Digest, raft_applied: Option<Vec<u8>>) -> Self {
+    fn of(header: Header, header_digest: Digest) -> Self {
         Self {
             height: header.height,
             header_digest,
             proposal_digest: header.proposal,
-            raft_applied,
             header,
         }
     }
@@ -66,7 +62,7 @@ struct Inner {
     newest_votes: NewestVotes,
     final_height: RwLock<u64>,
     sealed_height: RwLock<u64>,
-    /// Held while a block or Raft's applied state is written.
+    /// Held while a block is written.
     writing: Mutex<()>,
 }
 
@@ -135,7 +131,7 @@ impl LedgerStore {
         }
         database.write(batch, true)?;
         *inner.genesis.write() = Some(genesis.clone());
-        self.publish(Tip::of(header, digest, None));
+        self.publish(Tip::of(header, digest));
         Ok(())
     }
 
@@ -203,29 +199,8 @@ impl LedgerStore {
         let mut batch = WriteBatch::with_capacity_bytes(write.size());
         write.put(database, &mut batch, &skeleton)?;
         database.put_named(&mut batch, META, TIP, &tip_record(height, &digest))?;
-        database.put_named(&mut batch, META, RAFT_APPLIED, write.raft_applied)?;
         database.write(batch, true)?;
-        let applied = Some(write.raft_applied.to_vec());
-        self.publish(Tip::of(write.block.header.clone(), digest, applied));
-        Ok(())
-    }
-
-    /// Saves Raft's applied state for an entry that is no block; durable on return, because Raft may purge
-    /// its log on the strength of it.
-    ///
-    /// # Errors
-    /// The ledger has no genesis yet; a write that failed, now or before.
-    pub fn save_raft_applied(&self, raft_applied: &[u8]) -> Result<(), StoreError> {
-        let inner = &self.0;
-        let _one_at_a_time = inner.writing.lock();
-        let mut tip = self.tip()?;
-        let mut batch = WriteBatch::default();
-        inner
-            .database
-            .put_named(&mut batch, META, RAFT_APPLIED, raft_applied)?;
-        inner.database.write(batch, true)?;
-        tip.raft_applied = Some(raft_applied.to_vec());
-        *inner.tip.write() = Some(Arc::new(tip));
+        self.publish(Tip::of(write.block.header.clone(), digest));
         Ok(())
     }
 
@@ -386,8 +361,7 @@ fn load_tip(database: &Database, genesis: Option<&Genesis>) -> Result<Option<Arc
             let why = "it is missing or not the newest header that was written";
             database.corrupt(HEADERS, format!("height {height}"), why)
         })?;
-    let raft_applied = database.get_named(META, RAFT_APPLIED)?;
-    Ok(Some(Arc::new(Tip::of(header, digest, raft_applied))))
+    Ok(Some(Arc::new(Tip::of(header, digest))))
 }
 
 /// The newest block must be whole, and the chain must start at the genesis.

@@ -61,5 +61,4 @@ pub use signer_store::SignerStore;
 pub use syncs::syncs;
 pub use view::{BatchPlace, View};
 pub use votes::ActorVote;
-pub use watermark::accept_lost_writes;
 pub use write::BlockWrite;

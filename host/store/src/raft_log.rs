@@ -3,6 +3,8 @@
 use crate::database::{Database, durable_options};
 use crate::error::StoreError;
 use crate::seal::{SEAL, seal_with, unseal};
+use crate::signer_store::{group_of, group_record};
+use e2l_core::Group;
 use parking_lot::RwLock;
 use rocksdb::{BlockBasedOptions, Cache, DBCompressionType, DBRawIterator, Options, ReadOptions, WriteBatch};
 use std::ops::Range;
@@ -17,16 +19,8 @@ const COMMITTED: &str = "committed";
 const PURGED: &str = "purged";
 /// First index of a log that was never purged.
 const START: &str = "start";
-/// Index that a pointer brings the log to, written before the ledger follows it.
-const POINTED: &str = "pointed";
-/// A height that the ledger had reached when what is purged was purged, or later.
-const HEIGHT: &str = "height";
-/// Height and Raft index of the ledger's newest block, as they were noted last.
-const EXECUTED: &str = "executed";
-/// Whether this node is on its way back into the group.
-const REJOINING: &str = "rejoining";
-/// Grows with each recovery from lost promises.
-const GENERATION: &str = "generation";
+/// The Raft group whose entries these are.
+const GROUP: &str = "group";
 
 /// Durable storage of Raft's vote and entries. A cheap handle; all clones share one database.
 #[derive(Clone)]
@@ -101,11 +95,7 @@ impl RaftLog {
     fn verify(&self) -> Result<Bounds, StoreError> {
         self.vote()?;
         self.committed()?;
-        self.pointed()?;
-        self.height()?;
-        self.executed()?;
-        self.is_rejoining()?;
-        self.generation()?;
+        self.group()?;
         let purged = self.purged()?.map(|(index, _)| index);
         let expected = match purged {
             Some(index) => Some(index.saturating_add(1)),
@@ -186,101 +176,41 @@ impl RaftLog {
         self.save(VOTE, vote, true)
     }
 
-    /// Notes, before the ledger is brought to a pointer, the index at which it will stand: the log itself follows
-    /// after it. Durable on return.
-    ///
-    /// # Errors
-    /// The write or sync failed, now or before.
-    pub fn point_to(&self, index: u64) -> Result<(), StoreError> {
-        self.save(POINTED, &index.to_be_bytes(), true)
-    }
-
-    fn pointed(&self) -> Result<Option<u64>, StoreError> {
-        self.number_named(POINTED)
-    }
-
-    /// Highest index that this log is known to have held, or was about to be brought to.
-    ///
-    /// # Errors
-    /// A record is corrupt or cannot be read.
-    pub fn reach(&self) -> Result<Option<u64>, StoreError> {
-        Ok(self.last_index().max(self.purged_index()).max(self.pointed()?))
-    }
-
-    /// A height that the ledger had reached when what is purged was purged, or later; `None` for a log that no node
-    /// was started on.
+    /// The Raft group whose entries these are; `None` for a new log.
     ///
     /// # Errors
     /// The record is corrupt or cannot be read.
-    pub fn height(&self) -> Result<Option<u64>, StoreError> {
-        self.number_named(HEIGHT)
+    pub fn group(&self) -> Result<Option<Group>, StoreError> {
+        let content = self.0.database.get_named(META, GROUP)?;
+        let record = content.map(|content| borsh::from_slice(&content)).transpose();
+        let record = record.map_err(|error| self.0.database.corrupt(META, GROUP, error))?;
+        Ok(record.map(group_of))
     }
 
-    /// Notes a height that the ledger has reached, before what it covers is purged: a ledger that does not reach it
-    /// would lack what is here no more. Lower ones change nothing. Durable on return.
+    /// Empties the log for another group. Only the vote stays. Atomic, and durable on return.
     ///
     /// # Errors
-    /// The write or sync failed, now or before.
-    pub fn note_height(&self, height: u64) -> Result<(), StoreError> {
-        if self.height()?.is_some_and(|noted| noted >= height) {
-            return Ok(());
+    /// A write that failed, now or before.
+    pub fn begin_group(&self, group: Group) -> Result<(), StoreError> {
+        let database = &self.0.database;
+        let mut bounds = self.0.bounds.write();
+        let mut batch = self.removal_of_entries()?;
+        for name in [PURGED, START, COMMITTED] {
+            batch.delete_cf(database.column(META)?, name);
         }
-        self.save(HEIGHT, &height.to_be_bytes(), true)
+        let record = borsh::to_vec(&group_record(group));
+        let record = record.map_err(|error| database.corrupt(META, GROUP, error))?;
+        database.put_named(&mut batch, META, GROUP, &record)?;
+        database.write(batch, true)?;
+        *bounds = Bounds::default();
+        Ok(())
     }
 
-    /// Height and Raft index of the ledger's newest block, as they were noted last, or zeros. A lower ledger is an older copy.
-    ///
-    /// # Errors
-    /// The record is corrupt or cannot be read.
-    pub fn executed(&self) -> Result<(u64, u64), StoreError> {
-        let content = self.0.database.get_named(META, EXECUTED)?;
-        content.map_or(Ok((0, 0)), |content| {
-            borsh::from_slice(&content).map_err(|error| self.0.database.corrupt(META, EXECUTED, error))
-        })
-    }
-
-    /// Notes the ledger's newest durable block. It may be lower after a restore. Not synced.
-    ///
-    /// # Errors
-    /// The write failed, now or before.
-    pub fn note_executed(&self, height: u64, index: u64) -> Result<(), StoreError> {
-        self.save(
-            EXECUTED,
-            &[height.to_le_bytes(), index.to_le_bytes()].concat(),
-            false,
-        )
-    }
-
-    /// Whether this node may not vote, because it lost what it had promised and is on its way back.
-    ///
-    /// # Errors
-    /// The record is corrupt or cannot be read.
-    pub fn is_rejoining(&self) -> Result<bool, StoreError> {
-        Ok(self.0.database.get_named(META, REJOINING)?.as_deref() == Some(&[1]))
-    }
-
-    /// Says whether this node is on its way back; durable on return.
-    ///
-    /// # Errors
-    /// The write or sync failed, now or before.
-    pub fn set_rejoining(&self, rejoining: bool) -> Result<(), StoreError> {
-        self.save(REJOINING, &[u8::from(rejoining)], true)
-    }
-
-    /// The number that the last completed recovery has given this log, or 0.
-    ///
-    /// # Errors
-    /// The record is corrupt or cannot be read.
-    pub fn generation(&self) -> Result<u64, StoreError> {
-        Ok(self.number_named(GENERATION)?.unwrap_or(0))
-    }
-
-    /// Saves the [generation](Self::generation); durable on return.
-    ///
-    /// # Errors
-    /// The write or sync failed, now or before.
-    pub fn save_generation(&self, generation: u64) -> Result<(), StoreError> {
-        self.save(GENERATION, &generation.to_be_bytes(), true)
+    fn removal_of_entries(&self) -> Result<WriteBatch, StoreError> {
+        let mut batch = WriteBatch::default();
+        let column = self.0.database.column(ENTRIES)?;
+        batch.delete_range_cf(column, 0_u64.to_be_bytes(), u64::MAX.to_be_bytes());
+        Ok(batch)
     }
 
     /// The committed log id as last saved; a crash may lose the newest ones.
@@ -461,12 +391,7 @@ impl RaftLog {
     pub fn reset_to(&self, index: u64, marker: &[u8]) -> Result<(), StoreError> {
         let database = &self.0.database;
         let mut bounds = self.0.bounds.write();
-        let mut batch = WriteBatch::default();
-        batch.delete_range_cf(
-            database.column(ENTRIES)?,
-            0_u64.to_be_bytes(),
-            u64::MAX.to_be_bytes(),
-        );
+        let mut batch = self.removal_of_entries()?;
         database.put_named(&mut batch, META, PURGED, &[&index.to_be_bytes(), marker].concat())?;
         database.write(batch, true)?;
         *bounds = Bounds {

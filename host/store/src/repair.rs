@@ -190,7 +190,6 @@ impl LedgerStore {
             state: Vec::new(),
             logs: Vec::new(),
             packed: Vec::new(),
-            raft_applied: &[],
         };
         write.put(database, &mut batch, &skeleton)?;
         database.write(batch, true)?;

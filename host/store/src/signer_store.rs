@@ -1,11 +1,12 @@
-//! The signer file: the highest block that a peer's key may have signed. It lies outside both databases, so it survives their loss.
+//! The signer file: what a peer's signing key has promised. It lies outside both databases, so it survives their loss.
 //!
-//! It has one record, which is overwritten in place. The record is smaller than a sector, so a crash leaves the old or the new one.
-//! PostgreSQL keeps `pg_control` in the same way.
+//! It is created empty together with the key, so a missing one was lost. It has one record, which is overwritten in place. The record
+//! is smaller than a sector, so a crash leaves the old or the new one. PostgreSQL keeps `pg_control` in the same way.
 
 use crate::error::StoreError;
 use crate::seal::{seal, unseal};
 use crate::syncs::note_sync;
+use e2l_core::{BlockId, Group, SignerFile};
 use e2l_ledger::{Digest, PublicKey};
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
@@ -16,9 +17,13 @@ use std::path::{Path, PathBuf};
 const NAME: &str = "signer";
 const VERSION: u8 = 1;
 const SECTOR_BYTES: u64 = 512;
+const REMEDY: &str =
+    "so this peer does not know what its key has signed: replace the peer with `e2l peer replace`";
 
-/// Version, key, height and header digest. Height 0 means that the key has signed nothing.
-type Record = (u8, PublicKey, u64, Digest);
+/// Epoch, and height and digest of the opening block.
+pub(crate) type GroupRecord = (u64, u64, Digest);
+/// Version, key, signed block, group, and whether the key is retired. Its size is fixed, so zeros stand for "none".
+type Record = (u8, PublicKey, (u64, Digest), GroupRecord, bool);
 
 /// The open signer file of one key.
 #[derive(Debug)]
@@ -26,86 +31,100 @@ pub struct SignerStore {
     path: PathBuf,
     file: File,
     key: PublicKey,
-    signed: Option<(u64, Digest)>,
+    content: SignerFile,
 }
 
 impl SignerStore {
-    /// Opens the signer file in a data directory, or creates it. The caller must have the ledger open, whose lock covers this file too.
+    /// Opens the signer file in a data directory. The caller must have the ledger open, whose lock covers this file too.
     ///
     /// # Errors
-    /// It cannot be read or created, is damaged, has an unknown version, or belongs to another key.
+    /// It is missing or damaged, cannot be read, has an unknown version, or belongs to another key.
     pub fn open(data_dir: &Path, key: PublicKey) -> Result<Self, StoreError> {
-        let path = data_dir.join(NAME);
-        let open = || File::options().read(true).write(true).open(&path);
-        let file = match open() {
-            Err(error) if error.kind() == ErrorKind::NotFound => create(data_dir, key).and_then(|()| open()),
-            opened => opened,
-        };
-        let (file, mut bytes) = (file.map_err(|error| failed(&path, &error))?, Vec::new());
+        let (path, mut bytes) = (data_dir.join(NAME), Vec::new());
+        let opened = File::options().read(true).write(true).open(&path);
+        let file = opened.map_err(|error| failed(&path, &error))?;
         let read = (&file).take(SECTOR_BYTES).read_to_end(&mut bytes);
         read.map_err(|error| failed(&path, &error))?;
         match decode(&bytes, key) {
-            Ok(signed) => Ok(Self {
+            Ok(content) => Ok(Self {
                 path,
                 file,
                 key,
-                signed,
+                content,
             }),
             Err(why) => Err(StoreError::SignerFile { path, why }),
         }
     }
 
-    /// Height and header digest of the highest block that the key may have signed.
-    pub fn signed(&self) -> Option<(u64, Digest)> {
-        self.signed
+    /// What the key has promised.
+    pub fn content(&self) -> SignerFile {
+        self.content
     }
 
-    /// Replaces that block. Durable on return.
+    /// Replaces that. Durable on return.
     ///
     /// # Errors
-    /// The file cannot be written or synced. The key must not sign that block then.
-    pub fn save(&mut self, signed: Option<(u64, Digest)>) -> Result<(), StoreError> {
-        write(&self.file, self.key, signed).map_err(|error| failed(&self.path, &error))?;
-        self.signed = signed;
+    /// The file cannot be written or synced. The key must not act on the new content then.
+    pub fn save(&mut self, content: SignerFile) -> Result<(), StoreError> {
+        self.write(content).map_err(|error| failed(&self.path, &error))?;
+        self.content = content;
         Ok(())
+    }
+
+    fn write(&self, content: SignerFile) -> io::Result<()> {
+        let signed = content.signed.map(|block| (block.height, block.digest));
+        let (signed, group) = (signed.unwrap_or_default(), content.group.map(group_record));
+        let record: Record = (
+            VERSION,
+            self.key,
+            signed,
+            group.unwrap_or_default(),
+            content.is_retired,
+        );
+        self.file
+            .write_all_at(&seal(NAME, &[], &borsh::to_vec(&record)?), 0)?;
+        note_sync();
+        self.file.sync_data()
     }
 }
 
-fn create(data_dir: &Path, key: PublicKey) -> io::Result<()> {
-    let temporary = data_dir.join(format!("{NAME}.new"));
-    write(&File::create(&temporary)?, key, None)?;
-    std::fs::rename(temporary, data_dir.join(NAME))?;
-    File::open(data_dir)?.sync_all()
+pub(crate) fn group_record(group: Group) -> GroupRecord {
+    (group.epoch, group.opened_by.height, group.opened_by.digest)
 }
 
-fn write(file: &File, key: PublicKey, signed: Option<(u64, Digest)>) -> io::Result<()> {
-    let (height, header) = signed.unwrap_or_default();
-    let record: Record = (VERSION, key, height, header);
-    file.write_all_at(&seal(NAME, &[], &borsh::to_vec(&record)?), 0)?;
-    note_sync();
-    file.sync_data()
+pub(crate) fn group_of((epoch, height, digest): GroupRecord) -> Group {
+    let opened_by = BlockId { height, digest };
+    Group { epoch, opened_by }
 }
 
-fn decode(bytes: &[u8], key: PublicKey) -> Result<Option<(u64, Digest)>, String> {
-    let content = unseal(NAME, &[], bytes).ok_or(
-        "it is damaged, so this peer does not know what its key has signed: replace the peer with `e2l peer replace`",
-    )?;
+fn decode(bytes: &[u8], key: PublicKey) -> Result<SignerFile, String> {
+    if bytes.is_empty() {
+        return Ok(SignerFile::default());
+    }
+    let content = unseal(NAME, &[], bytes).ok_or_else(|| format!("it is damaged, {REMEDY}"))?;
     match borsh::from_slice::<Record>(content) {
-        // A start with a wrong key must not claim the file.
-        Ok((VERSION, _, 0, _)) => Ok(None),
-        Ok((VERSION, owner, height, header)) if owner == key => Ok(Some((height, header))),
+        Ok((VERSION, owner, (height, digest), group, is_retired)) if owner == key => Ok(SignerFile {
+            signed: (height > 0).then_some(BlockId { height, digest }),
+            group: (group != GroupRecord::default()).then(|| group_of(group)),
+            is_retired,
+        }),
         Ok((VERSION, owner, ..)) => Err(format!(
-            "it belongs to the signing key {owner}: check `signing_key` and `data_dir` in peer.toml. A new peer needs an empty data directory"
+            "it belongs to the signing key {owner}: check `signing_key` and `data_dir` in peer.toml. A new peer needs the data \
+             directory that was created with its key"
         )),
         _ => Err("another release has written it: use that release".to_owned()),
     }
 }
 
 fn failed(path: &Path, error: &io::Error) -> StoreError {
-    StoreError::SignerFile {
-        path: path.to_owned(),
-        why: format!("{error}; check its owner, the disk and the free space"),
-    }
+    let why = match error.kind() {
+        ErrorKind::NotFound => {
+            format!("it is missing, {REMEDY}. If this key has never run, create the file empty")
+        }
+        _ => format!("{error}; check its owner, the disk and the free space"),
+    };
+    let path = path.to_owned();
+    StoreError::SignerFile { path, why }
 }
 
 #[cfg(test)]
@@ -114,29 +133,43 @@ mod tests {
 
     const KEY: PublicKey = PublicKey([1; 32]);
 
+    fn promises() -> SignerFile {
+        SignerFile {
+            signed: Some(BlockId {
+                height: 7,
+                digest: Digest([2; 32]),
+            }),
+            group: Some(group_of((0, 0, Digest([4; 32])))),
+            is_retired: true,
+        }
+    }
+
     #[test]
     fn what_was_saved_is_read_again_and_only_for_its_key() {
         let dir = tempfile::tempdir().unwrap();
         let open = |key| SignerStore::open(dir.path(), key);
-        assert_eq!(open(PublicKey([3; 32])).unwrap().signed(), None);
-        for signed in [None, Some((7, Digest([2; 32])))] {
-            open(KEY).unwrap().save(signed).unwrap();
-            assert_eq!(open(KEY).unwrap().signed(), signed);
+        assert!(open(KEY).unwrap_err().to_string().contains("it is missing"));
+        std::fs::write(dir.path().join(NAME), []).unwrap();
+        assert_eq!(open(PublicKey([3; 32])).unwrap().content(), SignerFile::default());
+        for content in [SignerFile::default(), promises()] {
+            open(KEY).unwrap().save(content).unwrap();
+            assert_eq!(open(KEY).unwrap().content(), content);
         }
         let refused = open(PublicKey([3; 32])).unwrap_err().to_string();
         assert!(refused.contains("belongs to the signing key"), "{refused}");
     }
 
     #[test]
-    fn no_altered_or_shortened_file_is_taken() {
+    fn no_altered_or_shortened_record_is_taken() {
         let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join(NAME), []).unwrap();
         let mut store = SignerStore::open(dir.path(), KEY).unwrap();
-        store.save(Some((7, Digest([2; 32])))).unwrap();
+        store.save(promises()).unwrap();
         let whole = std::fs::read(&store.path).unwrap();
         for at in 0..whole.len() {
             let mut altered = whole.clone();
             altered[at] ^= 1;
-            for bytes in [&altered[..], &whole[..at]] {
+            for bytes in [&altered[..], &whole[..at.max(1)]] {
                 std::fs::write(&store.path, bytes).unwrap();
                 let refused = SignerStore::open(dir.path(), KEY).unwrap_err().to_string();
                 assert!(refused.contains("e2l peer replace"), "{refused}");

@@ -64,20 +64,6 @@ impl Watermark {
     }
 }
 
-/// Lets the closed database in `dir` open although it has lost synced writes. Only an operator may decide that.
-///
-/// # Errors
-/// The directory cannot be written.
-pub fn accept_lost_writes(dir: &Path) -> Result<(), StoreError> {
-    match std::fs::remove_file(dir.join(FILE)) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(StoreError::Open {
-            dir: dir.to_owned(),
-            why: Reason::of_file(&error, dir).during(FILE),
-        }),
-        _ => Ok(()),
-    }
-}
-
 /// The file and its number. That is 0 if the file is new or torn.
 fn read(path: &Path) -> io::Result<(File, u64)> {
     let file = File::options()

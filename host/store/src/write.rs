@@ -29,8 +29,6 @@ pub struct BlockWrite<'a> {
     pub state: Vec<(StateKey, Option<Vec<u8>>)>,
     /// New entries of logs.
     pub logs: Vec<LogRun>,
-    /// Raft's applied state after the block: opaque.
-    pub raft_applied: &'a [u8],
     /// How the calls of each envelope are packed; those of an envelope that is not there are packed here.
     pub packed: Vec<Arc<Vec<PackedCalls>>>,
 }

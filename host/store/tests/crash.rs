@@ -2,6 +2,7 @@
 //! starts itself again as the writer.
 
 use crate::common::{Chain, all_log, genesis};
+use e2l_core::{BlockId, SignerFile};
 use e2l_ledger::{Digest, Domain, PublicKey};
 use e2l_store::{LedgerStore, RaftLog, SignerStore, StoreError, StoreOptions};
 use std::io::{BufRead, BufReader, Write};
@@ -103,7 +104,11 @@ fn ledger_writer() {
         let header = prepared.write(&store).header;
         let (height, digest) = (header.height, header.digest());
         say(&format!("> wrote {height} {digest} ."));
-        signer.save(Some((height, digest))).unwrap();
+        let file = SignerFile {
+            signed: Some(BlockId { height, digest }),
+            ..SignerFile::default()
+        };
+        signer.save(file).unwrap();
         say(&format!("> signed {height} {digest} ."));
     }
 }
@@ -111,6 +116,7 @@ fn ledger_writer() {
 #[test]
 fn a_killed_ledger_has_every_acknowledged_block_and_signature() {
     let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("signer"), []).unwrap();
     for _ in 0..4 {
         let said = run_and_kill("ledger_writer", dir.path(), 60);
         let store = LedgerStore::open(dir.path(), &StoreOptions::default()).unwrap();
@@ -123,18 +129,14 @@ fn a_killed_ledger_has_every_acknowledged_block_and_signature() {
                 assert_eq!(view.block(height).unwrap().unwrap().header.digest(), digest);
                 continue;
             }
-            let (signed, header) = signer.signed().unwrap();
-            assert!(signed > height || (signed, header) == (height, digest));
+            let signed = signer.content().signed.unwrap();
+            assert!(signed.height > height || signed == BlockId { height, digest });
         }
         let head = view.log_head(&all_log()).unwrap();
         assert_eq!(head.length, view.height() * 20, "state and blocks are one write");
         assert_eq!(
             view.log_read(&all_log(), 0, usize::MAX).unwrap().len() as u64,
             head.length
-        );
-        assert_eq!(
-            store.tip().unwrap().raft_applied.as_deref(),
-            Some(b"applied".as_slice())
         );
     }
 }

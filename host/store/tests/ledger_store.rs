@@ -22,7 +22,6 @@ fn write(store: &LedgerStore, block: &e2l_ledger::Block) -> Result<(), StoreErro
         state: Vec::new(),
         logs: Vec::new(),
         packed: Vec::new(),
-        raft_applied: b"applied",
     })
 }
 
@@ -40,7 +39,6 @@ fn a_ledger_belongs_to_its_genesis() {
         (tip.header_digest, tip.proposal_digest),
         (genesis.header().digest(), genesis.digest())
     );
-    assert_eq!(tip.raft_applied, None);
     assert_eq!(
         store.view().get(&StateKey::config()).unwrap().unwrap(),
         genesis.config.encode()
@@ -158,7 +156,6 @@ fn only_the_next_consistent_block_is_written() {
     let tip = store.tip().unwrap();
     assert_eq!((tip.height, tip.header_digest), (1, first.header.digest()));
     assert_eq!(tip.proposal_digest, first.proposal.header.digest());
-    assert_eq!(tip.raft_applied.as_deref(), Some(b"applied".as_slice()));
     let good = chain.events(&tip, 2, 200).block;
     let wrong = |change: &dyn Fn(&mut e2l_ledger::Block)| {
         let mut block = good.clone();
@@ -184,7 +181,6 @@ fn only_the_next_consistent_block_is_written() {
             nodes: Vec::new(),
         }],
         packed: Vec::new(),
-        raft_applied: b"",
     };
     assert!(matches!(
         store.write_block(&log_from_nowhere),
@@ -192,13 +188,8 @@ fn only_the_next_consistent_block_is_written() {
     ));
     assert_eq!(store.tip().unwrap(), tip, "a refused block leaves nothing");
     write(&store, &good).unwrap();
-    store.save_raft_applied(b"membership").unwrap();
     drop(store);
-    let tip = open(dir.path()).tip().unwrap();
-    assert_eq!(
-        (tip.height, tip.raft_applied.as_deref()),
-        (2, Some(b"membership".as_slice()))
-    );
+    assert_eq!(open(dir.path()).tip().unwrap().height, 2);
 }
 
 #[test]
@@ -317,7 +308,6 @@ fn a_log_value_is_inline_or_a_part_of_the_argument() {
             state: vec![(log.clone(), Some(head.encode())), (StateKey::config(), None)],
             logs: vec![run],
             packed: Vec::new(),
-            raft_applied: b"",
         })
         .unwrap();
     let view = store.view();
@@ -349,7 +339,6 @@ fn state_is_scanned_and_walked_in_order() {
             state: state.into(),
             logs: vec![],
             packed: Vec::new(),
-            raft_applied: b"",
         })
         .unwrap();
     let view = store.view();

@@ -1,5 +1,7 @@
 //! The Raft log: order, truncation, purging, and what it does with damaged files.
 
+use e2l_core::{BlockId, Group};
+use e2l_ledger::Digest;
 use e2l_store::{RaftLog, StoreError};
 use std::fs::OpenOptions;
 use std::os::unix::fs::FileExt;
@@ -357,16 +359,30 @@ fn a_corrupt_vote_is_an_error_and_never_no_vote() {
 }
 
 #[test]
-fn a_height_is_noted_upwards_and_survives() {
+fn a_new_group_keeps_nothing_but_the_vote() {
     let dir = tempfile::tempdir().unwrap();
-    let log = open(dir.path());
-    assert_eq!(log.height().unwrap(), None);
-    for (note, known) in [(0, 0), (7, 7), (3, 7)] {
-        log.note_height(note).unwrap();
-        assert_eq!(log.height().unwrap(), Some(known));
+    let mut log = open(dir.path());
+    assert_eq!(log.group().unwrap(), None);
+    log.save_vote(b"vote").unwrap();
+    for (height, is_reopened) in [(7, false), (8, true)] {
+        // In the second round, these lie below the first group's purge.
+        log.append(&entries(2..10)).unwrap();
+        assert_eq!(log.entries(0..99).unwrap(), entries(2..10));
+        log.purge_to(5, b"marker").unwrap();
+        log.save_committed(b"committed").unwrap();
+        let digest = Digest([3; 32]);
+        let opened_by = BlockId { height, digest };
+        let group = Group { epoch: 1, opened_by };
+        log.begin_group(group).unwrap();
+        if is_reopened {
+            drop(log);
+            log = open(dir.path());
+        }
+        assert_eq!(log.group().unwrap(), Some(group));
+        assert_eq!((log.last_index(), log.purged_index()), (None, None));
+        assert_eq!((log.purged().unwrap(), log.committed().unwrap()), (None, None));
+        assert_eq!(log.vote().unwrap().unwrap(), b"vote");
     }
-    drop(log);
-    assert_eq!(open(dir.path()).height().unwrap(), Some(7));
 }
 
 #[test]

@@ -393,13 +393,17 @@ impl LedgerClient {
         .await
     }
 
-    /// Proofs of changes of the configuration that are in force from heights above `after`, not yet verified: see
-    /// [`learn_changes`](crate::learn_changes).
+    /// Proofs of changes of the configuration that are in force from heights above `after`, or in epochs above `epoch`. They are not
+    /// verified yet: see [`learn_changes`](crate::learn_changes).
     ///
     /// # Errors
     /// See [`ClientError`].
-    pub async fn config_changes(&self, after: u64) -> Result<wire::ConfigChangesReply, ClientError> {
-        let request = wire::ConfigChangesRequest { after };
+    pub async fn config_changes(
+        &self,
+        after: u64,
+        epoch: u64,
+    ) -> Result<wire::ConfigChangesReply, ClientError> {
+        let request = wire::ConfigChangesRequest { after, epoch };
         let wait = Wait::ForProof(self.failover.options.read_timeout);
         let attempt =
             |mut stub: LedgerStub, _| async move { Ok(stub.config_changes(request).await?.into_inner()) };

@@ -38,11 +38,11 @@ pub async fn introduce(
 
 async fn learn_from(target: &Target, anchor: &Anchor) -> Result<bool, VerifyError> {
     let stub = LedgerStub::new(connect(target).await?).max_decoding_message_size(MAX_MESSAGE_BYTES);
-    learn_changes_from(anchor, |after| {
+    learn_changes_from(anchor, |after, epoch| {
         let mut stub = stub.clone();
         async move {
             let asked = tokio::select! {
-                answer = stub.config_changes(ConfigChangesRequest { after }) => Ok(answer),
+                answer = stub.config_changes(ConfigChangesRequest { after, epoch }) => Ok(answer),
                 waited = Wait::ForProof(PATIENCE).over(target) => Err(waited),
             };
             let asked = asked.map_err(|waited| ClientError::Timeout {

@@ -79,8 +79,8 @@ impl Source for LedgerClient {
         Ok(LedgerClient::state_value(self, key).await?.proof)
     }
 
-    async fn config_changes(&self, after: u64) -> Result<Vec<Bytes>, VerifyError> {
-        Ok(LedgerClient::config_changes(self, after).await?.changes)
+    async fn config_changes(&self, after: u64, epoch: u64) -> Result<Vec<Bytes>, VerifyError> {
+        Ok(LedgerClient::config_changes(self, after, epoch).await?.changes)
     }
 
     async fn ancestry(&self, heights: &[Heights]) -> Result<Bytes, VerifyError> {

@@ -23,14 +23,6 @@ pub enum IdentityError {
         /// Why.
         source: io::Error,
     },
-    /// The file of pinned blocks is not usable.
-    #[error("cannot use the pinned blocks in {path}: {why}. Replace the file with another copy")]
-    Pins {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong.
-        why: String,
-    },
     /// A key that others can read.
     #[error("the key {path} can be read by others (mode {mode:o}): run `chmod 600 {path}`")]
     KeyIsPublic {

@@ -8,6 +8,8 @@ use ed25519_dalek::pkcs8::DecodePrivateKey;
 use rcgen::{KeyPair, PKCS_ED25519};
 use rustls_pki_types::PrivatePkcs8KeyDer;
 use rustls_pki_types::pem::PemObject;
+use std::fs::File;
+use std::io;
 use std::path::Path;
 use zeroize::Zeroizing;
 
@@ -29,11 +31,27 @@ pub fn read_signing_key(path: &Path) -> Result<SigningKey, IdentityError> {
 pub fn create_signing_key(path: &Path) -> Result<PublicKey, IdentityError> {
     let key = KeyPair::generate_for(&PKCS_ED25519).map_err(|error| IdentityError::Write {
         path: path.to_owned(),
-        source: std::io::Error::other(error),
+        source: io::Error::other(error),
     })?;
     let pem = Zeroizing::new(key.serialize_pem());
     write_secret(path, pem.as_bytes())?;
     Ok(parse(&pem, path)?.public_key())
+}
+
+/// Creates the empty signer file of a new signing key. A peer does not start without one.
+///
+/// # Errors
+/// It cannot be written, or another key has used it.
+pub fn create_signer_file(data_dir: &Path) -> io::Result<()> {
+    std::fs::create_dir_all(data_dir)?;
+    let file = File::options()
+        .create(true)
+        .append(true)
+        .open(data_dir.join("signer"))?;
+    if file.metadata()?.len() > 0 {
+        return Err(io::Error::other("it holds the signer file of another key"));
+    }
+    Ok(())
 }
 
 fn parse(pem: &str, path: &Path) -> Result<SigningKey, IdentityError> {

@@ -3,7 +3,7 @@
 use crate::support::{NETWORK, engine, files, identity, member, now, valid};
 use e2l_identity::{
     ActorPlan, Authority, ChaincodePlan, Identity, IdentityError, NetworkPlan, SIGNING_KEY_FILE,
-    create_network, create_signing_key, read_signing_key,
+    create_network, create_signer_file, create_signing_key, read_signing_key,
 };
 use e2l_ledger::{Domain, GenesisFile, Limits, Policy, Role, Signer};
 use std::collections::BTreeSet;
@@ -275,4 +275,15 @@ fn a_certificate_names_its_member_once_and_signs_in_its_name() {
     signature.verify(&digest, identity.certificate()).unwrap();
     let other = Domain::Value.hash(b"another");
     signature.verify(&other, identity.certificate()).unwrap_err();
+}
+
+#[test]
+fn a_new_key_does_not_take_over_a_used_signer_file() {
+    let home = tempfile::tempdir().unwrap();
+    let (data, file) = (home.path().join("data"), home.path().join("data/signer"));
+    create_signer_file(&data).unwrap();
+    assert_eq!(std::fs::read(&file).unwrap(), b"");
+    std::fs::write(&file, "used").unwrap();
+    create_signer_file(&data).unwrap_err();
+    assert_eq!(std::fs::read(&file).unwrap(), b"used");
 }

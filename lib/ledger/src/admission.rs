@@ -34,7 +34,7 @@ impl Refused {
     }
 }
 
-/// Checks an envelope apart from its signature bytes and its place in the sender's sequence: network, form,
+/// Checks an envelope apart from its signature bytes and its place in the sender's sequence: network, epoch, form,
 /// limits, certificate, sender, role.
 ///
 /// # Errors
@@ -53,6 +53,17 @@ pub fn check_envelope(
             format!(
                 "it is signed for network {}, this is {network}",
                 envelope.network()
+            ),
+        ));
+    }
+    if let Envelope::Request(request) = envelope
+        && request.header.epoch != config.epoch
+    {
+        return Err(Refused::new(
+            ValidationCode::Expired,
+            format!(
+                "it is signed for epoch {}, this is epoch {}",
+                request.header.epoch, config.epoch
             ),
         ));
     }

@@ -45,6 +45,23 @@ impl Header {
     pub fn digest(&self) -> Digest {
         self.digest_as(Domain::Header)
     }
+
+    /// Whether it is the child of another header, under the configuration that this one names, and not dated before it.
+    pub fn follows(&self, below: &Self) -> bool {
+        self.network == below.network
+            && self.previous == below.digest()
+            && Some(self.height) == below.height.checked_add(1)
+            && self.config_root == below.next_config_root
+            && self.time_nano >= below.time_nano
+    }
+
+    /// Whether each header [follows](Self::follows) the one before it.
+    pub fn are_chain(headers: &[Self]) -> bool {
+        headers
+            .iter()
+            .zip(headers.iter().skip(1))
+            .all(|(below, header)| header.follows(below))
+    }
 }
 
 /// What became of one transaction. An envelope that is refused as a whole has one result, under its own

@@ -110,8 +110,6 @@ domains! {
     Header => "header",
     /// A peer's endorsement of a header.
     Endorsement => "endorsement",
-    /// How far a peer is in ordering.
-    RaftStanding => "raft standing",
     /// Configuration of the network.
     Config => "config",
     /// A part of the configuration, as a change names what it replaces.

@@ -4,7 +4,7 @@ use crate::batch::{Call, SignedBatch};
 use crate::canonical::Canonical;
 use crate::config::Limits;
 use crate::hash::{Digest, Domain};
-use crate::member::Member;
+use crate::member::{Member, Role};
 use crate::merkle::merkle_root;
 use crate::request::SignedRequest;
 use crate::signature::{Signature, Signer};
@@ -226,16 +226,25 @@ impl Canonical for SignedProposal {
 impl SignedProposal {
     /// Fills in the roots and signs.
     pub fn sign(
-        mut header: ProposalHeader,
+        header: ProposalHeader,
         certificates: Vec<Vec<u8>>,
         envelopes: impl IntoIterator<Item: Into<Arc<Envelope>>>,
         signer: &dyn Signer,
+    ) -> Self {
+        Self::with_roots(header, certificates, envelopes, |digest| signer.sign(digest))
+    }
+
+    pub(crate) fn with_roots(
+        mut header: ProposalHeader,
+        certificates: Vec<Vec<u8>>,
+        envelopes: impl IntoIterator<Item: Into<Arc<Envelope>>>,
+        sign: impl FnOnce(&Digest) -> Signature,
     ) -> Self {
         let envelopes: Vec<Arc<Envelope>> = envelopes.into_iter().map(Into::into).collect();
         header.certificates_root = Self::certificates_root(&certificates);
         header.envelopes_root = Self::envelopes_root(&envelopes);
         header.envelopes = u32::try_from(envelopes.len()).unwrap_or(u32::MAX);
-        let signature = signer.sign(&header.digest());
+        let signature = sign(&header.digest());
         Self {
             header,
             certificates,
@@ -260,6 +269,11 @@ impl SignedProposal {
                 .map(|envelope| envelope.digest())
                 .collect::<Vec<_>>(),
         )
+    }
+
+    /// Whether it claims to be a [`Resume`](crate::governance::Resume). Such a proposal names an administrator in the leader's place.
+    pub fn is_resume(&self) -> bool {
+        self.header.leader.role == Role::Admin
     }
 
     /// Whether the header's roots are those of the content.

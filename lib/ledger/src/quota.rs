@@ -160,6 +160,7 @@ mod tests {
         Envelope::Request(SignedRequest {
             header: RequestHeader {
                 network: Digest::ZERO,
+                epoch: 0,
                 sender,
                 nonce: [0; 16],
                 expires_at: 1,

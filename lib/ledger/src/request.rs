@@ -13,6 +13,8 @@ use borsh::{BorshDeserialize, BorshSerialize};
 pub struct RequestHeader {
     /// Hash of the genesis.
     pub network: Digest,
+    /// The epoch in which it may be executed. A request from an abandoned chain is void after a resume.
+    pub epoch: u64,
     /// Who asks.
     pub sender: Member,
     /// Random, so that the same call can be made twice on purpose and not by accident.
@@ -64,9 +66,17 @@ impl Canonical for SignedRequest {
 
 impl SignedRequest {
     /// Signs a call.
-    pub fn sign(network: Digest, nonce: [u8; 16], expires_at: u64, call: Call, signer: &dyn Signer) -> Self {
+    pub fn sign(
+        network: Digest,
+        epoch: u64,
+        nonce: [u8; 16],
+        expires_at: u64,
+        call: Call,
+        signer: &dyn Signer,
+    ) -> Self {
         let header = RequestHeader {
             network,
+            epoch,
             sender: signer.certificate().member().clone(),
             nonce,
             expires_at,

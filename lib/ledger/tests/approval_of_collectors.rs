@@ -151,7 +151,7 @@ fn request(ledger: &Ledger, function: &str, argument: Vec<u8>, sender: &Identity
         function: function.to_owned(),
         argument,
     };
-    SignedRequest::sign(ledger.members.network(), [3; 16], 100, call, sender)
+    SignedRequest::sign(ledger.members.network(), 0, [3; 16], 100, call, sender)
 }
 
 /// The record of a proposal that all have approved.

@@ -122,7 +122,7 @@ fn a_request_is_executed_while_it_lives_and_not_before_or_after() {
             function: "createEvent".to_owned(),
             argument: b"web".to_vec(),
         };
-        let request = SignedRequest::sign(ledger.members.network(), [7; 16], expires_at, call, &admin);
+        let request = SignedRequest::sign(ledger.members.network(), 0, [7; 16], expires_at, call, &admin);
         ledger.add_request(request);
         let certificate = admin.certificate().der().to_vec();
         let mut block = ledger.blocks.remove(0);
@@ -148,6 +148,42 @@ fn bytes_that_are_no_certificate_are_skipped_as_by_the_peers() {
     ledger.sign_again(&mut block);
     ledger.blocks.push(block);
     audit(&ledger, &anchor).unwrap();
+}
+
+#[test]
+fn an_audit_goes_across_a_resume() {
+    let (mut ledger, anchor) = small_ledger();
+    let change = ledger.add_resume(&ledger.resume(&["developer", "user"]));
+    ledger.add(&[&["web"]]);
+    anchor.learn(&change).unwrap();
+    let peers = ["developer", "user"].map(|actor| ledger.members.peer(actor).in_epoch(1));
+    // Only the resume makes the blocks below it final.
+    let audit = |ledger: &Ledger| {
+        let mut auditor = Auditor::new(&anchor, ledger.members.genesis.genesis.header());
+        for (height, block) in (1..).zip(&ledger.blocks) {
+            auditor.check(
+                block,
+                &ledger.finality_by(height, height.max(4), &peers.each_ref()),
+            )?;
+        }
+        Ok::<_, AuditError>((auditor.height(), auditor.transactions()))
+    };
+    assert_eq!(audit(&ledger), Ok((5, 9)));
+
+    // The new voters certify another block that brings the same configuration.
+    let (mut forged, _) = small_ledger();
+    let admins = [("developer", Role::Admin), ("user", Role::Client)];
+    let admins = admins.map(|(actor, role)| forged.members.one(actor, role, "admin"));
+    forged.add_resume_by(
+        &forged.resume(&["developer", "user"]),
+        &admins,
+        ledger.in_force().clone(),
+    );
+    let error = audit(&forged).unwrap_err();
+    assert!(
+        error.height == 4 && error.why.contains("approval of `user`"),
+        "{error}"
+    );
 }
 
 #[test]

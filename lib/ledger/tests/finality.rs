@@ -12,7 +12,7 @@ fn a_proof_has_at_most_63_descendants() {
     let [longer, longest] = [1, 2].map(|height| ledger.finality(height, &peers.each_ref()));
     assert_eq!((longest.descendants.len(), longer.descendants.len()), (63, 64));
     longest.verify(&anchor).unwrap();
-    assert!(matches!(longer.verify(&anchor), Err(ProofError::Inconsistent(_))));
+    assert_eq!(longer.verify(&anchor), Err(ProofError::Chain { height: 65 }));
 }
 
 #[test]

@@ -52,6 +52,7 @@ fn request(argument: Vec<u8>) -> Envelope {
     Envelope::Request(SignedRequest {
         header: RequestHeader {
             network: Digest([3; 32]),
+            epoch: 0,
             sender: member(),
             nonce: [7; 16],
             expires_at: 9,

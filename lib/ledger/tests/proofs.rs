@@ -88,7 +88,7 @@ fn no_byte_of_a_receipt_can_change() {
         function: "createEvent".to_owned(),
         argument: b"web".to_vec(),
     };
-    let request = SignedRequest::sign(ledger.members.network(), [7; 16], 9, call, &admin);
+    let request = SignedRequest::sign(ledger.members.network(), 0, [7; 16], 9, call, &admin);
     ledger.add_request(request);
     let mut refused = ledger.batch(&["web"]);
     refused.signature.bytes[0] ^= 1;

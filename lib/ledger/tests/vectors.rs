@@ -335,7 +335,7 @@ impl World {
             function: "createEvent".into(),
             argument: event().encode(),
         };
-        SignedRequest::sign(network, [6; 16], 100, call, &self.admin)
+        SignedRequest::sign(network, 0, [6; 16], 100, call, &self.admin)
     }
 
     fn proposal(&self, genesis: &Genesis) -> SignedProposal {

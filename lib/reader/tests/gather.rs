@@ -129,7 +129,7 @@ impl Source for &Ledger {
         Ok(self.page(log, from).encode().into())
     }
 
-    async fn config_changes(&self, _: u64) -> Result<Vec<Bytes>, Unproven> {
+    async fn config_changes(&self, _: u64, _: u64) -> Result<Vec<Bytes>, Unproven> {
         unreachable!()
     }
 }
@@ -449,7 +449,7 @@ impl Source for Mixed {
         ledger.log_page(chaincode, log, from, limit).await
     }
 
-    async fn config_changes(&self, _: u64) -> Result<Vec<Bytes>, Unproven> {
+    async fn config_changes(&self, _: u64, _: u64) -> Result<Vec<Bytes>, Unproven> {
         Ok(Vec::new())
     }
 }

@@ -17,8 +17,9 @@ import subprocess
 import sys
 
 import verify as v
+from verify import call_digest, tree_root
 from world import (Cert, Key, Signer, State, Who, World, Z, beside, extension, final_header, inclusion, name, proof_file, tlv,
-                   tree_root, uri, utc)
+                   uri, utc)
 
 HERE = os.environ.get("WORK", os.path.dirname(os.path.abspath(__file__)))  # has net/, old/, extra/, honest/ and bin/
 E2L = os.environ.get("E2L", HERE + "/bin/e2l")
@@ -321,10 +322,6 @@ def a_batch(r, w, signer, calls, **other):
             "executable": Z}
 
 
-def call_digest(c):
-    return v.digest("call", v.STR.write(c["chaincode"]) + v.STR.write(c["function"]) + v.digest("value", c["argument"]))
-
-
 def tx_id(statement, request, number):
     plain = statement["network"] + v.MEMBER.write(statement["sender"])
     plain += statement["nonce"] if request else (v.U64.write(statement["incarnation"]) +
@@ -346,7 +343,7 @@ def make_receipt(r, w, height, sender, fault, refused, request, code, header=Non
     if fault == "sender":
         over["sender"] = {**sender.member, r.choice(["actor", "name"]): r.choice(["x", "actor-b", "", "a/b", "a\nb"])}
     if request:
-        s = {"network": w.network, "sender": sender.member, "nonce": r.randbytes(16), "expires_at": 9,
+        s = {"network": w.network, "epoch": 0, "sender": sender.member, "nonce": r.randbytes(16), "expires_at": 9,
              "call": call_digest(calls[0]), **over}
         signed = v.object_digest("request", v.REQUEST, s)
     else:
@@ -672,6 +669,47 @@ def case_change(r):
     return Case(f"change/{kind}/{fault}/{'+'.join(what)}", proof_file(kind, [p], w.text, given), w.text)
 
 
+def case_resume(r):
+    """A resume whose base may change the configuration, and a block below it, at its height or above it."""
+    w = World(r, r.choice([3, 4, 5]), r.choice(POLICIES), algorithms=(0, 1))
+    text, old = json.dumps(w.genesis).encode(), w.voters()
+    fault = r.choice([None] * 8 + ["few", "role", "revoked", "epoch", "request", "old keys", "configuration", "address", "abandoned"])
+    changed, changes = {**w.config, "labels": ["x"]}, []
+    before = v.Known(r.choice([w.config, changed]), ())
+    chain = [w.header(5)]
+    for _ in range(r.choice([1, 1, 2, v.WINDOW - 1, v.WINDOW])):
+        chain.append(w.header(chain[-1]["height"] + 1, previous=v.header_digest(chain[-1])))
+    base, at = chain[-1], chain[-1]["height"] + 1
+    base["next_config_root"] = before.root
+    actors = sorted(s.actor for s in r.sample(old, 1 if fault == "few" else len(old) - r.randrange(2)))
+    admins = [w.members[a, "client" if fault == "role" and a == actors[-1] else "admin"] for a in actors]
+    new = [Signer(a) for a in actors]
+    place = lambda s: {"name": "peer-1", "address": "x" if fault == "address" else "x:1", "signing_key": s.key.public}
+    resume = {"epoch": r.choice([0, 1025] if fault == "epoch" else [1, 1024]), "base": base, "time_nano": base["time_nano"],
+              "signers": {s.actor: {"newest": None, "peer": place(s)} for s in new},
+              "dropped": [s.actor for s in old if s.actor not in actors and r.random() < .5],
+              "revoked": [admins[0].key.digest if fault == "revoked" else Z]}
+    call, requests = {"chaincode": "governance", "function": "resume", "argument": v.encode(v.RESUME, resume)}, []
+    for admin in admins:
+        s = {"network": w.network, "epoch": 0, "sender": admin.member, "nonce": r.randbytes(16), "expires_at": at, "call": call_digest(call)}
+        if fault == "request":
+            s[r.choice(["epoch", "expires_at"])] += 1
+        requests.append({"header": s, "call": call, "signature": admin.sign(v.object_digest("request", v.REQUEST, s))})
+    proposal, after = v.resume_proposal(resume, requests, [admin.der for admin in admins]), v.resumed(resume, before).config
+    after["next_raft_id"] += fault == "configuration"
+    h = w.header(at, before.config, after, previous=v.header_digest(base), proposal=v.object_digest("proposal", v.PROPOSAL, proposal["header"]))
+    who = old if fault == "old keys" else new
+    if before.config is changed:
+        changes.append({"config": changed, "revoked": [], "finality": final_header(base, who, [h]), "resume": proposal})
+    elif r.random() < .5:  # a change on the abandoned chain
+        changes.append({"config": changed, "revoked": [], "finality": final_header(w.header(at + r.randrange(3), next_config=changed), old)})
+    changes.append({"config": after, "revoked": resume["revoked"], "finality": final_header(h, who), "resume": proposal})
+    final = r.choice([final_header(chain[0], who, [*chain[1:], h]), final_header(h, who), final_header(w.header(at + 1, after), who)])
+    if fault == "abandoned":
+        final = final_header(w.header(at + r.randrange(2), before.config), old)
+    return Case(f"resume/{fault}", proof_file("checkpoint", [final], text, changes), text, lie=bool(fault))
+
+
 # ---------------------------------------------------------------- certificates of odd forms
 
 def odd_certificate(r, w, actor, role, cn):
@@ -881,11 +919,11 @@ def case_evidence(r):
     def statement(who, n):
         net = r.randbytes(32) if fault == "network" and n else w.network
         names = who.member if fault != "names" else r.choice([who.member, w.members[a, "admin"].member])
-        place = 7 + (fault == "place" and n)
+        place = 7 + (fault == "place" and n and (tag == 2 or r.random() < .5))
         x = bytes([0 if fault in ("same", "resigned") else n]) * 32
         if tag == 1:
-            s = {"network": net, "leader": names, "term": 3, "raft_index": 9, "height": place, "previous": x, "time_nano": 1,
-                 "certificates_root": Z, "envelopes_root": Z, "envelopes": 1}
+            s = {"network": net, "leader": names, "term": 3, "raft_index": 9, "height": place, "time_nano": 1,
+                 "previous": x if fault == "place" else Z, "certificates_root": Z, "envelopes_root": x, "envelopes": 1}
             d = v.object_digest("proposal", v.PROPOSAL, s)
         else:
             s = {"network": net, "sender": names, "incarnation": 1, "sequence": place, "previous": x, "created_nano": 1, "count": 1,

@@ -5,7 +5,9 @@ Written from docs/spec/*.md alone. Needs PyPI's `blake3` and `cryptography`.
 Exit codes: 0 valid, 1 false, 2 nothing can be said, 3 undecided.
 """
 import calendar
+import copy
 import functools
+import ipaddress
 import json
 import re
 import sys
@@ -223,7 +225,8 @@ CALL = Struct(("chaincode", STR), ("function", STR), ("argument", BYTES))
 BATCH = Struct(("network", DIGEST), ("sender", MEMBER), ("incarnation", U64), ("sequence", U64), ("previous", DIGEST),
                ("created_nano", I64), ("count", U32), ("calls_root", DIGEST), ("component", Opt(DIGEST)),
                ("executable", DIGEST))
-REQUEST = Struct(("network", DIGEST), ("sender", MEMBER), ("nonce", Fixed(16)), ("expires_at", U64), ("call", DIGEST))
+REQUEST = Struct(("network", DIGEST), ("epoch", U64), ("sender", MEMBER), ("nonce", Fixed(16)), ("expires_at", U64),
+                 ("call", DIGEST))
 PROPOSAL = Struct(("network", DIGEST), ("leader", MEMBER), ("term", U64), ("raft_index", U64), ("height", U64),
                   ("previous", DIGEST), ("time_nano", I64), ("certificates_root", DIGEST), ("envelopes_root", DIGEST), ("envelopes", U32))
 HEADER = Struct(("network", DIGEST), ("height", U64), ("previous", DIGEST), ("proposal", DIGEST),
@@ -272,7 +275,14 @@ RECEIPT = Struct(("statement", Enum(BATCH, REQUEST)), ("signature", SIGNATURE), 
 PAGE = Struct(("chaincode", STR), ("log", BYTES), ("head", LOG_HEAD), ("head_proof", MAP_PROOF), ("from", U64),
               ("entries", List(Struct(("provenance", PROVENANCE), ("value", BYTES)))), ("beside", List(DIGEST)),
               ("finality", FINAL))
-CHANGE = Struct(("config", CONFIG), ("revoked", List(DIGEST)), ("finality", FINAL))
+ENVELOPE = Enum(Struct(("header", BATCH), ("calls", List(CALL)), ("signature", SIGNATURE)),
+                Struct(("header", REQUEST), ("call", CALL), ("signature", SIGNATURE)))
+BLOCK_PROPOSAL = Struct(("header", PROPOSAL), ("certificates", List(BYTES)), ("envelopes", List(ENVELOPE)), ("signature", SIGNATURE))
+SIGNER = Struct(("newest", Opt(Struct(("height", U64), ("digest", DIGEST)))),
+                ("peer", Struct(("name", STR), ("address", STR), ("signing_key", Fixed(32)))))
+RESUME = Struct(("epoch", U64), ("base", HEADER), ("time_nano", I64), ("signers", Map(STR, SIGNER)), ("dropped", Set(STR)),
+                ("revoked", Set(DIGEST)))
+CHANGE = Struct(("config", CONFIG), ("revoked", List(DIGEST)), ("finality", FINAL), ("resume", Opt(BLOCK_PROPOSAL)))
 
 
 def pair(statement):
@@ -312,6 +322,10 @@ def object_digest(name, kind, v):
 
 def header_digest(h):
     return object_digest("header", HEADER, h)
+
+
+def call_digest(c):
+    return digest("call", STR.write(c["chaincode"]) + STR.write(c["function"]) + digest("value", c["argument"]))
 
 
 def vote_for(h):
@@ -699,6 +713,10 @@ def fold(peaks):
     return h
 
 
+def tree_root(leaves):
+    return fold(peaks_of(leaves)["peaks"])
+
+
 # ---------------------------------------------------------------- the anchor
 
 class Known:
@@ -707,6 +725,7 @@ class Known:
     def __init__(self, config, revoked):
         self.config, self.revoked = config, frozenset(revoked)
         self.root = object_digest("config", CONFIG, config)
+        self.epoch = config["epoch"]
 
     def voters(self):
         return {a["name"]: a["peer"] for a in self.config["actors"] if a["suffrage"][0] == 1 and a["peer"]}
@@ -749,6 +768,102 @@ def why_unusable(c):
     return None
 
 
+def with_revoked(revocations, keys):
+    count, so_far = revocations["count"], revocations["digest"]
+    for key in keys:
+        count, so_far = count + 1, digest("revocation", so_far + key)
+    return {"count": count, "digest": so_far}
+
+
+def follows(h, below):
+    return (h["network"] == below["network"] and h["previous"] == header_digest(below) and h["height"] == below["height"] + 1 and
+            h["config_root"] == below["next_config_root"] and h["time_nano"] >= below["time_nano"])
+
+
+def check_quorum(proof, known):
+    voters, signed = known.voters(), vote_digest(vote_for([proof["header"], *proof["descendants"]][-1]))
+    for actor, signature in proof["signatures"].items():
+        need(actor in voters and verify_ed25519(voters[actor]["signing_key"], signature, signed), "Endorsement", ascii(actor))
+    need(len(proof["signatures"]) >= known.required(), "TooFewEndorsements")
+
+
+def is_address(text):
+    host, _, port = text.rpartition(":")
+    if not re.fullmatch(r"[1-9][0-9]{0,4}", port) or int(port) > 65535:
+        return False
+    try:
+        ip = ipaddress.IPv6Address(host[1:-1]) if host[:1] + host[-1:] == "[]" else ipaddress.IPv4Address(host)
+        return "%" not in host and int(ip) != 0
+    except ValueError:
+        labels = host.split(".")
+        return len(host) <= 253 and not labels[-1].isdigit() and all(re.fullmatch(r"(?!-)[\w-]{1,63}(?<!-)", x, re.ASCII) for x in labels)
+
+
+def resume_proposal(resume, requests, certificates):
+    """The block proposal that a resume's requests make."""
+    base, first = resume["base"], requests[0]
+    leaves = [digest("envelope", object_digest("request", REQUEST, q["header"]) + SIGNATURE.write(q["signature"])) for q in requests]
+    header = {"network": base["network"], "leader": first["header"]["sender"], "term": 1, "raft_index": base["raft_index"] + 1,
+              "height": base["height"] + 1, "previous": base["proposal"], "time_nano": resume["time_nano"],
+              "certificates_root": tree_root([digest("certificate", der) for der in certificates]),
+              "envelopes_root": tree_root(leaves), "envelopes": len(requests)}
+    return {"header": header, "certificates": certificates, "envelopes": [(1, q) for q in requests], "signature": first["signature"]}
+
+
+def resumed(resume, before):
+    """The resumed configuration."""
+    c, keys = copy.deepcopy(before.config), [key for key in resume["revoked"] if key not in before.revoked]
+    c["epoch"], c["revocations"] = resume["epoch"], with_revoked(c["revocations"], keys)
+    for a in c["actors"]:
+        if a["name"] in resume["signers"]:
+            a["peer"] = {**resume["signers"][a["name"]]["peer"], "raft_id": c["next_raft_id"]}
+            c["next_raft_id"] += 1
+    c["actors"] = [a for a in c["actors"] if a["name"] not in resume["dropped"]]
+    if resume["dropped"] and c["lifecycle"][1].get("n", 0) > sum(a["suffrage"][0] == 1 for a in c["actors"]):
+        c["lifecycle"] = 0, {}
+    return Known(c, before.revoked | set(keys))
+
+
+def check_two_thirds(certificates, known, time_nano):
+    good = 0
+    for der in certificates:
+        try:
+            check_good(der, known, time_nano)
+            good += parse(der).actor in known.voters()
+        except Fail:
+            pass
+    need(good >= required((3, {}), len(known.voters())), "Resume", "too few signers")
+
+
+def valid_resume(proposal, before):
+    """The resume of a block proposal, and the resumed configuration."""
+    requests, certificates = [q for tag, q in proposal["envelopes"] if tag == 1], proposal["certificates"]
+    need(0 < len(requests) == len(certificates), "Resume", "its requests")
+    call, limits = requests[0]["call"], before.config["limits"]
+    resume = decode(RESUME, call["argument"])
+    base, signers, voters = resume["base"], resume["signers"], before.voters()
+    need((call["chaincode"], call["function"]) == ("governance", "resume") and
+         len(call["argument"]) <= max(limits["argument_max_bytes"], limits["component_max_bytes"] + 65536), "Resume", "its call")
+    need(proposal == resume_proposal(resume, requests, certificates) and base["next_config_root"] == before.root and
+         resume["time_nano"] >= base["time_nano"] and [parse(der).actor for der in certificates] == list(signers), "Resume", "its form")
+    for q, der in zip(requests, certificates):
+        c, s = parse(der), q["header"]
+        need(q["call"] == call and c.role == "admin" and c.key_digest not in resume["revoked"] and s == {
+            "network": base["network"], "epoch": before.epoch, "sender": {"actor": c.actor, "role": (2, {}), "name": c.name},
+            "nonce": s["nonce"], "expires_at": base["height"] + 1, "call": call_digest(call)}, "Resume", "a request")
+        check_good(der, before, resume["time_nano"])
+        check_signature(q["signature"], c, object_digest("request", REQUEST, s))
+    need(1 <= resume["epoch"] - before.epoch <= 1024, "Resume", "its epoch")
+    check_two_thirds(certificates, before, resume["time_nano"])
+    keys = [peer["signing_key"] for peer in voters.values()]
+    need(all(actor in voters and s["peer"]["signing_key"] not in keys and is_address(s["peer"]["address"])
+             for actor, s in signers.items()), "Resume", "a signer")
+    need(set(resume["dropped"]) <= {a["name"] for a in before.config["actors"]} - set(signers), "Resume", "a dropped actor")
+    after = resumed(resume, before)
+    need(not why_unusable(after.config) and len(signers) >= after.required(), "Resume", "its configuration")
+    return resume, after
+
+
 class Anchor:
     def __init__(self, genesis):
         self.network = object_digest("genesis", GENESIS, genesis)
@@ -757,36 +872,55 @@ class Anchor:
     def at(self, height):
         return self.known[max(h for h in self.known if h <= height)]
 
+    def resumes_at(self, height):
+        return self.at(height).epoch < self.at(height + 1).epoch
+
+    def certifiers(self, proof):
+        height = [proof["header"], *proof["descendants"]][-1]["height"]
+        return self.at(height + self.resumes_at(height))
+
     def learn(self, change):
-        config, h = change["config"], self.check_final(change["finality"])
-        known, start = self.at(h["height"]), h["height"] + 1
+        config, final, proposal = change["config"], change["finality"], change["resume"]
+        h, own = final["header"] if proposal else self.check_final(final), proposal and not final["descendants"]
+        need(h["network"] == self.network, "OtherNetwork", "header")
+        named = [at for at, known in self.known.items() if at <= h["height"] and known.root == h["config_root"]]
+        need(named, "Configuration", f"of height {h['height']}")
+        known, newest, start = self.known[max(named)], self.known[max(self.known)], h["height"] + 1
         new = Known(config, known.revoked | set(change["revoked"]))
         need(h["next_config_root"] == new.root != h["config_root"], "NotIncluded", "the change")
         unusable = why_unusable(config)
         need(not unusable, "Inconsistent", unusable)
-        need(config["epoch"] == known.config["epoch"], "Inconsistent", "another epoch")
-        count, so_far = known.config["revocations"]["count"], known.config["revocations"]["digest"]
-        for key in change["revoked"]:
-            count, so_far = count + 1, digest("revocation", so_far + key)
-        need(config["revocations"] == {"count": count, "digest": so_far}, "NotIncluded", "revoked keys")
-        if start > max(self.known):
+        need(own or new.epoch == known.epoch, "Inconsistent", "another epoch")
+        need(config["revocations"] == with_revoked(known.config["revocations"], change["revoked"]), "NotIncluded", "revoked keys")
+        if proposal:
+            try:
+                resume, after = valid_resume(proposal, known if own else new)
+            except Fail as f:
+                raise Fail("Resume", f) from None
+            *below, top = h, *final["descendants"]
+            need(follows(top, resume["base"]) and top["proposal"] == object_digest("proposal", PROPOSAL, proposal["header"]) and
+                 top["next_config_root"] == after.root and below in ([], [resume["base"]]), "Resume", "another block")
+            if after.epoch > newest.epoch:
+                check_two_thirds(proposal["certificates"], newest, resume["time_nano"])
+            check_quorum(final, after)
+        if new.epoch > newest.epoch:
+            self.known = {at: one for at, one in self.known.items() if at <= max(named)}
+        if max(named) == max(self.known):
             self.known[start] = new
         need(start in self.known and self.known[start].root == new.root, "Inconsistent", "it contradicts a known change")
 
     def check_final(self, proof):
         headers = [proof["header"], *proof["descendants"]]
-        h, top = headers[0], headers[-1]
+        h = headers[0]
         need(h["network"] == self.network, "OtherNetwork", "header")
-        need(len(headers) <= WINDOW, "Inconsistent", "too many headers")
-        for a, b in zip(headers, headers[1:]):
-            need(b["network"] == a["network"] and b["previous"] == header_digest(a) and b["height"] == a["height"] + 1 and
-                 b["config_root"] == a["config_root"] == a["next_config_root"] and b["time_nano"] >= a["time_nano"], "Chain")
-        known = self.at(h["height"])
-        need(h["config_root"] == known.root == self.at(top["height"]).root, "Configuration", f"of height {h['height']}")
-        voters, signed = known.voters(), vote_digest(vote_for(top))
-        for actor, signature in proof["signatures"].items():
-            need(actor in voters and verify_ed25519(voters[actor]["signing_key"], signature, signed), "Endorsement", ascii(actor))
-        need(len(proof["signatures"]) >= known.required(), "TooFewEndorsements")
+        need(all(follows(b, a) for a, b in zip(headers, headers[1:])), "Chain")
+        window = headers[:-1] if self.resumes_at(headers[-1]["height"]) else headers
+        need(len(window) <= WINDOW and all(one["config_root"] == h["config_root"] for one in window), "Chain", "beyond the window")
+        for one in headers:
+            at = one["height"]
+            need(one["config_root"] == self.at(at).root and (not self.resumes_at(at) or one["next_config_root"] == self.at(at + 1).root),
+                 "Configuration", f"of height {at}")
+        check_quorum(proof, self.certifiers(proof))
         return h
 
     # ------------------------------------------------------------ proofs
@@ -795,7 +929,7 @@ class Anchor:
         h = proof["header"]
         return {"block": header_digest(h).hex(),
                 "endorsed_by": list(proof["signatures"]),
-                "voters": len(self.at(h["height"]).voters())}
+                "voters": len(self.certifiers(proof).voters())}
 
     def checkpoint(self, proof):
         h = self.check_final(proof)
@@ -822,8 +956,7 @@ class Anchor:
                  "Inconsistent", "another certificate")
         else:
             call = subject["call"]
-            d = digest("call", STR.write(call["chaincode"]) + STR.write(call["function"]) +
-                       digest("value", call["argument"]))
+            d = call_digest(call)
             plain = statement["network"] + MEMBER.write(sender)
             if request:
                 need(d == statement["call"], "NotIncluded", "call")
@@ -939,7 +1072,7 @@ class Anchor:
             return self.two_chains(**both)
         first, second = both["first"], both["second"]
         a, b = first["statement"], second["statement"]
-        same = all(a[f] == b[f] for f in (("term", "height"), ("incarnation", "sequence"))[tag - 1])
+        same = all(a[f] == b[f] for f in (("term", "height", "previous"), ("incarnation", "sequence"))[tag - 1])
         need(same, "NoContradiction", "not about one place")
         digests, members = [], []
         for one in (first, second):

@@ -8,6 +8,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 
 import verify as v
+from verify import tree_root
 
 Z = bytes(32)
 
@@ -130,10 +131,6 @@ def final_header(header, signers, descendants=()):
 
 
 # ---------------------------------------------------------------- trees
-
-def tree_root(leaves):
-    return v.fold(v.peaks_of(leaves)["peaks"])
-
 
 def inclusion(leaves, index):
     path, at, n, these = [], index, len(leaves), leaves
@@ -303,6 +300,7 @@ KIND = v.KINDS_OF_FILES
 
 def proof_file(kind, proofs, genesis, configurations=(), claim=None, network=None):
     """A proof file with the claim that goes with it, true or not."""
+    configurations = [{"resume": None, **c} for c in configurations]
     anchor = v.read_genesis(genesis if isinstance(genesis, bytes) else json.dumps(genesis).encode())
     with Lenient():
         for c in configurations:

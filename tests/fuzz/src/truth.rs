@@ -120,7 +120,8 @@ impl Truth {
             && let Ok(change) = ConfigChange::decode(encoding)
         {
             self.learn_headers(&change.finality);
-            if self.headers.contains(&change.finality.header.digest()) {
+            // The voters of the genesis do not certify a resume.
+            if change.resume.is_some() || self.headers.contains(&change.finality.header.digest()) {
                 self.changes.insert(change.finality.header.next_config_root);
             }
         } else if kind == "evidence"

@@ -247,7 +247,8 @@ impl wire::ledger_server::Ledger for Lying {
         &self,
         request: Request<wire::ConfigChangesRequest>,
     ) -> Result<Response<wire::ConfigChangesReply>, Status> {
-        let changes = self.truth.config_changes(request.into_inner().after).await;
+        let wire::ConfigChangesRequest { after, epoch } = request.into_inner();
+        let changes = self.truth.config_changes(after, epoch).await;
         let altered = changes
             .map_err(failed)?
             .changes

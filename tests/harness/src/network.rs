@@ -244,33 +244,38 @@ impl Network {
         command.output().expect("e2l runs")
     }
 
-    /// Where the signing key of an actor's next peer lies until that peer gets its files.
+    /// The signing key in the directory of an actor's next peer.
     pub fn next_signing_key(&self, actor: &str) -> PathBuf {
-        self.root().join("actors").join(actor).join("next-signing.key")
+        let next = self.root().join("actors").join(actor).join("next-peer");
+        next.join(e2l_identity::SIGNING_KEY_FILE)
     }
 
-    /// Puts a new peer's empty directory in the place of a replaced one's, with its signing key and a certificate of that name.
+    /// Completes the next peer's directory, as docs/how-to/governance.md says, and puts it in the place of the replaced peer's.
     pub fn replace_peer_files(&self, actor: &str, name: &str) {
         let home = self.root().join("actors").join(actor);
-        let peer = home.join("peer");
-        for lost in ["data", "peer.pem", "peer.key"] {
-            let path = peer.join(lost);
-            if path.is_dir() {
-                std::fs::remove_dir_all(path).expect("it can be removed");
-            } else {
-                std::fs::remove_file(path).expect("it can be removed");
-            }
-        }
-        std::fs::rename(
-            self.next_signing_key(actor),
-            peer.join(e2l_identity::SIGNING_KEY_FILE),
-        )
-        .expect("a new key");
-        let out = peer.to_string_lossy();
+        let (old, new) = (home.join("peer"), home.join("next-peer"));
+        let out = new.to_string_lossy();
         self.run(
             actor,
             &["cert", "issue", "--role", "peer", "--name", name, "--out", &out],
         );
+        crate::copy_dir(&old.join("chaincode"), &new.join("chaincode"));
+        for file in ["peer.toml", "log"] {
+            std::fs::copy(old.join(file), new.join(file)).expect("a copy");
+        }
+        std::fs::remove_dir_all(&old).expect("it can be removed");
+        std::fs::rename(new, old).expect("it can be moved");
+    }
+
+    /// Replaces a founder's peer by one of this name at the same address. The old one is killed after the command, if it runs.
+    pub fn replace_and_start(&mut self, actor: &str, name: &str) {
+        let address = crate::Members::of(self).and_then(|members| members.address(actor));
+        assert_success(&self.replace_peer(actor, name, &address.expect("a founder")));
+        if self.peers.contains_key(actor) {
+            self.kill_peer(actor);
+        }
+        self.replace_peer_files(actor, name);
+        self.start_peer(actor);
     }
 
     /// Deletes a stopped peer's data directory. Returns its path.
@@ -280,12 +285,12 @@ impl Network {
         data
     }
 
-    /// Deletes a stopped peer's data, and tells the peer that it has never run.
+    /// Deletes a stopped peer's data, and gives it an empty signer file, as if its key were new.
     pub fn make_new(&self, actor: &str) {
-        e2l_identity::mark_new_peer(&self.lose_data(actor), e2l_identity::unix_now()).expect("a file");
+        e2l_identity::create_signer_file(&self.lose_data(actor)).expect("a file");
     }
 
-    /// Sets a stopped peer's ledger aside, as docs/how-to/recovery.md says. The peer restores it at its next start.
+    /// Moves a stopped peer's ledger away. The peer restores it at its next start.
     pub fn set_ledger_aside(&self, actor: &str) {
         let data = self.root().join("actors").join(actor).join("peer/data");
         std::fs::create_dir_all(data.join("damaged")).expect("a directory");

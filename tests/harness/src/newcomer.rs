@@ -67,6 +67,12 @@ impl Newcomer {
         self.peer = Some(child);
     }
 
+    /// Whether its peer has been started and has not ended.
+    pub fn is_running(&mut self) -> bool {
+        let peer = self.peer.as_mut();
+        peer.is_some_and(|child| matches!(child.try_wait(), Ok(None)))
+    }
+
     /// What its peer logged.
     pub fn log(&self) -> String {
         std::fs::read_to_string(self.home().join("peer/log")).unwrap_or_default()

@@ -40,7 +40,7 @@ async fn a_bad_proposal_that_only_one_peer_took_stops_nobody() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_time_of_a_proposal_is_checked_although_the_rest_cannot_be_yet() {
+async fn the_time_of_a_proposal_is_checked_before_its_turn() {
     let mut stage = Stage::set("majority").await;
     let mut story = stage.liar.beginning.clone();
     story.height += 1;
@@ -73,7 +73,7 @@ async fn is_refused(stage: &mut Stage, words: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_proposal_padded_with_certificates_is_refused_although_the_rest_cannot_be_judged_yet() {
+async fn a_proposal_padded_with_certificates_is_refused_before_its_turn() {
     let mut stage = Stage::set("majority").await;
     let mut story = stage.liar.beginning.clone();
     story.height += 1;

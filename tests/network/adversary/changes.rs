@@ -1,12 +1,15 @@
-//! A leader orders changes of the configuration. Nothing is executed above one that is not final.
+//! A leader orders changes of the configuration. Each one closes its Raft group.
 
 use super::malicious_peer::{ACTOR, Story};
 use super::stage::{HONEST, Stage};
+use e2l_consensus::{MessageKind, forge};
 use e2l_identity::Identity;
 use e2l_ledger::governance::{
     Change, Decision, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function,
 };
-use e2l_ledger::{Call, Canonical, Digest, Envelope, Role, SignedRequest, Signer};
+use e2l_ledger::{Block, Call, Canonical, Envelope, Role, SignedRequest, Signer};
+use e2l_tests::event;
+use tonic::Code;
 
 /// Height at which the requests and proposals of these tests expire.
 const EXPIRY: u64 = 500;
@@ -37,7 +40,7 @@ pub fn request_of(
         argument,
     };
     let nonce = i128::from(super::malicious_peer::now_nano()).to_le_bytes();
-    let request = SignedRequest::sign(stage.members.digest(), nonce, EXPIRY, call, member);
+    let request = SignedRequest::sign(stage.members.digest(), 0, nonce, EXPIRY, call, member);
     (Envelope::Request(request), member.certificate().der().to_vec())
 }
 
@@ -84,40 +87,48 @@ pub fn deciding_blocks(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_block_that_a_leader_orders_above_an_unfinal_change_waits_for_it() {
+async fn nothing_comes_of_a_group_after_the_block_that_closes_it() {
     let mut stage = Stage::set("all").await;
     stage.liar.sign_no_votes();
     let mut story = decide(&stage, Change::Labels(["team".to_owned()].into()), &HONEST).await;
-    let change = story.height;
-    stage.order(&mut story, 1).await;
+    let (change, term, me) = (story.height, stage.liar.term(), stage.liar.raft_id);
+    stage.order(&mut story, 2).await;
     stage.both_stop_at(change).await;
-    let vote = stage.liar.vote_of(HONEST[0], change);
+    let closing = stage.liar.vote_of(HONEST[0], change);
     for actor in HONEST {
-        stage.liar.endorse(actor, vote).await;
+        stage.liar.endorse(actor, closing).await;
     }
-    stage.both_execute(change + 1).await;
     stage.both_finalize(change).await;
-}
 
-#[tokio::test(flavor = "multi_thread")]
-async fn large_changes_are_sent_in_several_answers() {
-    const CHANGES: usize = 8;
-    let stage = Stage::set("majority").await;
-    let mut story = stage.liar.beginning.clone();
-    for _ in 0..CHANGES {
-        let keys = (0..1000).map(|_| Digest(std::array::from_fn(|_| fastrand::u8(..))));
-        let changes = vec![Change::Revoke(keys.collect())];
-        for block in deciding_blocks(&stage, &mut story, ACTOR, changes, &HONEST) {
-            stage.liar.raft.propose(block).await.unwrap();
-        }
+    // The committed entries are void. The next block is the new group's.
+    stage.liar.sign_votes();
+    let answer = stage.collectors[1].submit(vec![event("db", "start")]).await;
+    assert_eq!(answer.unwrap().height, change + 1);
+    stage.both_finalize(change + 1).await;
+    let next = Block::decode(&stage.liar.fetch_block(HONEST[0], change + 1).await.block).unwrap();
+    let ordered = &next.proposal.header;
+    assert!(
+        ordered.leader.actor != ACTOR && ordered.term > term,
+        "{ordered:?}"
+    );
+
+    // In the new group, this heartbeat would make the liar the leader.
+    stage.liar.raft.shutdown().await;
+    let later = ordered.term + 100;
+    let heartbeat = forge::heartbeat(later, me).unwrap();
+    for (honest, actor) in HONEST.into_iter().enumerate() {
+        let answer = stage
+            .liar
+            .send(actor, me, MessageKind::AppendEntries, heartbeat.clone());
+        assert_eq!(answer.await.unwrap_err().code(), Code::Unavailable);
+        assert!(stage.status(honest).await.raft_term < later);
     }
-    stage.both_finalize(story.height).await;
-    let first = stage.readers[0].config_changes(0).await.unwrap().changes;
-    let bytes: usize = first.iter().map(|change| change.len()).sum();
-    assert!(bytes < 200_000, "{bytes} bytes");
-    let anchor = stage.members.anchor();
-    e2l_reader::learn_changes(&stage.readers[0], &anchor)
-        .await
-        .unwrap();
-    assert_eq!(anchor.count(), 1 + CHANGES);
+    stage.liar.speak_in_group(closing.header);
+    let answer = stage
+        .liar
+        .send(HONEST[0], me, MessageKind::AppendEntries, heartbeat);
+    answer.await.unwrap();
+    stage
+        .until_one(0, "it follows", |status| status.raft_term >= later)
+        .await;
 }

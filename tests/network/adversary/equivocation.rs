@@ -1,13 +1,19 @@
 //! A leader that tells each follower another story, and signs each one's result.
 
+use super::malicious_peer::{ACTOR, Story};
 use super::stage::{HONEST, NONE, Stage};
-use e2l_client::wire::StatusReply;
+use e2l_client::wire::{GetBlockReply, StatusReply};
+use e2l_client::{Verifier, VerifyError};
 use e2l_consensus::{MessageKind, forge};
-use e2l_tests::{PATIENCE, wait_until};
+use e2l_ledger::proof::FinalHeaderProof;
+use e2l_ledger::{Block, Canonical, Role};
+use e2l_reader::{Unproven, learn_changes};
+use e2l_tests::{Lie, LyingPeer, PATIENCE, wait_until};
+use std::sync::Arc;
 
-/// The leader sends the first honest peer one block, and the second another. The first then gets `longer_by` more blocks.
-async fn fork(stage: &mut Stage, longer_by: u64) {
-    let (mut long, mut short) = (stage.liar.beginning.clone(), stage.liar.beginning.clone());
+/// After a story, the leader sends the first honest peer one block, and the second another. The first then gets `longer_by` more blocks.
+async fn fork(stage: &mut Stage, shared: Story, longer_by: u64) {
+    let (height, mut long, mut short) = (shared.height + 1, shared.clone(), shared);
     let batch = stage.batch(1);
     let other = stage.liar.continue_story(&mut short, batch);
     for _ in 0..=longer_by {
@@ -16,8 +22,9 @@ async fn fork(stage: &mut Stage, longer_by: u64) {
         // No second block comes of the same proposal.
         stage.liar.propose(next, Some((HONEST[1], other.clone())));
     }
-    let is_forked =
-        |[one, other]: &[StatusReply; 2]| (one.applied_height, other.applied_height) == (1 + longer_by, 1);
+    let is_forked = |[one, other]: &[StatusReply; 2]| {
+        (one.applied_height, other.applied_height) == (height + longer_by, height)
+    };
     stage.until("each has its chain", PATIENCE, is_forked).await;
 }
 
@@ -29,10 +36,16 @@ fn has_halted(status: &StatusReply) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_forks_the_chain_is_convicted_and_the_honest_peers_halt() {
+async fn a_leader_that_forks_the_chain_is_convicted_and_the_others_resume_without_it() {
     let mut stage = Stage::set("majority").await;
+    let mut shared = stage.liar.beginning.clone();
+    stage.order(&mut shared, 1).await;
+    let sealed =
+        |height: u64| move |all: &[StatusReply; 2]| all.iter().all(|one| one.sealed_height == height);
+    stage.until("block 1 is sealed", PATIENCE, sealed(1)).await;
+    let mut old_chain = vec![stage.readers[0].block(1).await.unwrap()];
     stage.cut(true);
-    fork(&mut stage, 20).await;
+    fork(&mut stage, shared, 20).await;
     let are_final = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == one.applied_height);
     stage.until("both chains are final", PATIENCE, are_final).await;
 
@@ -41,19 +54,81 @@ async fn a_leader_that_forks_the_chain_is_convicted_and_the_honest_peers_halt() 
         .until("both halt", PATIENCE, |all| all.iter().all(has_halted))
         .await;
     let outcome = stage.outcome().await;
-    assert_eq!((outcome.conflicting_finals, outcome.sealed), (vec![1], [0, 0]));
+    assert_eq!((outcome.conflicting_finals, outcome.sealed), (vec![2], [1, 1]));
     // The two quorum certificates have only the liar's key in common.
-    wait_until("its votes convict it", PATIENCE, || {
+    let convicts = |stage: &Stage| {
         let found = stage.network.json(HONEST[0], &["evidence"]).to_string();
-        found.contains("endorsed two headers at height 1").then_some(())
+        found.contains("endorsed two headers at height 2")
+    };
+    wait_until("its votes convict it", PATIENCE, || {
+        convicts(&stage).then_some(())
     });
     stage.only_the_guilty_is_convicted(&HONEST);
+    for height in [2, 3] {
+        old_chain.push(stage.readers[0].block(height).await.unwrap());
+    }
+
+    // The liar keeps running. Both branches have a quorum certificate, so block 1 is the base.
+    for actor in HONEST {
+        stage.network.stop_peer(actor);
+    }
+    stage.network.resume(&HONEST, &["--drop", ACTOR]);
+    let propose = ["--timeout", "60s", "proposal", "create", "labels", "team"];
+    stage.network.run(HONEST[1], &propose);
+    stage.until("the two seal block 3", PATIENCE, sealed(3)).await;
+    let ledger = stage.members.same_ledgers(&HONEST, 3).await.unwrap();
+    assert_eq!(ledger.encoded[0], old_chain[0].block);
+    assert!(ledger.blocks[1].proposal.is_resume());
+    assert!(convicts(&stage), "the evidence is kept");
+    stage.only_the_guilty_is_convicted(&HONEST);
+
+    stage.liar.stop().await;
+    a_reader_refuses_abandoned_blocks(&stage, old_chain).await;
+}
+
+/// The liar's peer serves blocks 1 to 3 of the chain before the resume, of which the last two are abandoned.
+async fn a_reader_refuses_abandoned_blocks(stage: &Stage, old_chain: Vec<GetBlockReply>) {
+    let lie: Lie = Arc::new(move |bytes: &mut Vec<u8>| {
+        let old = |height: u64| &old_chain[usize::try_from(height).unwrap() - 1];
+        if let Ok(block) = Block::decode(bytes) {
+            *bytes = old(block.header.height).block.to_vec();
+        } else if let Ok(proof) = FinalHeaderProof::decode(bytes) {
+            *bytes = old(proof.header.height).finality.to_vec();
+        }
+    });
+    // The stand-in has a runtime of its own, so another thread starts and drops it.
+    let (members, (ready, is_ready)) = (stage.members.clone(), tokio::sync::oneshot::channel());
+    let (_serving, stopped) = std::sync::mpsc::channel::<()>();
+    std::thread::spawn(move || {
+        let _peer = wait_until("the liar's address is free", PATIENCE, || {
+            LyingPeer::start(&members, ACTOR, HONEST[0], lie.clone()).ok()
+        });
+        ready.send(()).unwrap();
+        let _ = stopped.recv();
+    });
+    is_ready.await.unwrap();
+
+    let identity = stage.members.identity(HONEST[0], Role::Client, "client").unwrap();
+    let liar = stage.members.only(&identity, ACTOR).unwrap();
+    let reader = Verifier::new(liar, Arc::new(stage.members.anchor()));
+    // The genesis alone does not tell.
+    for height in 1..=3 {
+        reader.block(height).await.unwrap();
+    }
+    learn_changes(&stage.readers[0], reader.anchor()).await.unwrap();
+    for height in [3, 2] {
+        let refused = reader.block(height).await.map(drop);
+        let is_unproven = matches!(refused, Err(VerifyError::Unproven(Unproven::Proof(_))));
+        assert!(is_unproven, "block {height}: {refused:?}");
+    }
+    reader.block(1).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_conflicting_becomes_final_where_all_must_endorse() {
     let mut stage = Stage::set("all").await;
-    fork(&mut stage, 0).await;
+    let beginning = stage.liar.beginning.clone();
+    fork(&mut stage, beginning, 0).await;
     let warns = |one: &StatusReply| {
         one.alarms
             .iter()

@@ -16,7 +16,7 @@ fn with_request(stage: &Stage, story: &mut Story) -> Bytes {
         function: "propose".to_owned(),
         argument: story.height.to_le_bytes().to_vec(),
     };
-    let request = SignedRequest::sign(stage.members.digest(), [7; 16], 1000, call, &*admin);
+    let request = SignedRequest::sign(stage.members.digest(), 0, [7; 16], 1000, call, &*admin);
     let certificate = admin.certificate().der().to_vec();
     stage
         .liar

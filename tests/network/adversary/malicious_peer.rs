@@ -10,7 +10,6 @@ use e2l_client::wire::peering_server::Peering;
 use e2l_client::wire::{
     AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, ForwardReply,
     ForwardRequest, ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal as WireRefusal,
-    StandingReply, StandingRequest,
 };
 use e2l_client::{Channel, IncomingLimits, Target, TlsIncoming, connect_lazy, peering_server, serve};
 use e2l_consensus::{
@@ -19,9 +18,10 @@ use e2l_consensus::{
 };
 use e2l_identity::{ExpectedPeer, Identity, StaticTrust, client_config, server_config};
 use e2l_ledger::{
-    Canonical, Digest, Envelope, GenesisFile, Limits, PackedEnvelope, PackedProposal, ProposalHeader,
-    RaftStanding, Role, SignedProposal, SignedStanding, SignedVote, Signer, SigningKey, Vote,
+    Canonical, Digest, Envelope, Limits, PackedEnvelope, PackedProposal, ProposalHeader, Role,
+    SignedProposal, SignedVote, Signer, SigningKey, Vote,
 };
+use e2l_store::RaftLog;
 use e2l_tests::{Members, PATIENCE, announce, eventually, wait_until};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -30,7 +30,7 @@ use lines::Lines;
 use no_ledger::NoLedger;
 use service::Service;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::sync::oneshot;
@@ -85,10 +85,12 @@ struct Lies {
     mute: AtomicBool,
     /// Whether it lets those who ask for blocks wait without end.
     stalls: AtomicBool,
+    /// The lowest final height that it claims.
+    claimed_height: AtomicU64,
     /// Blocks that it shows to whoever asks for any.
     blocks: Mutex<Vec<GetBlockReply>>,
-    /// What it says of its log instead of its usual claims, and how often it has.
-    standing: Mutex<Option<(StandingReply, usize)>>,
+    /// What its next answer to an actor's peer shows as that peer's own vote.
+    callers_votes: Mutex<BTreeMap<String, Bytes>>,
 }
 
 impl Lies {
@@ -103,8 +105,16 @@ impl Lies {
             .map(|vote| SignedVote::sign(vote, key).encode().into());
         let reply = AnnounceReply {
             applied_height: announced.applied_height,
-            final_height: announced.final_height,
+            final_height: announced
+                .final_height
+                .max(self.claimed_height.load(Ordering::SeqCst)),
             votes: votes.into_iter().collect(),
+            callers_vote: self
+                .callers_votes
+                .lock()
+                .unwrap()
+                .remove(actor)
+                .unwrap_or_default(),
             ..AnnounceReply::default()
         };
         if !announced.votes.is_empty() {
@@ -159,17 +169,16 @@ impl MaliciousPeer {
         }
         let lines = Arc::new(Lines {
             raft_id,
-
+            group: Mutex::new(members.genesis_header().digest()),
             channels,
             lies: lies.clone(),
         });
+        // It stands at once, and its first election is the only one.
+        lines.others_vote().await;
         let directory = tempfile::tempdir().unwrap();
-        let application = Arc::new(NoLedger {
-            voters: voters.keys().copied().collect(),
-            marker: Mutex::default(),
-        });
-        let options = RaftOptions::new(raft_id, directory.path().join("raft"));
-        let raft = RaftNode::start(options, application, lines.clone())
+        let log = RaftLog::open(&directory.path().join("raft")).unwrap();
+        let options = RaftOptions::new(raft_id, voters.keys().copied().collect());
+        let raft = RaftNode::start(options, log, Arc::new(NoLedger), lines.clone())
             .await
             .unwrap();
         let raft = Arc::new(raft);
@@ -177,7 +186,7 @@ impl MaliciousPeer {
         let incoming = TlsIncoming::bind(listen.parse().unwrap(), tls, IncomingLimits::default());
         let incoming = incoming.await.unwrap();
         let routes = Routes::new(peering_server(Service {
-            network: members.digest(),
+            lines: lines.clone(),
             raft: raft.clone(),
             signing_key: signing_key.clone(),
             lies: lies.clone(),
@@ -187,9 +196,7 @@ impl MaliciousPeer {
             let _ = stopped.await;
         };
         tokio::spawn(serve(routes, incoming, until, Duration::ZERO));
-        let genesis = std::fs::read(members.home(ACTOR, "peer").join("../../../genesis.json")).unwrap();
-        let genesis: GenesisFile = serde_json::from_slice(&genesis).unwrap();
-        let header = genesis.genesis.header();
+        let header = members.genesis_header();
         let mut peer = Self {
             raft,
             identity,
@@ -210,9 +217,6 @@ impl MaliciousPeer {
             stop: Some(stop),
             _directory: directory,
         };
-        // Its first election is the only one.
-        peer.others_vote().await;
-        peer.raft.initialize().await.unwrap();
         if peer.wins().await {
             peer.others_follow().await;
             return Some(peer);
@@ -221,32 +225,28 @@ impl MaliciousPeer {
         None
     }
 
-    /// Waits until both honest peers take part in Raft. A peer that has just started refuses Raft messages.
+    /// Waits until the honest peers vote in its group.
     pub async fn others_vote(&self) {
-        for channel in self.lines.channels.values() {
-            let stub = PeeringClient::new(channel.clone());
-            eventually("the honest peers vote", PATIENCE, || {
-                let mut stub = stub.clone();
-                async move {
-                    let standing = stub.standing(StandingRequest {}).await?.into_inner();
-                    anyhow::ensure!(standing.voting, "{standing:?}");
-                    Ok(())
-                }
-            })
-            .await
-            .unwrap();
-        }
+        self.lines.others_vote().await;
     }
 
-    /// Waits until both honest peers have its first entry and know that it runs. It has won with one of them, and both have found its port
-    /// closed when they started.
-    async fn others_follow(&self) {
-        for channel in self.lines.channels.values() {
-            let follows = || async {
-                let mut stub = PeeringClient::new(channel.clone());
+    /// From now on it sends and takes the messages of the Raft group that this header has opened.
+    pub fn speak_in_group(&self, header: Digest) {
+        *self.lines.group.lock().unwrap() = header;
+    }
 
-                let standing = stub.standing(StandingRequest {}).await?.into_inner();
-                anyhow::ensure!(standing.last >= self.beginning.entry, "{standing:?}");
+    /// Waits until the honest peers have its first entry. It has won with a part of them.
+    async fn others_follow(&self) {
+        let (term, me) = (self.term(), self.raft_id);
+        let body = forge::append((term, me), (term, me, self.beginning.entry), Vec::new(), false).unwrap();
+        for target in self.lines.channels.keys() {
+            let follows = || async {
+                let reply = self
+                    .lines
+                    .raft(*target, me, MessageKind::AppendEntries, body.clone())
+                    .await?;
+                // postcard: `Success` is the first variant.
+                anyhow::ensure!(reply.body[..] == [0], "{reply:?}");
                 Ok(())
             };
             eventually("the honest peers follow", PATIENCE, follows)
@@ -334,9 +334,19 @@ impl MaliciousPeer {
         self.lies.mute.store(true, Ordering::SeqCst);
     }
 
+    /// Ends [`sign_no_votes`](Self::sign_no_votes).
+    pub fn sign_votes(&self) {
+        self.lies.mute.store(false, Ordering::SeqCst);
+    }
+
     /// From now on it takes every question for blocks, and never answers one.
     pub fn stall(&self) {
         self.lies.stalls.store(true, Ordering::SeqCst);
+    }
+
+    /// From now on it claims more final blocks than anybody has.
+    pub fn claim_more_blocks(&self) {
+        self.lies.claimed_height.store(1 << 40, Ordering::SeqCst);
     }
 
     /// Shows these blocks to whoever asks for any.
@@ -344,31 +354,15 @@ impl MaliciousPeer {
         *self.lies.blocks.lock().unwrap() = blocks;
     }
 
-    /// Says from now on that it leads, and that its log ends at this entry.
-    pub fn say_log_ends_at(&self, last: u64) {
-        let reply = StandingReply {
-            term: self.term(),
-            leads: true,
-            last,
-            voting: true,
-            ..StandingReply::default()
-        };
-        self.say_standing(reply);
+    /// Shows an actor's peer this vote as its own, once.
+    pub fn show_callers_vote(&self, actor: &str, vote: &SignedVote) {
+        let mut votes = self.lies.callers_votes.lock().unwrap();
+        votes.insert(actor.to_owned(), vote.encode().into());
     }
 
-    /// Gives this answer to every `Standing` request.
-    pub fn say_standing(&self, reply: StandingReply) {
-        *self.lies.standing.lock().unwrap() = Some((reply, 0));
-    }
-
-    /// How often it has said that.
-    pub fn times_said(&self) -> usize {
-        self.lies
-            .standing
-            .lock()
-            .unwrap()
-            .as_ref()
-            .map_or(0, |(_, told)| *told)
+    /// Whether it has shown that vote.
+    pub fn has_shown_callers_vote(&self) -> bool {
+        self.lies.callers_votes.lock().unwrap().is_empty()
     }
 
     /// Appends entries after the term's first at one actor's peer, behind the back of its own Raft. `None` is an empty entry.
@@ -479,6 +473,7 @@ impl MaliciousPeer {
             from_height: height,
             limit: 1,
             proofs_only: false,
+            unfinal: false,
         };
         let mut fetched = self.stub(actor).fetch_blocks(request).await.unwrap().into_inner();
         fetched.message().await.unwrap().unwrap()

@@ -19,6 +19,7 @@ fn approval(stage: &Stage, admin: &Identity, nonce: u64, argument: Vec<u8>) -> E
     let nonce = u128::from(nonce).to_be_bytes();
     Envelope::Request(SignedRequest::sign(
         stage.members.digest(),
+        0,
         nonce,
         5000,
         call,

@@ -78,6 +78,7 @@ async fn a_peer_that_never_answers_holds_up_neither_a_repair_nor_a_restore() {
     stage.liar.stall();
     assert_eq!(repairer_of(&mut stage, victim, 1), other);
 
+    stage.liar.claim_more_blocks();
     let ledger = stage.members.home(victim, "peer").join("data/ledger");
     stage.network.stop_peer(victim);
     Intruder::open(&ledger).unwrap().drop_column("state").unwrap();
@@ -109,6 +110,7 @@ async fn a_restore_goes_on_after_a_restart_at_a_block_that_only_a_later_one_prov
     proof.descendants.push(second);
     first.finality = proof.encode().into();
     stage.liar.show_blocks(vec![first]);
+    stage.liar.claim_more_blocks();
     stage.network.stop_peer(other);
     stage.network.stop_peer(victim);
     stage.network.set_ledger_aside(victim);
@@ -125,7 +127,7 @@ async fn a_restore_goes_on_after_a_restart_at_a_block_that_only_a_later_one_prov
         stage
             .network
             .peer_log(victim)
-            .contains("] height=1")
+            .contains("peer.toml height=1")
             .then_some(())
     });
     restoring.kill().await.unwrap();

@@ -1,12 +1,10 @@
 //! Blocks and terms that are dated wrongly, and a peer whose clock is ahead.
 
-use super::changes::deciding_blocks;
-use super::malicious_peer::{ACTOR, Story, now_nano};
+use super::malicious_peer::now_nano;
 use super::stage::{HONEST, Stage};
 use e2l_client::wire::StatusReply;
 use e2l_consensus::{MessageKind, forge};
-use e2l_ledger::governance::Change;
-use e2l_ledger::{Canonical, Limits, PackedProposal};
+use e2l_ledger::{Canonical, PackedProposal};
 use e2l_reader::rfc3339;
 use e2l_tests::{HostClock, PATIENCE, eventually, wait_until};
 
@@ -156,68 +154,4 @@ async fn a_fast_clock_takes_no_early_block_when_one_of_five_is_away() {
     })
     .await
     .unwrap();
-}
-
-/// A network whose blocks may be dated an hour ahead.
-async fn with_a_wide_drift() -> Stage {
-    Stage::set_with(&["--limit", "clock_drift_ms=3600000"]).await
-}
-
-/// Continues a story with the blocks that lower the drift to five seconds.
-fn lowering_blocks(stage: &Stage, story: &mut Story) -> Vec<bytes::Bytes> {
-    let limits = Limits {
-        clock_drift_ms: 5000,
-        ..stage.members.config().limits.clone()
-    };
-    deciding_blocks(stage, story, ACTOR, vec![Change::Limits(limits)], &HONEST)
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_block_that_one_peer_took_before_the_drift_was_lowered_is_taken_by_the_other() {
-    let mut stage = with_a_wide_drift().await;
-    stage.liar.sign_no_votes();
-    let mut story = stage.liar.beginning.clone();
-    let mut entries = Vec::from_iter(lowering_blocks(&stage, &mut story).into_iter().map(Some));
-    stage.liar.append(HONEST[1], entries.clone(), true).await;
-    stage
-        .until_one(1, "the drift is lowered", |status| {
-            status.applied_height == story.height
-        })
-        .await;
-
-    // The other peer judges this block before it has executed the change.
-    let batch = stage.batch(0);
-    let early = stage.liar.sign(&story, now_nano() + HOUR - 60 * SECOND, batch);
-    entries.push(Some(story.add(&early)));
-    stage.liar.append(HONEST[0], entries, true).await;
-    stage
-        .until_one(0, "it is executed", |status| {
-            status.applied_height == story.height
-        })
-        .await;
-    stage.the_honest_go_on(1).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_void_proposal_does_not_keep_the_old_drift_in_force() {
-    let mut stage = with_a_wide_drift().await;
-    let (mut story, ahead) = (stage.liar.beginning.clone(), now_nano() + HOUR - 60 * SECOND);
-    let mut skipping = story.clone();
-    skipping.height += 1;
-    let batch = stage.batch(1);
-    let void = stage.liar.sign(&skipping, ahead, batch.clone());
-    stage.liar.raft.propose(skipping.add(&void)).await.unwrap();
-    story.entry += 1;
-    for payload in lowering_blocks(&stage, &mut story) {
-        stage.liar.raft.propose(payload).await.unwrap();
-    }
-    // The old drift ends after this many blocks.
-    stage.order(&mut story, 128).await;
-
-    let early = stage.liar.sign(&story, ahead, batch);
-    stage
-        .liar
-        .propose(PackedProposal::pack(&early).encode().into(), None);
-    stage.both_log("more than 5000 ms ahead of this peer's clock");
-    stage.the_honest_go_on(0).await;
 }

@@ -1,6 +1,5 @@
 //! A leader orders blocks, and keeps back its endorsements of them.
 
-use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
 use e2l_ledger::proof::{FinalHeaderProof, WINDOW};
 use e2l_ledger::{Canonical, Digest, Vote};
@@ -70,11 +69,9 @@ async fn a_restored_peer_executes_again_all_unfinal_blocks_that_it_has_signed() 
     stage.network.stop_peer(HONEST[0]);
     // Only the Raft log still has these blocks.
     std::fs::remove_dir_all(stage.members.home(HONEST[0], "peer").join("data/ledger")).unwrap();
+    stage.liar.stop().await;
     for actor in [HONEST[1], HONEST[0]] {
-        stage
-            .network
-            .try_start_peer(actor, &["--without", ACTOR])
-            .unwrap();
+        stage.network.start_peer(actor);
     }
     stage.both_finalize(WINDOW).await;
 }

@@ -52,7 +52,7 @@ async fn say_padded(
         function: "say".to_owned(),
         argument,
     };
-    let request = SignedRequest::sign(network, number.to_le_bytes(), 5000, call, admin);
+    let request = SignedRequest::sign(network, 0, number.to_le_bytes(), 5000, call, admin);
     let done = client.submit(Envelope::Request(request).encode().into()).await;
     done.unwrap().codes.iter().all(|code| *code == 0)
 }

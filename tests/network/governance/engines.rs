@@ -1,7 +1,7 @@
 //! A network goes on with another release, at one height and under load.
 
 use super::steps::refused;
-use e2l_tests::{Load, Members, Network, PATIENCE, binary, copy_dir, free_addresses, said, wait_until};
+use e2l_tests::{Load, Members, Network, PATIENCE, binary, free_addresses, said, wait_until};
 
 /// Repeats a command until the peers have declared the engine, and returns the proposal's id.
 fn once_declared(network: &Network, actor: &str, arguments: &[&str]) -> String {
@@ -32,8 +32,6 @@ async fn another_release_takes_over_where_its_engine_comes_into_force() {
     assert!(why.contains("the peer of `user` could not execute with"), "{why}");
     network.approve(&["developer"], &id);
     network.stop_peer("user");
-    let backup = network.root().join("backup");
-    copy_dir(&network.root().join("actors/user/peer/data"), &backup);
     install(&network, "user");
     network.start_peer("user");
     once_declared(&network, "user", &["proposal", "approve", &id]);
@@ -53,20 +51,19 @@ async fn another_release_takes_over_where_its_engine_comes_into_force() {
 
     // The first release hands over at each start, with the operator's options.
     network.stop_peer("user");
-    let options = ["--without", "developer", "--accept-time", "2026-01-31T12:00:00Z"];
+    let options = ["--accept-time", "2026-01-31T12:00:00Z"];
     network.try_start_peer("user", &options).unwrap();
-    let status = said(&network.e2l("user", &["peer", "status", "-o", "json"]));
-    assert!(status.contains("left out developer"), "{status}");
+    wait_until("the next release has the option", PATIENCE, || {
+        let log = network.peer_log("user");
+        log.contains("the operator has accepted block times")
+            .then_some(())
+    });
 
     // It also hands over if it fetches the change, and no leader brings it.
     network.stop_peer("user");
-    let data = network.lose_data("user");
-    copy_dir(&backup, &data);
-    std::fs::write(data.join("accept-loss"), "").unwrap();
+    network.set_ledger_aside("user");
     network.start_peer("user");
-    wait_until("it has recovered", PATIENCE, || {
-        (!data.join("accepting-loss").exists()).then_some(())
-    });
+    members.settled(&Network::actors(), 1).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

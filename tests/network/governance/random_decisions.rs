@@ -43,7 +43,7 @@ impl Admins {
         };
         let expiry = self.members.config().limits.request_expiry(height);
         let nonce = self.random.u128(..).to_be_bytes();
-        let request = SignedRequest::sign(self.members.digest(), nonce, expiry, call, admin);
+        let request = SignedRequest::sign(self.members.digest(), 0, nonce, expiry, call, admin);
         let client = self.members.only(admin, "provider").unwrap();
         async move {
             client

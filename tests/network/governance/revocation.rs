@@ -65,7 +65,7 @@ async fn a_stolen_admin_key_that_has_used_up_the_quota_is_revoked() {
             function: function::APPROVE.to_owned(),
             argument: vec![0; 4_000_000],
         };
-        let request = SignedRequest::sign(members.digest(), [nonce; 16], 500, call, &stolen);
+        let request = SignedRequest::sign(members.digest(), 0, [nonce; 16], 500, call, &stolen);
         if let Err(error) = thief.submit(Envelope::Request(request).encode().into()).await {
             assert!(error.to_string().contains("may write in a day"), "{error}");
             break;

@@ -46,7 +46,7 @@ pub async fn propose_with_components(
     };
     let admin = members.identity("provider", Role::Admin, "admin").unwrap();
     let nonce = fastrand::u128(..).to_le_bytes();
-    let request = SignedRequest::sign(members.digest(), nonce, 1000, call, &*admin);
+    let request = SignedRequest::sign(members.digest(), 0, nonce, 1000, call, &*admin);
     let client = members.client(&admin, "provider").unwrap();
     let envelope = Envelope::Request(request).encode();
     (id, client.submit(envelope.into()).await.unwrap())

@@ -39,7 +39,7 @@ async fn reject(members: &Members, thief: &Identity, id: &str, nonce: u128) -> b
         function: function::REJECT.to_owned(),
         argument: Decision { proposal }.encode(),
     };
-    let request = SignedRequest::sign(members.digest(), nonce.to_be_bytes(), 50_000, call, thief);
+    let request = SignedRequest::sign(members.digest(), 0, nonce.to_be_bytes(), 50_000, call, thief);
     let client = members.only(thief, "provider").unwrap();
     client
         .submit(Envelope::Request(request).encode().into())

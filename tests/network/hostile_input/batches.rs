@@ -333,7 +333,7 @@ fn requests(cases: &mut Cases, admin: &Arc<Identity>) {
     let network = cases.honest.header(&[]).network;
     let call = cases.calls().remove(0);
     let sign = |network, expires_at, signer: &Identity| {
-        SignedRequest::sign(network, [7; 16], expires_at, call.clone(), signer)
+        SignedRequest::sign(network, 0, [7; 16], expires_at, call.clone(), signer)
     };
     let encode = |request| Envelope::Request(request).encode();
     let by_collector = encode(sign(network, 100, &cases.honest.identity));

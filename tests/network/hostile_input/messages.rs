@@ -221,6 +221,7 @@ async fn numbers_at_their_ends_harm_nobody() {
                 from_height,
                 limit,
                 proofs_only,
+                unfinal: false,
             };
             let reply = ask(&caller, "Peering/FetchBlocks", &blocks).await;
             reply.is("blocks", Code::Ok, "");

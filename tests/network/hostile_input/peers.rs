@@ -48,6 +48,7 @@ async fn raft_messages_in_anothers_name_or_without_sense_are_refused() {
     let liar = liar(&stage);
     let identity = stage.members.identity(liar, Role::Peer, "peer").unwrap();
     let me = raft_id(&stage, liar);
+    let group = Bytes::from(stage.members.genesis_header().digest().0.to_vec());
     let huge = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01];
     for target_actor in Network::actors().into_iter().filter(|actor| *actor != liar) {
         let caller = stage.caller(&identity, target_actor).await;
@@ -120,7 +121,7 @@ async fn raft_messages_in_anothers_name_or_without_sense_are_refused() {
                 kind,
                 body,
                 format: MESSAGE_FORMAT,
-                ..Default::default()
+                group: group.clone(),
             };
             let reply = caller.call("Peering/Raft", &message).await.unwrap();
             reply.is(&what, code, says);
@@ -350,7 +351,7 @@ async fn refused_envelopes_count_towards_the_size_of_a_forwarded_message() {
         argument: vec![0; 4 << 20],
     };
     // It is signed for another network, and has 17 KB when it is packed.
-    let request = Envelope::Request(SignedRequest::sign(Digest::ZERO, [0; 16], 99, call, &admin));
+    let request = Envelope::Request(SignedRequest::sign(Digest::ZERO, 0, [0; 16], 99, call, &admin));
     let envelope = wire::ForwardedEnvelope {
         packed: PackedEnvelope::pack(&request).encode().into(),
         certificate: admin.certificate().der().to_vec().into(),

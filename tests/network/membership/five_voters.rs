@@ -39,28 +39,6 @@ async fn two_actors_that_are_gone_are_removed_together() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "long"]
-async fn two_peers_that_rejoin_together_vote_again() {
-    let mut network = without_two().await;
-    // Neither can finish before both have said that they rejoin.
-    network.stop_peer("user");
-    for actor in LOST {
-        network.try_start_peer(actor, &["--rejoin"]).unwrap();
-    }
-    both_log(&network, "does not vote until");
-    network.start_peer("user");
-    both_log(&network, "votes again");
-}
-
-fn both_log(network: &Network, words: &str) {
-    for actor in LOST {
-        wait_until(words, PATIENCE, || {
-            network.peer_log(actor).contains(words).then_some(())
-        });
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "long"]
 async fn a_new_peer_counts_the_endorsements_of_the_one_that_it_replaces() {
     let mut network = without_two().await;
     let config = Members::of(&network).unwrap().config().clone();

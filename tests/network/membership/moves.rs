@@ -1,6 +1,6 @@
 //! A peer moves to another address, and the other programs find it there.
 
-use super::{other, proposal, proposed, status};
+use super::{other, proposed, status};
 use e2l_ledger::governance::NewActor;
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Approval, Canonical, GenesisFile, Role};
@@ -12,7 +12,7 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 /// Moves an actor's peer to another address, in the order that also works while another peer is down.
-pub fn move_peer(network: &mut Network, actor: &str, address: &str) {
+fn move_peer(network: &mut Network, actor: &str, address: &str) {
     proposed(network, actor, &["peer", "move", "--force", address]);
     network.stop_peer(actor);
     network.listen_at(actor, address);
@@ -73,7 +73,7 @@ async fn a_collector_saves_changes_without_their_proofs() {
     let reader = members.identity("developer", Role::Client, "client").unwrap();
     let client = members.only(&reader, "developer").unwrap();
     let both = eventually("both moves are proven", PATIENCE, || async {
-        let proofs = client.config_changes(0).await?.changes;
+        let proofs = client.config_changes(0, 0).await?.changes;
         anyhow::ensure!(proofs.len() == 2, "{} are", proofs.len());
         Ok(Vec::from_iter(proofs.into_iter().map(Vec::from)))
     });
@@ -209,11 +209,8 @@ fn a_peer_whose_address_nobody_can_use_is_away_and_stops_nobody() {
 #[ignore = "long"]
 fn a_peer_restores_its_ledger_from_a_successor_at_the_same_address() {
     let mut network = Network::start(1);
-    let address = Members::of(&network).unwrap().address("developer").unwrap();
     network.kill_peer("developer");
-    proposal(&network.replace_peer("developer", "peer-2", &address));
-    network.replace_peer_files("developer", "peer-2");
-    network.start_peer("developer");
+    network.replace_and_start("developer", "peer-2");
     network.decide(&["proposal", "create", "labels", "team"]);
     network.wait_until_final(network.view("provider").unwrap().final_height);
     network.stop_peer("user");

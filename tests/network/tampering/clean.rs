@@ -29,9 +29,8 @@ pub fn run(stage: &Stage, in_place: u64, at_start: u64) {
     }
     for _ in 0..at_start {
         stage.renew();
-        let mut open = stage.open();
+        let open = stage.open();
         assert_eq!(open.restoring, None, "a false alarm");
-        open.compare_log(stage.options(), false).unwrap();
         assert_eq!(open.node.alarms.active(), [], "a false alarm");
         close(open);
     }

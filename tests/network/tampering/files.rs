@@ -2,10 +2,10 @@
 //! databases.
 
 use crate::edits::Kinds;
-use crate::raft::DISPENSABLE;
+use crate::raft::is_used;
 use crate::stage::{Stage, close, stop};
 use crate::start::is_set_aside;
-use e2l_store::{Intruder, RawRecord};
+use e2l_store::Intruder;
 use e2l_tests::copy_dir;
 use fastrand::Rng;
 use std::fs;
@@ -42,20 +42,27 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
     edits
 }
 
-/// The ledger is set aside, or behind and the others know it, or whole, as reading all of it shows.
+/// The ledger is set aside, or behind and known to be, or whole, as reading all of it shows.
 fn ledger(stage: &Stage, what: &str) -> usize {
     let open = stage.open();
-    if open.restoring.is_some() {
+    let is_behind = open
+        .restoring
+        .as_ref()
+        .is_some_and(|why| why.contains("an older one"));
+    if open.restoring.is_some() && !is_behind {
         is_set_aside(stage, &open);
         close(open);
         return 0;
     }
     let height = open.node.newest().header.height;
+    assert_eq!(
+        is_behind,
+        height < stage.height,
+        "{what}: it ends at height {height}"
+    );
     let mender = stage.mender(open);
     let read = stage.truth.compare(&mender, height);
-    if height < stage.height {
-        let known = mender.own_votes().iter().map(|vote| vote.height).max();
-        assert_eq!(known, Some(stage.height), "{what}: the others know what is lost");
+    if is_behind {
         stop(mender);
         return 1;
     }
@@ -79,34 +86,19 @@ fn ledger(stage: &Stage, what: &str) -> usize {
     0
 }
 
-/// The log is refused, or it is whole, as reading all of it shows.
+/// The log is not used, or it has the true entries up to some index.
 fn raft(stage: &Stage, what: &str) -> usize {
-    let mut open = stage.open();
-    let outcome = match open.compare_log(stage.options(), false) {
-        Err(error) => {
-            let said = format!("{error:#}");
-            assert!(
-                said.contains("--rejoin"),
-                "{what}: it must say what to do: {said}"
-            );
-            0
-        }
-        Ok(_) => {
-            let intruder = Intruder::open(&stage.scratch().join("raft")).unwrap();
-            for (column, truth) in &stage.raft_records {
-                let needed = |record: &&RawRecord| !DISPENSABLE.contains(&record.key.as_slice());
-                let found = intruder.records(column).unwrap();
-                let missing = truth.iter().filter(needed).find(|record| !found.contains(record));
-                assert!(
-                    missing.is_none(),
-                    "{what}: {missing:02x?} is gone, and nobody noticed"
-                );
-            }
-            2
-        }
-    };
-    close(open);
-    outcome
+    if !is_used(stage) {
+        return 0;
+    }
+    let intruder = Intruder::open(&stage.scratch().join("raft")).unwrap();
+    let entries = intruder.records("entries").unwrap();
+    assert!(stage.raft_entries.starts_with(&entries), "{what}: a false entry");
+    if entries.len() < stage.raft_entries.len() {
+        1
+    } else {
+        2
+    }
 }
 
 /// Damages a file of a kind; says how.

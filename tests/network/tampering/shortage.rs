@@ -18,7 +18,7 @@ pub fn starve(stage: &Stage) -> u64 {
         };
         let said = format!("{error:#}");
         assert!(
-            !said.contains("--rejoin"),
+            !said.contains("e2l peer replace"),
             "a good vote is called damaged: {said}"
         );
         assert!(
@@ -30,10 +30,9 @@ pub fn starve(stage: &Stage) -> u64 {
 }
 
 fn start(stage: &Stage) -> anyhow::Result<()> {
-    let mut open = open_ledger(stage.options())?;
-    let compared = open.compare_log(stage.options(), false);
+    let open = open_ledger(stage.options())?;
     let restoring = open.restoring.clone();
     close(open);
     assert_eq!(restoring, None);
-    compared.map(|_| ())
+    Ok(())
 }

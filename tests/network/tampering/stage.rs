@@ -20,8 +20,6 @@ pub const CONTAINERS: u64 = 7;
 const CLOSING: Duration = Duration::from_secs(20);
 /// Whose files are edited.
 const VICTIM: &str = "user";
-/// Both columns of a Raft log.
-const RAFT_COLUMNS: [&str; 2] = ["entries", "meta"];
 
 /// Records of the columns of one database.
 pub type Records = HashMap<&'static str, Vec<RawRecord>>;
@@ -37,8 +35,8 @@ pub struct Stage {
     pub truth: Truth,
     /// The ledger's records as they were.
     pub records: Records,
-    /// The Raft log's.
-    pub raft_records: Records,
+    /// The Raft log's entries as they were.
+    pub raft_entries: Vec<RawRecord>,
     older: HashMap<&'static str, Older>,
 }
 
@@ -81,7 +79,7 @@ impl Stage {
         let stage = Self {
             truth: runtime.block_on(Truth::of(&members, &collector.member(), height)),
             records: records_of(&directory, "pristine", "ledger", &Intruder::COLUMNS),
-            raft_records: records_of(&directory, "pristine", "raft", &RAFT_COLUMNS),
+            raft_entries: records_of(&directory, "pristine", "raft", &["entries"])["entries"].clone(),
             older: older
                 .into_iter()
                 .map(|(name, records)| (name, by_key(records)))
@@ -92,12 +90,6 @@ impl Stage {
             height,
         };
         stage.renew();
-        let mender = stage.mender(stage.open());
-        assert!(
-            !mender.own_votes().is_empty(),
-            "the others know what this peer has signed"
-        );
-        stop(mender);
         stage
     }
 

@@ -27,7 +27,7 @@ pub async fn blocks(desk: &Desk, from: Option<u64>, count: u32, newest: u64) -> 
             "height": height, "time": milliseconds(block.header.time_nano), "block": block.header.digest(),
             "previous": block.header.previous, "leader": block.proposal.header.leader.actor, "term": block.proposal.header.term,
             "transactions": block.header.transactions, "endorsed_by": proven.endorsed_by, "voters": proven.voters,
-            "shown": transactions(&block),
+            "is_resume": block.proposal.is_resume(), "shown": transactions(&block),
         }));
     }
     Ok(json!({ "blocks": blocks, "newest": newest }))

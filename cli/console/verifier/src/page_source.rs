@@ -129,8 +129,8 @@ impl Source for PageSource {
             .await
     }
 
-    async fn config_changes(&self, after: u64) -> Result<Vec<Bytes>, Failure> {
-        self.ask(format!("changes?after={after}")).await
+    async fn config_changes(&self, after: u64, epoch: u64) -> Result<Vec<Bytes>, Failure> {
+        self.ask(format!("changes?after={after}&epoch={epoch}")).await
     }
 
     async fn ancestry(&self, heights: &[Heights]) -> Result<Bytes, Failure> {

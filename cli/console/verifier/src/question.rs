@@ -147,6 +147,7 @@ impl Question {
             "verified": {
                 "height": block.header.height, "time": milliseconds(block.header.time_nano), "block": block.header.digest(),
                 "endorsed_by": block.endorsed_by, "voters": block.voters, "newest": newest, "left_out": left_out,
+                "epoch": desk.verifier.anchor().newest().epoch,
             },
         }))
     }

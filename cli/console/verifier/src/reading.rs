@@ -62,12 +62,12 @@ impl Wake for Woken {
 }
 
 impl Readings {
-    /// Trusts a genesis file, a checkpoint and pins: see the world's `trust`.
+    /// Trusts a genesis file and a checkpoint: see the world's `trust`.
     pub fn trust(&mut self, trusted: &str) -> Result<(), String> {
-        let (genesis, checkpoint, read_limit, pins): (GenesisFile, Option<(u64, Digest)>, ReadLimit, _) =
+        let (genesis, checkpoint, read_limit): (GenesisFile, Option<(u64, Digest)>, ReadLimit) =
             serde_json::from_str(trusted).map_err(|error| error.to_string())?;
         let anchor = Anchor::new(&genesis).map_err(|error| error.to_string())?;
-        let verifier = Verifier::new(PageSource::default(), Arc::new(anchor.with_pins(pins)));
+        let verifier = Verifier::new(PageSource::default(), Arc::new(anchor));
         self.read_limit = read_limit;
         self.trusted = Some(match checkpoint {
             Some((height, header)) => verifier.since(Checkpoint { height, header }),

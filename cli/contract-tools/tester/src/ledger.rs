@@ -154,7 +154,6 @@ impl TestLedger {
             state: done.writes.state,
             logs: done.writes.logs,
             packed: done.packed,
-            raft_applied: b"",
         })?;
         if let Some(next) = done.next_config {
             self.config = next;

@@ -84,7 +84,14 @@ impl Orderer {
         if sender.role != Role::Collector {
             self.requests += 1;
             let (nonce, expires) = (self.requests.to_be_bytes(), place.height + REQUEST_LIFE);
-            return Envelope::Request(SignedRequest::sign(place.network, nonce, expires, call, signer));
+            return Envelope::Request(SignedRequest::sign(
+                place.network,
+                0,
+                nonce,
+                expires,
+                call,
+                signer,
+            ));
         }
         let calls = vec![call];
         let (sequence, previous) = self.batches.get(sender).copied().unwrap_or((0, Digest::ZERO));

@@ -77,10 +77,11 @@ const FIELDS: [&str; 7] = [
 /// Exit 1 when a ledger is false or two differ, 2 when a peer does not answer.
 pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     let anchor = session.anchor();
-    let known = session
-        .checkpoint()
-        .map(|path| checkpoint_file::read(path, anchor));
-    let known = known.transpose()?.flatten();
+    let read_checkpoint = || {
+        let path = session.checkpoint();
+        path.map_or(Ok(None), |path| checkpoint_file::read(path, anchor))
+    };
+    let known = read_checkpoint()?;
     let mut all = Vec::new();
     let offline = Offline::new(session, args.chaincode_dir.as_deref())?;
     let export = export(session, args)?;
@@ -99,6 +100,9 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
         )
         .err();
         audited.take(&auditor);
+        // A resume in the files may have abandoned the checkpoint.
+        session.anchor().learn_all(anchor);
+        read_checkpoint()?;
         audited.contains(known);
         all.push(audited);
         print(session, &all)?;
@@ -108,6 +112,8 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     // Those who vote now. A peer that does not tell, or lies about it, is found out below.
     let current = session.current_client().await;
     let client = current.unwrap_or_else(|_| session.client().clone());
+    // A resume that is known now may have abandoned the checkpoint.
+    read_checkpoint()?;
     for actor in actors(session, &args.of)? {
         let client = client
             .only(&actor)

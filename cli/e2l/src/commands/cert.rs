@@ -7,15 +7,14 @@ pub use renew::RenewArgs;
 
 use crate::collector_file::CollectorFile;
 use crate::commands::proposal::Lifetime;
-use crate::deploy::{DATA_DIR, write_collector_file, write_new_peer_mark, write_profile};
+use crate::deploy::{write_collector_file, write_profile};
 use crate::error::{CliError, CliResult};
 use crate::network_dir::{NetworkDir, read_genesis};
 use crate::output::{Cell, Column, Format, Listing, Style, Table};
 use crate::profile::Profile;
-use crate::session::say_wrapped;
 use crate::settings::{Place, Settings};
 use e2l_client::PeerAddress;
-use e2l_identity::{Authority, IdentityError, NEW_PEER_FILE, Validity, pin_file};
+use e2l_identity::{Authority, IdentityError, Validity};
 use e2l_ledger::{Member, Role, validate_name};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -285,39 +284,16 @@ fn refuse(error: IdentityError, out: &Path) -> CliError {
     }
 }
 
-/// What the holder needs besides: the genesis with its pins, and a configuration for a collector or a profile for people.
+/// What the holder needs besides: the genesis, and a configuration for a collector or a profile for people.
 fn add_context(out: &Path, home: &Home, member: &Member) -> CliResult<()> {
     let role = member.role;
     let genesis = out.join("genesis.json");
     if !genesis.exists() {
-        let files = [
-            (pin_file(&home.genesis), pin_file(&genesis)),
-            (home.genesis.clone(), genesis),
-        ];
-        for (from, to) in files.iter().filter(|(from, _)| from.exists()) {
-            std::fs::copy(from, to).map_err(|error| CliError::file("write", to, &error))?;
-        }
+        std::fs::copy(&home.genesis, &genesis).map_err(|error| CliError::file("write", &genesis, &error))?;
     }
     // A new peer takes over the peer.toml of the one that it replaces.
     if role == Role::Peer {
-        // A name that is in use means that this peer has run before, and has lost its key.
-        let is_founder = read_genesis(&home.genesis)?
-            .genesis
-            .config
-            .peer_of(member)
-            .is_some();
-        let has_joined = home.joined.as_ref().is_some_and(|peer| peer.name == member.name);
-        if is_founder || has_joined || out.join(DATA_DIR).exists() {
-            return Ok(());
-        }
-        let name = &member.name;
-        say_wrapped(
-            Style::Dim,
-            &format!(
-                "if a peer named `{name}` has run before, delete {DATA_DIR}/{NEW_PEER_FILE} before you start this one"
-            ),
-        );
-        return write_new_peer_mark(out);
+        return Ok(());
     }
     if role != Role::Collector {
         return write_profile(out, &home.actor, role, home.joined.clone()).map(|_: Profile| ());

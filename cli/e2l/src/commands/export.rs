@@ -203,6 +203,15 @@ async fn check_continues(session: &Session, manifest: &Manifest) -> CliResult<()
     let Some(proof) = manifest.as_of_proof() else {
         return Ok(());
     };
+    // Files can be newer than the manifest's block, so a resume may have abandoned their rows even if it has kept that block.
+    let (anchor, epoch) = (session.anchor(), session.config().epoch);
+    let then = manifest.as_of.as_ref().and_then(|file| file.verify(anchor).ok());
+    if then.is_some_and(|then| then.newest().epoch < epoch) {
+        return Err(CliError::usage(
+            "the actors have resumed the ledger since this export, so its rows may be of abandoned blocks",
+            "name another directory with --out",
+        ));
+    }
     let exported = Checkpoint {
         height: proof.header.height,
         header: proof.header.digest(),

@@ -104,7 +104,7 @@ pub async fn run(session: &Session, args: &IncidentsArgs) -> CliResult<()> {
 }
 
 /// The newest incidents, oldest first, and whether there are more. A `limit` of 0 means all.
-pub(super) async fn read(client: &LedgerClient, limit: u32) -> CliResult<(Vec<wire::Incident>, bool)> {
+async fn read(client: &LedgerClient, limit: u32) -> CliResult<(Vec<wire::Incident>, bool)> {
     let (mut pages, mut before, mut count) = (Vec::new(), String::new(), 0);
     loop {
         let left = if limit == 0 { 0 } else { limit - count };

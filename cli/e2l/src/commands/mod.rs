@@ -17,7 +17,6 @@ pub mod history;
 pub mod incidents;
 pub mod network;
 pub mod peer;
-pub mod pin;
 pub mod proposal;
 pub mod receipt;
 pub mod shell;

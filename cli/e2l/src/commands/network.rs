@@ -1,11 +1,13 @@
 //! `e2l network init`: from names to a network that is ready to start; `e2l network join`: an actor that is to join one.
 
+pub mod resume;
+
 use crate::commands::proposal::{authority_digest, parse_finality, parse_policy};
 use crate::contract_file::ContractFile;
 use crate::deploy::{JoinOptions, NetworkOptions, create, prepare_to_join};
 use crate::error::{CliError, CliResult};
 use crate::limits::{parse_setting, with_settings};
-use crate::network_dir::{NEW_ACTOR_FILE, NetworkDir, read_genesis, read_pins, write_pins};
+use crate::network_dir::{NEW_ACTOR_FILE, NetworkDir, read_genesis};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, shell_quote};
 use crate::peer_address::peer_address;
 use crate::say;
@@ -26,6 +28,11 @@ pub enum NetworkCommand {
     /// network proposes it with `e2l peer join`, and the others approve. The new peer can be started at once: it waits to be
     /// admitted, fetches and executes the whole ledger, and votes when it has caught up.
     Join(JoinArgs),
+    /// Go on after a fork, a lying peer or lost disks: two thirds of the voting actors sign together
+    ///
+    /// Each administrator stops its peer, and runs the three steps on that machine. The files that they exchange hold nothing secret.
+    /// See docs/how-to/recovery.md.
+    Resume(resume::ResumeArgs),
 }
 
 /// An actor that is to join.
@@ -128,21 +135,19 @@ struct Made {
     directory: PathBuf,
 }
 
-/// Runs the command.
+/// Runs `e2l network init`.
 ///
 /// # Errors
 /// The names make no sense together, the directory is in use, or no component is found.
-pub fn run(command: &NetworkCommand, format: Format) -> CliResult<()> {
-    match command {
-        NetworkCommand::Init(args) => {
-            let network = create(&args.dir, &options(args)?)?;
-            print(&network, format)
-        }
-        NetworkCommand::Join(args) => join(args),
-    }
+pub fn init(args: &InitArgs, format: Format) -> CliResult<()> {
+    print(&create(&args.dir, &options(args)?)?, format)
 }
 
-fn join(args: &JoinArgs) -> CliResult<()> {
+/// Runs `e2l network join`.
+///
+/// # Errors
+/// The genesis cannot be trusted, the directory is in use, or a component is missing.
+pub fn join(args: &JoinArgs) -> CliResult<()> {
     let genesis = read_genesis(&args.genesis)?;
     let named = !args.chaincode.is_empty() || genesis.genesis.config.chaincodes.is_empty();
     let chaincodes = match named {
@@ -150,7 +155,6 @@ fn join(args: &JoinArgs) -> CliResult<()> {
         false => vec![ContractFile::find(None)?],
     };
     let hash = genesis.genesis.digest();
-    let pins = read_pins(&args.genesis, &hash)?;
     let options = JoinOptions {
         actor: args.name.clone(),
         address: args.address.clone(),
@@ -159,12 +163,6 @@ fn join(args: &JoinArgs) -> CliResult<()> {
         chaincodes,
     };
     let (network, actor) = prepare_to_join(&args.dir, genesis, &options)?;
-    if !pins.is_empty() {
-        for genesis in network.genesis_files(&args.name)? {
-            write_pins(&genesis, &hash, &pins)?;
-        }
-        say!("pins.json is copied too. It is not signed: take it only from an actor whom you trust");
-    }
     let home = network.actor_dir(&args.name);
     writeln!(std::io::stdout(), "{}", home.join(NEW_ACTOR_FILE).display())?;
     say!("\ngenesis {hash}: compare it with what the network's actors say");

@@ -68,7 +68,7 @@ pub enum PeerCommand {
         /// Where it listens, host:port
         #[arg(long, value_name = "ADDRESS", value_parser = peer_address)]
         address: String,
-        /// The new peer's signing.key. It is created unless it exists; never use the old peer's
+        /// The new peer's signing.key. Unless it exists, it is created, with an empty data/signer beside it; never use the old peer's
         #[arg(long, value_name = "FILE")]
         signing_key: PathBuf,
         #[command(flatten)]

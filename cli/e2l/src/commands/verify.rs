@@ -4,7 +4,7 @@ use crate::commands::export::{Manifest, ManifestKind};
 use crate::commands::statement::{difference_objects, show_differences, statement_text, verify_file};
 use crate::error::{CliError, CliResult};
 use crate::event_view::{event_table, life_table};
-use crate::network_dir::{read_anchor, read_genesis};
+use crate::network_dir::read_genesis;
 use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, stamp};
 use crate::proof_file::{FileError, ProofFile, ProofKind};
 use crate::settings::Global;
@@ -222,7 +222,7 @@ fn check(args: &VerifyArgs) -> CliResult<(ProofFile, Anchor)> {
 
 /// What is trusted.
 fn trusted(genesis: &Path) -> CliResult<Anchor> {
-    read_anchor(genesis, &read_genesis(genesis)?)
+    Ok(Anchor::checked(&read_genesis(genesis)?.genesis))
 }
 
 fn read_text(path: &Path) -> CliResult<String> {

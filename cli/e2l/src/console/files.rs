@@ -108,11 +108,10 @@ async fn genesis(State(console): State<Console>) -> Response {
     axum::Json(console.session().genesis_file()).into_response()
 }
 
-/// All that the page trusts: the genesis, the user's checkpoint as height and digest, the user's read limit, and the pinned blocks.
+/// All that the page trusts: the genesis, the user's checkpoint as height and digest, and the user's read limit.
 async fn trusted(State(console): State<Console>) -> Result<Response, Response> {
     let session = console.session();
     let checkpoint = session.last_checkpoint().map_err(super::api::failed)?;
     let checkpoint = checkpoint.map(|known| (known.height, known.header));
-    let (genesis, pins) = (session.genesis_file(), session.anchor().pins());
-    Ok(axum::Json((genesis, checkpoint, session.read_limit(), pins)).into_response())
+    Ok(axum::Json((session.genesis_file(), checkpoint, session.read_limit())).into_response())
 }

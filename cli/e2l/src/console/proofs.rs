@@ -261,14 +261,18 @@ struct OfChanges {
     /// Only changes that came into force above this height.
     #[param(minimum = 0)]
     after: i64,
+    /// Changes of epochs above this one are sent whatever their height.
+    #[param(minimum = 0)]
+    epoch: i64,
 }
 
 /// Changes of the configuration, one part each.
 #[utoipa::path(get, path = "/api/v1/proofs/changes", params(OfChanges), responses(Proofs))]
 async fn changes(State(console): State<Console>, asked: Asked<OfChanges>) -> Answer {
-    let after = question(asked).map_err(wrong)?.after;
+    let OfChanges { after, epoch } = question(asked).map_err(wrong)?;
     let after = u64::try_from(after).map_err(|_| unreadable("the height"))?;
-    Source::config_changes(client(&console), after)
+    let epoch = u64::try_from(epoch).map_err(|_| unreadable("the epoch"))?;
+    Source::config_changes(client(&console), after, epoch)
         .await
         .map(parts)
         .map_err(failed)

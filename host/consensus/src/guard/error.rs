@@ -8,12 +8,6 @@ use e2l_store::StoreError;
 /// Why a message is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum HandleError {
-    /// This node has just been started.
-    #[error("this node is finding out where it stands: ask again in a moment")]
-    NotReady,
-    /// This node may not vote.
-    #[error("this node is on its way back into the group and does not vote")]
-    Rejoining,
     /// The certificate is another node's.
     #[error("the message claims to be from node {claimed}, the certificate is that of node {authenticated}")]
     OtherSender {
@@ -85,11 +79,11 @@ pub enum HandleError {
     },
     /// An earlier leader has given this node and the sender different logs.
     #[error(
-        "entry {0} of this node's log is not the leader's, and Raft cannot replace it: start this peer once with --rejoin"
+        "entry {0} of this node's log is not the leader's, and Raft cannot replace it: replace this peer with `e2l peer replace`"
     )]
     Diverged(u64),
     /// Not a voter.
-    #[error("node {0} does not vote under the configuration that this node has come to")]
+    #[error("node {0} is not in this Raft group")]
     NotAVoter(u64),
     /// A pointer that nobody proves.
     #[error("the snapshot's pointer to height {height} is not acceptable: {why}")]
@@ -123,6 +117,6 @@ pub enum HandleError {
 impl HandleError {
     /// Whether this node takes no message at all just now. Such an error says nothing about the message.
     pub fn is_unavailable(&self) -> bool {
-        matches!(self, Self::NotReady | Self::Stopped(_))
+        matches!(self, Self::Stopped(_))
     }
 }

@@ -2,6 +2,7 @@
 
 use super::RaftNode;
 use crate::guard::{HandleError, MAX_BODY};
+use crate::members::membership;
 use crate::state_machine::snapshot;
 use crate::transport::MessageKind;
 use crate::types::{TypeConfig, decode, encode};
@@ -9,7 +10,6 @@ use bytes::Bytes;
 use openraft::Vote;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteResponse};
 use std::fmt;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::sync::OwnedMutexGuard;
 
@@ -48,7 +48,7 @@ impl RaftNode {
             MessageKind::Vote => encode(&self.vote(authenticated, &body).await?),
             MessageKind::Poll => {
                 let poll = self.guard.poll(authenticated, &body)?;
-                encode(&(!self.is_led() && poll.last >= self.raft().data_metrics().borrow().last_log))
+                encode(&(!self.is_led() && poll.last >= self.raft.data_metrics().borrow().last_log))
             }
             MessageKind::Snapshot => encode(&self.install(authenticated, &body).await?),
         };
@@ -58,7 +58,7 @@ impl RaftNode {
     /// Judges a request for a vote, and gives it to Raft.
     async fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteResponse<u64>, HandleError> {
         let turn = self.queueing.take(sender).await;
-        let (request, raft) = (self.guard.vote(sender, body)?, self.raft());
+        let (request, raft) = (self.guard.vote(sender, body)?, self.raft.clone());
         // An honest candidate has first asked a majority whether it hears a leader. Any other would only end a lead.
         if self.is_led() {
             let vote = raft.server_metrics().borrow().vote;
@@ -68,11 +68,9 @@ impl RaftNode {
                 false,
             ));
         }
-        let vote = request.vote;
         let answer = keeping(turn, async move { raft.vote(request).await }).await?;
         if answer.vote_granted {
-            self.lasting.network.reached.note(&vote, None);
-            self.lasting.elections.voted();
+            self.elections.voted();
         }
         Ok(answer)
     }
@@ -87,7 +85,7 @@ impl RaftNode {
         let is_small = body.len() <= JUDGED_AT_ONCE;
         let turn = match is_bare {
             true => self.queueing.take(sender).await,
-            false => self.lasting.appending.clone().lock_owned().await,
+            false => self.appending.clone().lock_owned().await,
         };
         // A message begins with its sender's vote.
         if !is_bare && let Ok((vote, _)) = postcard::take_from_bytes(&body) {
@@ -102,7 +100,7 @@ impl RaftNode {
         };
         let (vote, partial, reaches) = (judged.request.vote, judged.is_partial, judged.reaches());
         self.heard(&vote);
-        let (raft, guard) = (self.raft(), self.guard.clone());
+        let (raft, guard) = (self.raft.clone(), self.guard.clone());
         let appended = keeping(turn, async move {
             let commit = judged.request.leader_commit;
             let answer = raft.append_entries(judged.request).await;
@@ -112,13 +110,10 @@ impl RaftNode {
             answer
         });
         let answer = appended.await?;
-        if answer == AppendEntriesResponse::Success {
-            self.lasting.network.reached.note(&vote, reaches);
-            if partial {
-                // The leader sends the rest at once, and it takes a moment to execute what comes before.
-                tokio::time::sleep(NOT_YET).await;
-                return Ok(AppendEntriesResponse::PartialSuccess(reaches));
-            }
+        if partial && answer == AppendEntriesResponse::Success {
+            // The leader sends the rest at once, and it takes a moment to execute what comes before.
+            tokio::time::sleep(NOT_YET).await;
+            return Ok(AppendEntriesResponse::PartialSuccess(reaches));
         }
         Ok(answer)
     }
@@ -128,19 +123,21 @@ impl RaftNode {
         let message = self.guard.snapshot(sender, body)?;
         let last = self.guard.point(&message).await?;
         self.heard(&message.vote);
-        if last.index <= self.lasting.applied.load(Ordering::Acquire) {
+        if last.index <= self.guard.applied() {
             // The leader has no newer pointer, and sends this one again at once.
             tokio::time::sleep(NOT_YET).await;
         }
-        let turn = self.lasting.appending.clone().lock_owned().await;
+        let turn = self.appending.clone().lock_owned().await;
         self.follow(sender, message.vote).await?;
         self.guard.check_snapshot(last, &message.vote)?;
-        let instance = self.instance();
-        let installed = keeping(turn, async move {
-            let snapshot = snapshot(message.pointer, last, instance.members.stored());
-            instance.raft.install_full_snapshot(message.vote, snapshot).await
-        });
-        installed.await
+        let (raft, snapshot) = (
+            self.raft.clone(),
+            snapshot(message.pointer, last, membership(&self.voters)),
+        );
+        keeping(turn, async move {
+            raft.install_full_snapshot(message.vote, snapshot).await
+        })
+        .await
     }
 
     /// Adopts a later leader's vote before its message is judged. Otherwise this node could lead in a term between the two, and change its
@@ -157,22 +154,22 @@ impl RaftNode {
             entries: Vec::new(),
             leader_commit: None,
         };
-        let (turn, raft) = (self.queueing.take(sender).await, self.raft());
+        let (turn, raft) = (self.queueing.take(sender).await, self.raft.clone());
         let answer = keeping(turn, async move { raft.append_entries(heartbeat).await });
         answer.await.map(drop)
     }
 
     /// Whether this node leads and is followed, or has heard a leader lately. One that leads nobody must not keep another from being elected.
     fn is_led(&self) -> bool {
-        let followed = self.raft().data_metrics().borrow().millis_since_quorum_ack;
+        let followed = self.raft.data_metrics().borrow().millis_since_quorum_ack;
         let is_followed = followed.is_some_and(|since| Duration::from_millis(since) <= self.lease);
-        (self.lasting.leadership.borrow().is_leader() && is_followed) || self.lasting.elections.hears_leader()
+        (self.leadership.borrow().is_leader() && is_followed) || self.elections.hears_leader()
     }
 
     /// Notes that a leader was heard, unless Raft follows a later one.
     fn heard(&self, vote: &Vote<u64>) {
-        if *vote >= self.raft().server_metrics().borrow().vote {
-            self.lasting.elections.heard_leader();
+        if *vote >= self.raft.server_metrics().borrow().vote {
+            self.elections.heard_leader();
         }
     }
 }

@@ -1,11 +1,12 @@
 //! Snapshots, fetched blocks, and logs that contradict the leader's.
 
-use super::{Follower, append, entry, log_id, proposal};
+use super::{Follower, append, entry, log_id, proposal, start};
 use crate::support::{MemoryLedger, eventually};
-use e2l_consensus::conformance::{Marker, Pointer, SnapshotMessage, TypeConfig, encode};
-use e2l_consensus::{Application, HandleError, MessageKind, OrderedAt};
+use e2l_consensus::conformance::{Pointer, SnapshotMessage, TypeConfig, encode};
+use e2l_consensus::{ConsensusError, HandleError, MessageKind, OrderedAt};
 use openraft::raft::AppendEntriesResponse;
 use openraft::{Entry, EntryPayload, LogId, Vote};
+use std::sync::Arc;
 
 /// A term in which node 3 is elected again.
 const LATER_TERM: u64 = 9;
@@ -21,6 +22,12 @@ impl Follower {
             self.node.reach().applied == last.index
         })
         .await;
+    }
+
+    async fn restart(&mut self) -> Result<(), ConsensusError> {
+        self.node.shutdown().await;
+        self.node = start(&self.log, &self.ledger).await?;
+        Ok(())
     }
 
     /// The leader of a term sends a pointer to a height.
@@ -73,7 +80,7 @@ async fn committed_entries_are_not_replaced() {
 async fn a_pointer_does_not_move_what_is_committed_back() {
     let follower = Follower::new().await;
     follower.is_told(blanks()).await;
-    let others = MemoryLedger::new(&[1, 2, 3]);
+    let others = Arc::<MemoryLedger>::default();
     for (text, index, term) in [("first", 2, 1), ("second", 3, 1), ("third", 5, 3)] {
         others.import(
             text,
@@ -178,10 +185,9 @@ fn fetch(follower: &Follower, index: u64) {
 }
 
 #[tokio::test]
-async fn a_pointer_to_a_block_that_was_fetched_before_a_restart_is_installed() {
+async fn a_pointer_to_a_block_that_was_fetched_before_is_installed() {
     let follower = Follower::new().await;
     fetch(&follower, 9);
-    follower.node.adopt_voters().await;
     follower.point(3, 2).await.unwrap();
     follower
         .goes_on_after(log_id(3, 3, 9), &["first", "fetched", "next"])
@@ -189,17 +195,46 @@ async fn a_pointer_to_a_block_that_was_fetched_before_a_restart_is_installed() {
 }
 
 #[tokio::test]
-async fn a_log_that_is_older_than_the_ledger_is_dropped() {
-    let follower = Follower::new().await;
+async fn a_node_starts_with_the_entries_above_its_newest_block() {
+    let mut follower = Follower::new().await;
+    follower.restart().await.unwrap();
+    follower
+        .goes_on_after(log_id(1, 1, 3), &["first", "second", "next"])
+        .await;
+}
+
+#[tokio::test]
+async fn a_node_whose_ledger_is_ahead_of_its_log_starts_after_its_newest_block() {
+    let mut follower = Follower::new().await;
+    fetch(&follower, 9);
+    follower.restart().await.unwrap();
+    let reach = follower.node.reach();
+    assert_eq!((reach.term, reach.last, reach.applied), (3, 9, 9));
+    follower
+        .goes_on_after(log_id(3, 3, 9), &["first", "fetched", "next"])
+        .await;
+}
+
+#[tokio::test]
+async fn a_log_with_another_entry_at_the_newest_blocks_index_is_dropped_at_a_start() {
+    let mut follower = Follower::new().await;
     let longer_log = append(1, Some(log_id(1, 1, 3)), blanks(), None);
     follower.append(&longer_log).await.unwrap();
     fetch(&follower, 4);
-    // The ledger has its new marker, and the log is still the old one.
-    let last = Some(log_id(3, 3, 4));
-    let marker = encode(&Marker { last }).unwrap();
-    follower.ledger.go_on_at(marker).await.unwrap();
-    follower.node.adopt_voters().await;
+    follower.restart().await.unwrap();
     follower
         .goes_on_after(log_id(3, 3, 4), &["first", "fetched", "next"])
         .await;
+}
+
+#[tokio::test]
+async fn a_node_whose_ledger_ends_below_the_start_of_its_log_does_not_start() {
+    let mut follower = Follower::new().await;
+    let go_back = follower.ledger.savepoint();
+    fetch(&follower, 9);
+    follower.restart().await.unwrap();
+    go_back();
+    let error = follower.restart().await.unwrap_err();
+    assert!(error.to_string().contains("below the start"), "{error}");
+    assert_eq!(follower.log.purged_index(), Some(9));
 }

@@ -1,62 +1,84 @@
 use super::{MemoryLedger, Wires, eventually};
 use bytes::Bytes;
-use e2l_consensus::{RaftNode, RaftOptions};
-use std::collections::BTreeMap;
+use e2l_consensus::{Application, RaftNode, RaftOptions};
+use e2l_core::BlockId;
+use e2l_ledger::Digest;
+use e2l_store::RaftLog;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Three nodes of one process, with logs on disk.
+/// Three nodes of one process, with logs on disk. Node 4 can join a later group.
 pub struct Group {
-    directory: tempfile::TempDir,
     /// What connects them.
     pub wires: Arc<Wires>,
+    /// The settings of the nodes that start from now on, except for their ids.
+    pub options: RaftOptions,
     ledgers: BTreeMap<u64, Arc<MemoryLedger>>,
     nodes: BTreeMap<u64, Arc<RaftNode>>,
+    logs: BTreeMap<u64, RaftLog>,
+    directory: tempfile::TempDir,
 }
-
-/// Entries after which the log is purged here, and how many are kept.
-pub const PURGE_AFTER: u64 = 20;
-const KEEP: u64 = 5;
 
 impl Group {
     /// Founds a group and waits for its leader.
     pub async fn found() -> Self {
-        let ids = [1, 2, 3];
-        let ledgers: BTreeMap<_, _> = ids.map(|id| (id, MemoryLedger::new(&ids))).into();
+        let ledgers: BTreeMap<_, Arc<MemoryLedger>> = (1..=4).map(|id| (id, Arc::default())).collect();
         let all: Vec<_> = ledgers.values().cloned().collect();
         for ledger in &all {
             ledger.knows(&all);
         }
         let mut group = Self {
-            directory: tempfile::tempdir().unwrap(),
             wires: Arc::default(),
+            options: RaftOptions {
+                purge_after: 20,
+                keep: 5,
+                ..RaftOptions::new(0, BTreeSet::from([1, 2, 3]))
+            },
             ledgers,
             nodes: BTreeMap::new(),
+            logs: BTreeMap::new(),
+            directory: tempfile::tempdir().unwrap(),
         };
-        for id in ids {
+        for id in [1, 2, 3] {
             group.start(id).await;
         }
-        group.nodes[&1].initialize().await.unwrap();
         group.leader().await;
         group
     }
 
-    pub async fn start(&mut self, id: u64) {
-        let mut options = RaftOptions::new(id, self.directory.path().join(id.to_string()));
-        options.purge_after = PURGE_AFTER;
-        options.keep = KEEP;
-        let ledger = self.ledgers[&id].clone();
-        let began = std::time::Instant::now();
-        let node = loop {
-            match RaftNode::start(options.clone(), ledger.clone(), self.wires.end(id)).await {
-                Ok(node) => break node,
-                // A message that was under way when the node stopped keeps its log open for a moment.
-                Err(error) => assert!(began.elapsed().as_secs() < 10, "{error}"),
-            }
-            tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+    fn log(&mut self, id: u64) -> RaftLog {
+        let open = || RaftLog::open(&self.directory.path().join(id.to_string())).unwrap();
+        self.logs.entry(id).or_insert_with(open).clone()
+    }
+
+    pub async fn start(&mut self, node_id: u64) {
+        let options = RaftOptions {
+            node_id,
+            ..self.options.clone()
         };
-        let node = Arc::new(node);
-        self.wires.plug(id, &node);
-        self.nodes.insert(id, node);
+        let (log, ledger) = (self.log(node_id), self.ledgers[&node_id].clone());
+        let node = RaftNode::start(options, log, ledger, self.wires.end(node_id));
+        let node = Arc::new(node.await.unwrap());
+        self.wires.plug(node_id, &node);
+        self.nodes.insert(node_id, node);
+    }
+
+    /// Stops all nodes, and gives these voters' logs to the group that the newest block opens. None of them is started.
+    pub async fn close(&mut self, voters: [u64; 3]) {
+        let closing = self.ledgers[&self.ids()[0]].newest_block();
+        for id in self.ids() {
+            self.stop(id).await;
+        }
+        let (height, digest) = (closing.height, Digest(closing.header));
+        let opened_by = BlockId { height, digest };
+        for id in voters {
+            self.ledgers[&id].catch_up(height, closing.header).await.unwrap();
+            let group = e2l_core::Group { epoch: 0, opened_by };
+            self.log(id).begin_group(group).unwrap();
+        }
+        // No message passes between groups.
+        self.wires = Arc::default();
+        self.options.voters = voters.into();
     }
 
     /// Takes a node away: nothing reaches it or leaves it.

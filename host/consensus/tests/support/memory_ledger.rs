@@ -1,37 +1,31 @@
 use bytes::Bytes;
-use e2l_consensus::conformance::{Marker, decode};
 use e2l_consensus::{
     Application, ApplicationError, Committed, Incoming, OrderedAt, Refusal, Retry, SnapshotPoint,
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// A ledger whose every height is final at once. It outlives its node, as a disk does.
 #[derive(Default)]
 pub struct MemoryLedger {
-    voters: Vec<u64>,
     state: Mutex<State>,
-    /// Where a peer that is far behind finds what it misses: every ledger of the group.
+    /// Where a peer that is far behind finds what it misses: the ledgers of the nodes 1, 2 and so on.
     archive: Mutex<Vec<Arc<MemoryLedger>>>,
-    /// How often Raft went on at a pointer.
-    pub installed: AtomicUsize,
+    /// How often blocks were fetched for a pointer.
+    pub fetches: AtomicUsize,
     /// Payloads that were given for one place.
     pub contradictions: Mutex<Vec<[Bytes; 2]>>,
-    /// Who votes later on, if others do.
-    pub later: Mutex<Option<BTreeSet<u64>>>,
-    /// Largest term in which a proposal was judged.
-    pub judged_term: AtomicU64,
     /// How many fetches of height [`ENDLESS`](Self::ENDLESS) have begun.
     pub endless_fetches: AtomicUsize,
 }
 
 #[derive(Default, Clone)]
 struct State {
-    marker: Option<Vec<u8>>,
+    /// The last entry that Raft has applied.
+    applied: Option<OrderedAt>,
     proposals: Vec<Bytes>,
     /// Where each of them was ordered.
     ordered: Vec<OrderedAt>,
@@ -40,13 +34,6 @@ struct State {
 impl MemoryLedger {
     /// A fetch of this height never ends.
     pub const ENDLESS: u64 = 1 << 30;
-
-    pub fn new(voters: &[u64]) -> Arc<Self> {
-        Arc::new(Self {
-            voters: voters.to_vec(),
-            ..Self::default()
-        })
-    }
 
     pub fn knows(&self, others: &[Arc<Self>]) {
         *self.archive.lock() = others.to_vec();
@@ -79,41 +66,25 @@ impl MemoryLedger {
 }
 
 impl Application for MemoryLedger {
-    fn applied(&self) -> Result<Option<Vec<u8>>, ApplicationError> {
-        Ok(self.state.lock().marker.clone())
-    }
-
-    /// No block comes of a proposal that begins with `void`.
+    /// No block comes of a proposal that begins with `void`, nor of one whose block was fetched.
     fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>> {
         let mut state = self.state.lock();
-        for Committed {
-            ordered,
-            proposal,
-            marker,
-        } in entries
-        {
-            if let Some(proposal) = proposal.filter(|proposal| !proposal.starts_with(b"void")) {
+        for Committed { ordered, proposal } in entries {
+            let is_new = state.ordered.last().is_none_or(|newest| ordered.follows(newest));
+            if let Some(proposal) = proposal.filter(|proposal| is_new && !proposal.starts_with(b"void")) {
                 state.proposals.push(proposal);
                 state.ordered.push(ordered);
             }
-            state.marker = Some(marker);
+            state.applied = Some(ordered);
         }
         std::future::ready(Ok(())).boxed()
     }
 
     fn snapshot_point(&self) -> Option<SnapshotPoint> {
-        let last = decode::<Marker>(&self.applied().unwrap()?)
-            .unwrap()
-            .last
-            .unwrap_or_default();
         let mut point = self.newest_block();
         // The suite of openraft takes snapshots of logs without proposals.
         if point.height == 0 {
-            point.ordered = OrderedAt {
-                index: last.index,
-                term: last.leader_id.term,
-                leader: last.leader_id.node_id,
-            };
+            point.ordered = self.state.lock().applied?;
         }
         Some(point)
     }
@@ -127,15 +98,8 @@ impl Application for MemoryLedger {
         }
     }
 
-    fn go_on_at(&self, marker: Vec<u8>) -> BoxFuture<'_, Result<(), ApplicationError>> {
-        self.state.lock().marker = Some(marker);
-        self.installed.fetch_add(1, Ordering::SeqCst);
-        std::future::ready(Ok(())).boxed()
-    }
-
     fn validate(&self, _leader: u64, entries: &[Incoming<'_>]) -> Result<(), Refusal> {
         for entry in entries {
-            self.judged_term.fetch_max(entry.term, Ordering::SeqCst);
             if entry.payload.starts_with(b"bad") {
                 return Err(Refusal {
                     index: entry.index,
@@ -166,6 +130,7 @@ impl Application for MemoryLedger {
         }
         let mut state = self.state.lock();
         if state.ordered.len() < wanted {
+            self.fetches.fetch_add(1, Ordering::SeqCst);
             state.proposals = longest.proposals[..wanted].to_vec();
             state.ordered = longest.ordered[..wanted].to_vec();
         }
@@ -173,21 +138,7 @@ impl Application for MemoryLedger {
     }
 
     fn executed_index(&self, node: u64) -> Option<u64> {
-        let place = self.voters.iter().position(|voter| *voter == node)?;
-        let other = self.archive.lock().get(place)?.clone();
+        let other = self.archive.lock().get(node as usize - 1)?.clone();
         Some(other.newest_block().ordered.index)
-    }
-
-    fn voters(&self) -> BTreeSet<u64> {
-        let later = self.later.lock().clone();
-        later.unwrap_or_else(|| self.voters.iter().copied().collect())
-    }
-
-    fn is_voter(&self, node: u64) -> bool {
-        self.voters().contains(&node)
-    }
-
-    fn founder(&self) -> Option<u64> {
-        self.voters.first().copied()
     }
 }

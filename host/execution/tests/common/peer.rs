@@ -38,6 +38,8 @@ impl Components for Shelf {
 /// Makes what a collector and a leader would sign.
 pub struct Orderer<'a> {
     pub members: &'a Members,
+    /// The epoch that its requests name.
+    pub epoch: u64,
     sequence: u64,
     previous: Digest,
 }
@@ -46,6 +48,7 @@ impl<'a> Orderer<'a> {
     pub fn new(members: &'a Members) -> Self {
         Self {
             members,
+            epoch: 0,
             sequence: 0,
             previous: Digest::ZERO,
         }
@@ -87,7 +90,8 @@ impl<'a> Orderer<'a> {
 
     pub fn request_by(&self, admin: &Identity, nonce: u8, expires_at: u64, call: Call) -> Envelope {
         let network = self.members.genesis.digest();
-        Envelope::Request(SignedRequest::sign(network, [nonce; 16], expires_at, call, admin))
+        let request = SignedRequest::sign(network, self.epoch, [nonce; 16], expires_at, call, admin);
+        Envelope::Request(request)
     }
 
     /// The proposal that follows a peer's last block, with every certificate it could need.
@@ -230,10 +234,15 @@ impl Peer {
             leader: QuotaUse::default(),
         };
         check_chain(proposal, &chain, &members.config).unwrap();
-        let view = Arc::new(self.store.view());
+        self.execute(inspected)
+    }
+
+    /// Executes a proposal without a leader's checks, and writes the block.
+    pub fn execute(&mut self, inspected: InspectedProposal) -> Block {
+        let (tip, view) = (self.store.tip().unwrap(), Arc::new(self.store.view()));
         let done = self
             .executor
-            .execute(inspected, &tip.header, &members.config, view)
+            .execute(inspected, &tip.header, &self.members.config, view)
             .unwrap();
         // Refused unless header, proposal and results describe each other.
         let write = BlockWrite {
@@ -241,7 +250,6 @@ impl Peer {
             state: done.writes.state,
             logs: done.writes.logs,
             packed: done.packed,
-            raft_applied: b"applied",
         };
         self.store.write_block(&write).unwrap();
         if let Some(config) = done.next_config {

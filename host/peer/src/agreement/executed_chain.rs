@@ -114,9 +114,20 @@ impl ExecutedChain {
         &self.period_at(height).config
     }
 
+    /// The configuration whose voters sign the block of a height. That of a resume is the one that it brings.
+    pub(super) fn signers_at(&self, height: u64) -> &Arc<InForce> {
+        &self.signing_period(height).config
+    }
+
     /// First height of the newest configuration.
     pub(super) fn newest_from(&self) -> u64 {
         self.period_at(u64::MAX).from
+    }
+
+    /// Whether the header with this digest is the genesis, or brings a configuration.
+    pub(super) fn has_opener(&self, digest: &[u8]) -> bool {
+        let mut periods = self.later.iter().rev().chain([&self.genesis]);
+        periods.any(|period| period.group.opened_by.digest.0 == *digest)
     }
 
     /// The configurations that the blocks of these heights bring, each with its first height.
@@ -165,9 +176,18 @@ impl ExecutedChain {
         begun.last().unwrap_or(&self.genesis)
     }
 
+    fn signing_period(&self, height: u64) -> &Period {
+        let (period, next) = (self.period_at(height), self.period_at(height.saturating_add(1)));
+        if next.group.epoch > period.group.epoch {
+            next
+        } else {
+            period
+        }
+    }
+
     /// A block of this chain in the core's terms.
     fn describe(&self, (id, parent): (BlockId, Digest)) -> e2l_core::Header {
-        let (period, next) = (self.period_at(id.height), self.period_at(id.height + 1));
+        let (period, next) = (self.signing_period(id.height), self.period_at(id.height + 1));
         let opened = Some(next).filter(|next| next.group.opened_by.height == id.height);
         e2l_core::Header {
             // A group keeps its id, also if its opener's stored header is damaged or repaired.

@@ -82,7 +82,7 @@ pub fn permit(node: &Node, certificate: &Certificate, action: Action) -> Result<
 /// As [`authorize`] and [`peer_in`].
 pub fn current_peer(node: &Node, certificate: &Certificate) -> Result<u64, Status> {
     permit(node, certificate, Action::Peer)?;
-    peer_in(node, &node.config(), certificate.member())
+    peer_in(&node.config(), certificate.member())
 }
 
 /// Like [`current_peer`], but also accepts a peer that an unfinal change admits. It may bring that change's quorum certificate.
@@ -91,20 +91,15 @@ pub fn current_peer(node: &Node, certificate: &Certificate) -> Result<u64, Statu
 /// As [`current_peer`].
 pub fn announcing_peer(node: &Node, certificate: &Certificate) -> Result<u64, Status> {
     permit(node, certificate, Action::Peer)?;
-    let peer_of = |config: &InForce| peer_in(node, config, certificate.member());
+    let peer_of = |config: &InForce| peer_in(config, certificate.member());
     peer_of(&node.config()).or_else(|_| peer_of(&node.agreement.executed_config()))
 }
 
 /// The Raft id of a member in a configuration.
 ///
 /// # Errors
-/// It is not its actor's peer there, or the operator has left its actor out.
-pub fn peer_in(node: &Node, config: &InForce, member: &Member) -> Result<u64, Status> {
-    if node.is_left_out(&member.actor) {
-        return Err(Status::unavailable(
-            "this peer's operator has left your actor out",
-        ));
-    }
+/// It is not its actor's peer there.
+fn peer_in(config: &InForce, member: &Member) -> Result<u64, Status> {
     let (_, peer) = config.peer_of(member).ok_or_else(|| {
         let message = format!("{member} is not the peer that actor `{}` runs", member.actor);
         refusal_status(&refusal(Reason::Forbidden, message))

@@ -3,13 +3,13 @@
 use super::access::announcing_peer;
 use crate::evidence::{MAX_PASSED_ON, receive};
 use crate::node::Node;
+use crate::ordering::Ordering;
 use crate::outlook::outlook;
 use crate::votes_in::{MAX_VOTES, now_nano, take_votes};
 use e2l_client::blocking;
 use e2l_client::wire::{AnnounceReply, AnnounceRequest};
-use e2l_consensus::RaftNode;
 use e2l_identity::LogLimit;
-use e2l_ledger::Certificate;
+use e2l_ledger::{Canonical, Certificate};
 use e2l_store::StoreError;
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
@@ -25,12 +25,14 @@ const REPEAT: Duration = Duration::from_secs(3);
 /// One peer's announcements.
 pub(super) struct Announcements {
     pub(super) node: Arc<Node>,
-    pub(super) raft: Arc<RaftNode>,
+    pub(super) ordering: Arc<Ordering>,
     pub(super) log: Arc<LogLimit>,
     /// Of the peer that speaks.
     pub(super) certificate: Certificate,
     /// The height of the newest vote in an answer of this stream, and when it was last sent.
     pub(super) repeated: Option<(u64, Instant)>,
+    /// Whether a message of this stream was answered.
+    pub(super) has_answered: bool,
 }
 
 impl Announcements {
@@ -86,10 +88,18 @@ impl Announcements {
         let mut reply = AnnounceReply {
             applied_height: node.newest().header.height,
             final_height: node.agreement.final_height(),
-            outlook: Some(outlook(node, &self.raft.leadership().borrow())),
+            outlook: Some(outlook(node, &self.ordering.leadership().borrow())),
             clock_nano: now_nano(),
             ..AnnounceReply::default()
         };
+        if !std::mem::replace(&mut self.has_answered, true) {
+            let newest = node
+                .store
+                .newest_votes()
+                .into_iter()
+                .find(|(voter, _)| voter == actor);
+            reply.callers_vote = newest.map(|(_, vote)| vote.encode().into()).unwrap_or_default();
+        }
         self.repeat_votes(announced, &mut reply);
         Ok(reply)
     }

@@ -11,6 +11,7 @@ use crate::config_changes::config_changes;
 use crate::evidence::signed_batch;
 use crate::links::Links;
 use crate::node::{Executed, Finalized, Node};
+use crate::ordering::Ordering;
 use crate::proofs::{self, NoProof};
 use crate::repair::{Damage, Damaged};
 use crate::soundness::{Unsound, sound_block, vote_holds};
@@ -26,7 +27,6 @@ use e2l_client::wire::{
     SenderHeadReply, SenderHeadRequest, StatusReply, StatusRequest, SubmitReply, SubmitRequest,
 };
 use e2l_client::{blocking, refusal, refusal_status, spawn_for_call};
-use e2l_consensus::RaftNode;
 use e2l_execution::QueryCall;
 use e2l_ledger::{Canonical, Digest, Envelope, InvalidName, Member, SenderHead, StateKey};
 use futures::stream::BoxStream;
@@ -50,7 +50,7 @@ const LEAST_START: usize = 4;
 pub struct LedgerApi {
     node: Arc<Node>,
     links: Arc<Links>,
-    raft: Arc<RaftNode>,
+    ordering: Arc<Ordering>,
     queries: QueryThreads,
     chain: ChainThread,
 }
@@ -60,14 +60,14 @@ impl LedgerApi {
     pub fn new(
         node: Arc<Node>,
         links: Arc<Links>,
-        raft: Arc<RaftNode>,
+        ordering: Arc<Ordering>,
         queries: QueryThreads,
         chain: ChainThread,
     ) -> Self {
         Self {
             node,
             links,
-            raft,
+            ordering,
             queries,
             chain,
         }
@@ -345,8 +345,10 @@ impl Ledger for LedgerApi {
         let found = blocking(move || proofs::receipt(&node, &id)).await;
         let found = found.map_err(|error| internal(&error))?;
         let found = found.map_err(|error| unsound(&self.node, error))?;
-        let receipt = found
-            .ok_or_else(|| Status::not_found(format!("it knows no final transaction of the id {id}")))?;
+        let receipt = found.ok_or_else(|| match self.node.agreement.is_halted() {
+            true => Status::unavailable("this peer has halted, and may lack that transaction: ask another"),
+            false => Status::not_found(format!("it knows no final transaction of the id {id}")),
+        })?;
         Ok(Response::new(GetReceiptReply {
             receipt: receipt.encode().into(),
         }))
@@ -423,7 +425,7 @@ impl Ledger for LedgerApi {
 
     async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {
         authorize(&self.node, &request, Action::Ask)?;
-        Ok(Response::new(status::status(&self.node, &self.raft)))
+        Ok(Response::new(status::status(&self.node, &self.ordering)))
     }
 
     async fn collectors(
@@ -442,8 +444,8 @@ impl Ledger for LedgerApi {
         request: Request<ConfigChangesRequest>,
     ) -> Result<Response<ConfigChangesReply>, Status> {
         authorize(&self.node, &request, Action::Ask)?;
-        let (node, after) = (self.node.clone(), request.into_inner().after);
-        let found = blocking(move || config_changes(&node, after)).await;
+        let (node, ConfigChangesRequest { after, epoch }) = (self.node.clone(), request.into_inner());
+        let found = blocking(move || config_changes(&node, after, epoch)).await;
         let found = found.map_err(|error| internal(&error))?;
         let found = found.map_err(|error| unsound(&self.node, error.into()))?;
         let changes = found.iter().map(|change| change.encode().into());

@@ -6,18 +6,17 @@ use super::ledger::{block_reply, unsound};
 use crate::admission::{self, Brought};
 use crate::evidence::check_ledger_batch;
 use crate::node::Node;
+use crate::ordering::Ordering;
 use crate::pool::{MAX_FORWARDED, Pooled, Taken};
 use crate::soundness::{Unsound, verified_proof};
-use crate::standing;
 use e2l_client::wire::peering_server::Peering;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::wire::{
     AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, ForwardReply,
-    ForwardRequest, ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal, StandingReply,
-    StandingRequest,
+    ForwardRequest, ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal,
 };
 use e2l_client::{blocking, caller, outside_call, refusal, refusal_status};
-use e2l_consensus::{MESSAGE_FORMAT, MessageKind, RaftNode};
+use e2l_consensus::{MESSAGE_FORMAT, MessageKind};
 use e2l_identity::LogLimit;
 use e2l_ledger::{Canonical, Certificate, Envelope, KeyPrefix, SignedBatch, StateKey};
 use e2l_store::StoreError;
@@ -36,16 +35,16 @@ const MAX_FORWARDED_BYTES: usize = 16 << 20;
 /// The service.
 pub struct PeeringApi {
     node: Arc<Node>,
-    raft: Arc<RaftNode>,
+    ordering: Arc<Ordering>,
     log: Arc<LogLimit>,
 }
 
 impl PeeringApi {
     /// Serves a node.
-    pub fn new(node: Arc<Node>, raft: Arc<RaftNode>) -> Self {
+    pub fn new(node: Arc<Node>, ordering: Arc<Ordering>) -> Self {
         Self {
             node,
-            raft,
+            ordering,
             log: Arc::default(),
         }
     }
@@ -157,7 +156,7 @@ impl Peering for PeeringApi {
             kind,
             body,
             format,
-            standing,
+            group,
         } = request.into_inner();
         if format != MESSAGE_FORMAT {
             let message = format!(
@@ -174,8 +173,15 @@ impl Peering for PeeringApi {
         }
         let kind = MessageKind::try_from(kind)
             .map_err(|error| Status::invalid_argument(format!("unknown Raft message: {error}")))?;
+        let running = self.ordering.running();
+        let Some((_, raft)) = running.filter(|(own, _)| own.opened_by.digest.0 == *group) else {
+            if !self.node.agreement.knows_group(&group) {
+                self.ordering.on_unknown_group();
+            }
+            return Err(Status::unavailable("this peer does not vote in that Raft group"));
+        };
         // A pointer makes this peer fetch blocks from others. Their answers must not use up the leader's quota.
-        let body = outside_call(self.raft.handle(authenticated, sender, kind, body))
+        let body = outside_call(raft.handle(authenticated, sender, kind, body))
             .await
             .map_err(|error| {
                 if let Some(suppressed) = self.log.admit("raft") {
@@ -186,16 +192,12 @@ impl Peering for PeeringApi {
                     false => Status::failed_precondition(error.to_string()),
                 }
             })?;
-        self.node.standing.hear(authenticated, &standing);
-        Ok(Response::new(RaftReply {
-            body,
-            standing: self.node.raft_standing(),
-        }))
+        Ok(Response::new(RaftReply { body }))
     }
 
     async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardReply>, Status> {
         current_peer(&self.node, &caller(&request)?)?;
-        if !self.raft.leadership().borrow().is_leader() {
+        if !self.ordering.leadership().borrow().is_leader() {
             return Err(refusal_status(&refusal(
                 Reason::Unavailable,
                 "this peer does not lead",
@@ -227,10 +229,11 @@ impl Peering for PeeringApi {
         announcing_peer(&self.node, &caller(&request)?)?;
         let announcements = Announcements {
             node: self.node.clone(),
-            raft: self.raft.clone(),
+            ordering: self.ordering.clone(),
             log: self.log.clone(),
             certificate: caller(&request)?,
             repeated: None,
+            has_answered: false,
         };
         Ok(Response::new(announcements.answers(request.into_inner())))
     }
@@ -244,10 +247,14 @@ impl Peering for PeeringApi {
             from_height,
             limit,
             proofs_only,
+            unfinal,
         } = request.into_inner();
         let first = from_height.max(1);
-        let newest = self.node.agreement.final_height();
-        let read = if proofs_only { proof_reply } else { block_reply };
+        let (newest, read): (_, fn(&Node, u64) -> _) = match (proofs_only, unfinal) {
+            (true, _) => (self.node.agreement.final_height(), proof_reply),
+            (false, false) => (self.node.agreement.final_height(), block_reply),
+            (false, true) => (self.node.newest().header.height, executed_reply),
+        };
         let last = newest.min(
             first
                 .saturating_add(u64::from(limit.min(MAX_BLOCKS)))
@@ -281,13 +288,17 @@ impl Peering for PeeringApi {
             references: references.into_iter().map(Into::into).collect(),
         }))
     }
+}
 
-    async fn standing(&self, request: Request<StandingRequest>) -> Result<Response<StandingReply>, Status> {
-        let certificate = caller(&request)?;
-        let raft_id = current_peer(&self.node, &certificate)?;
-        let caller = (certificate.member().actor.as_str(), raft_id);
-        Ok(Response::new(standing::reply(&self.node, &self.raft, caller)))
+/// An executed block, with its proof if it is final. The caller must know its header's digest.
+fn executed_reply(node: &Node, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
+    if height <= node.agreement.final_height() {
+        return block_reply(node, height);
     }
+    Ok(node.newest().view.block(height)?.map(|block| GetBlockReply {
+        block: block.encode().into(),
+        ..GetBlockReply::default()
+    }))
 }
 
 /// The proof of a final block, without the block.

@@ -1,19 +1,19 @@
 //! What a peer says about itself and the others.
 
 use crate::node::Node;
+use crate::ordering::Ordering;
 use crate::situation::PATIENCE;
 use e2l_client::wire::{PeerStatus, StatusReply};
-use e2l_consensus::RaftNode;
 use e2l_identity::{Expiry, unix_now};
 use e2l_ledger::Signer;
 use std::time::Instant;
 
 /// The status now.
-pub fn status(node: &Node, raft: &RaftNode) -> StatusReply {
+pub fn status(node: &Node, ordering: &Ordering) -> StatusReply {
     let newest = node.newest().header;
     let (situation, now) = (node.situation.lock().clone(), Instant::now());
     let expiry = Expiry::of(node.me.signer().certificate());
-    let leadership = raft.leadership().borrow().clone();
+    let leadership = ordering.leadership().borrow().clone();
     let (pool_envelopes, pool_bytes) = node.pool.load();
     let me = node.me.member();
     let config = node.config();

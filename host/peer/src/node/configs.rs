@@ -38,8 +38,12 @@ impl Configs {
         self.next.subscribe()
     }
 
-    /// The block that brings this configuration has become final here. `from` is the height after it.
-    pub fn on_final(&self, from: u64, config: &Arc<InForce>) {
+    /// This configuration comes into force: its block has become final here, or is a resume. `from` is the height after that block.
+    pub fn enter(&self, from: u64, config: &Arc<InForce>) {
+        // A resume's base may bring a configuration that becomes final only with the resume.
+        if config.epoch < self.next().epoch {
+            return;
+        }
         tracing::info!(from, root = %config.root(), "the network's configuration changes");
         self.anchor.know(from, InForce::clone(config));
         self.next.send_replace(config.clone());

@@ -5,6 +5,7 @@ use crate::alarms::Cause;
 use crate::pool::{Pooled, heads_after};
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
+use e2l_core::Halt;
 use e2l_ledger::{Block, Digest, InForce};
 use e2l_store::StoreError;
 
@@ -52,8 +53,9 @@ impl Node {
     /// The signer file cannot be written. The peer must stop.
     pub fn sign(&self) -> Result<(), StoreError> {
         self.advance();
-        self.agreement.sign()?;
-        self.advance();
+        while self.agreement.sign()? {
+            self.advance();
+        }
         let Some((signed, false)) = self.agreement.signed() else {
             self.alarms.clear(&Cause::CannotSign);
             return Ok(());
@@ -78,14 +80,23 @@ impl Node {
             let alarm = format!("a vote or the final height cannot be written: {error}");
             self.alarms.raise_once(Cause::WriteFailed, alarm);
         }
-        if let Some(halt) = self.agreement.halt() {
-            self.alarms
-                .raise_once(Cause::Halted, format!("this peer has halted, because {halt}"));
+        if let Some(why) = self.why_halted() {
+            self.alarms.raise_once(Cause::Halted, why);
         }
         if let Some(at) = self.heights.close(self.agreement.final_height()) {
             self.heights.finalize(at);
             self.answer_waiters();
         }
+    }
+
+    /// Why this peer has halted and what its operator must do, if it has.
+    pub fn why_halted(&self) -> Option<String> {
+        let halt = self.agreement.halt()?;
+        let remedy = match halt {
+            Halt::Retired => "stop it, and run `e2l network resume finish`",
+            _ => "replace it with `e2l peer replace`",
+        };
+        Some(format!("this peer has halted, because {halt}: {remedy}"))
     }
 
     /// Answers everyone whose block is final.

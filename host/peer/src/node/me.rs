@@ -1,22 +1,24 @@
 //! Who this peer is.
 
 use e2l_identity::{CurrentIdentity, Identity};
-use e2l_ledger::{Member, NetworkConfig};
+use e2l_ledger::{Member, NetworkConfig, PublicKey};
 use std::sync::{Arc, OnceLock};
 
 /// The member that this peer is, and its place in ordering.
 pub struct Me {
     /// Who this peer is now.
     pub identity: Arc<CurrentIdentity>,
+    signing_key: PublicKey,
     /// Raft id that this peer takes part with; none before it is admitted.
     raft_id: OnceLock<u64>,
 }
 
 impl Me {
     /// A peer that is not admitted yet.
-    pub(super) fn new(identity: Arc<CurrentIdentity>) -> Self {
+    pub(super) fn new(identity: Arc<CurrentIdentity>, signing_key: PublicKey) -> Self {
         Self {
             identity,
+            signing_key,
             raft_id: OnceLock::new(),
         }
     }
@@ -31,9 +33,11 @@ impl Me {
         self.identity.get()
     }
 
-    /// The Raft id that a configuration gives this peer; `None` if it is not the peer of its actor there.
+    /// The Raft id that a configuration gives this peer; `None` if it is not the peer of its actor there. A resume keeps a
+    /// peer's name, so its signing key counts too.
     pub fn raft_id_in(&self, config: &NetworkConfig) -> Option<u64> {
-        config.peer_of(self.member()).map(|(_, peer)| peer.raft_id)
+        let (_, peer) = config.peer_of(self.member())?;
+        (peer.signing_key == self.signing_key).then_some(peer.raft_id)
     }
 
     /// The Raft id that this peer takes part with; `None` before it is admitted.

@@ -20,10 +20,10 @@ use crate::pool::Pool;
 use crate::proposal_cache::ProposalCache;
 use crate::scrubber::ScrubProgress;
 use crate::silence::SilentCollectors;
-use crate::told_standing::ToldStanding;
 use crate::waiters::Waiters;
+use e2l_core::Group;
 use e2l_identity::CurrentIdentity;
-use e2l_ledger::proof::{Anchor, Pin};
+use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Genesis, SigningKey};
 use e2l_store::{LedgerStore, SignerStore, StoreError};
 use parking_lot::Mutex;
@@ -37,17 +37,22 @@ impl Node {
     /// The store cannot be read.
     pub fn new(
         genesis: &Genesis,
-        pins: &[Pin],
         identity: Arc<CurrentIdentity>,
-        signer: (SigningKey, SignerStore),
+        signer: (SigningKey, SignerStore, Option<Group>),
         store: LedgerStore,
         (pool, engine): (Pool, Arc<Engine>),
     ) -> Result<Arc<Self>, StoreError> {
         let tip = store.tip()?;
         let view = Arc::new(store.view());
-        let executed = Anchor::checked(genesis).with_pins(pins.to_vec());
+        let executed = Anchor::checked(genesis);
         know_configs(&executed, &view)?;
-        let anchor = Arc::new(executed.up_to(store.final_height().saturating_add(1)));
+        // The voters of a resume must find each other before its block can become final.
+        let in_force = if executed.resumes_at(tip.height) {
+            tip.height
+        } else {
+            store.final_height()
+        };
+        let anchor = Arc::new(executed.up_to(in_force.saturating_add(1)));
         let heights = Heights::load(store.clone(), tip, view, &executed)?;
         let configs = Arc::new(Configs::new(anchor.clone()));
         let agreement = Agreement::load(signer, store.clone(), &executed.versions(), configs.clone())?;
@@ -56,7 +61,7 @@ impl Node {
             evidence: EvidenceBook::load(&store, &anchor)?,
             configs,
             anchor,
-            me: Me::new(identity),
+            me: Me::new(identity, agreement.key().public_key()),
             engine,
             store,
             signatures: Arc::default(),
@@ -67,8 +72,6 @@ impl Node {
             heard_peers: HeardPeers::default(),
             clocks: Clocks::new(Instant::now()),
             callers: Callers::default(),
-            standing: ToldStanding::default(),
-            left_out: Default::default(),
             keeping_votes: Mutex::default(),
             headers: HeaderTree::default(),
             log_roots: LogRoots::default(),

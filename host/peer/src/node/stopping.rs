@@ -15,9 +15,11 @@ pub struct Stopping {
 }
 
 impl Stopping {
-    /// The peer must stop, and says this.
+    /// The peer must stop, and says this. Later reasons are consequences of the first one.
     pub fn demand(&self, why: String) {
-        self.reason.send_replace(Some(why));
+        self.reason.send_modify(|reason| {
+            reason.get_or_insert(why);
+        });
     }
 
     /// Becomes a reason when this peer must stop.
@@ -69,11 +71,11 @@ mod tests {
 
     #[test]
     fn a_peer_stops_when_a_part_of_it_panics_and_not_when_one_ends() {
-        let stopping = Stopping::default();
-        let reason = || stopping.reason().borrow().clone();
-        futures::executor::block_on(stopping.unless_panicked(async {}));
-        assert_eq!(reason(), None);
         for part in [0, 1] {
+            let stopping = Stopping::default();
+            let reason = || stopping.reason().borrow().clone();
+            futures::executor::block_on(stopping.unless_panicked(async {}));
+            assert_eq!(reason(), None);
             let panics = async move {
                 assert_ne!(part, 0, "the first");
                 panic!("the second")

@@ -1,6 +1,7 @@
 //! Reads a stopped peer's ledger, record by record.
 
 use super::read_genesis;
+use crate::config_changes::change_of;
 use crate::node::know_configs;
 use crate::proofs::stored_proof;
 use e2l_client::pipe::{Frame, write_frame};
@@ -151,20 +152,18 @@ impl Reader {
 
     /// Proofs of the changes of the configuration, up to the first one that has none. What cannot be read is told with its block.
     fn changes(&self, view: &View) -> Vec<ConfigChange> {
-        let versions = self.anchor.versions();
-        let pairs = versions.iter().zip(versions.iter().skip(1));
-        let changes = pairs.map_while(|(before, next)| {
-            let finality = self.proof(view, next.from - 1).ok()??;
-            Some(ConfigChange::new(&before.config, &next.config, finality))
-        });
+        let changes = self
+            .anchor
+            .versions()
+            .into_iter()
+            .skip(1)
+            .map_while(|next| change_of(&self.anchor, view, self.proof(view, next.from - 1).ok()??).ok());
         changes.collect()
     }
 
     /// The proof of a height. The auditor checks its signatures.
     fn proof(&self, view: &View, height: u64) -> Result<Option<FinalHeaderProof>, StoreError> {
-        stored_proof(&self.store, view, &self.anchor.config_at(height), height, |_| {
-            true
-        })
+        stored_proof(&self.store, view, &self.anchor, height, |_| true)
     }
 
     fn check_state(&self, view: &View) -> Result<(), Stop> {

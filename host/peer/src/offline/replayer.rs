@@ -101,7 +101,6 @@ impl Replayer {
             state: execution.writes.state,
             logs: execution.writes.logs,
             packed: execution.packed,
-            raft_applied: &[],
         })?;
         self.tip = execution.block.header;
         if let Some(config) = execution.next_config {

@@ -277,6 +277,7 @@ fn request_of(bytes: usize, by: &Collector, number: u8) -> Pooled {
     };
     let envelope = Envelope::Request(SignedRequest::sign(
         Digest::ZERO,
+        0,
         [number; 16],
         9,
         call,

@@ -177,6 +177,7 @@ impl Chain {
         let call = call(argument.to_vec());
         Envelope::Request(SignedRequest::sign(
             self.network,
+            0,
             [nonce; 16],
             99,
             call,
@@ -306,7 +307,6 @@ impl Prepared {
                 state: self.state,
                 logs: self.logs,
                 packed: Vec::new(),
-                raft_applied: b"applied",
             })
             .unwrap();
         self.block

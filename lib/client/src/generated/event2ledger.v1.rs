@@ -358,7 +358,7 @@ pub struct Incident {
     /// Height of the damaged block, of the first of several; 0 where it is not one.
     #[prost(uint64, tag = "2")]
     pub height: u64,
-    /// Damage: "read", "scrub" or "start". An accepted loss: "accept-loss".
+    /// "read", "scrub" or "start".
     #[prost(string, tag = "3")]
     pub found_by: ::prost::alloc::string::String,
     #[prost(string, tag = "4")]
@@ -626,17 +626,14 @@ pub struct RaftRequest {
     /// Form of the body, see e2l-consensus.
     #[prost(uint32, tag = "5")]
     pub format: u32,
-    /// How far the sender is: canonical encoding of its signed Raft standing.
+    /// The sender's Raft group: digest of the header that has opened it.
     #[prost(bytes = "bytes", tag = "6")]
-    pub standing: ::prost::bytes::Bytes,
+    pub group: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RaftReply {
     #[prost(bytes = "bytes", tag = "1")]
     pub body: ::prost::bytes::Bytes,
-    /// The same of the receiver, after it has taken the message.
-    #[prost(bytes = "bytes", tag = "2")]
-    pub standing: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ForwardRequest {
@@ -686,6 +683,9 @@ pub struct Outlook {
     /// Raft id of the leader that it hears, or is; 0 for none.
     #[prost(uint64, tag = "3")]
     pub leader: u64,
+    /// The epoch of its configuration in force.
+    #[prost(uint64, tag = "4")]
+    pub epoch: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AnnounceReply {
@@ -702,6 +702,9 @@ pub struct AnnounceReply {
     /// The receiver's clock, in nanoseconds since the Unix epoch.
     #[prost(int64, tag = "6")]
     pub clock_nano: i64,
+    /// In a stream's first answer: the newest vote of the caller's actor that the receiver has stored.
+    #[prost(bytes = "bytes", tag = "7")]
+    pub callers_vote: ::prost::bytes::Bytes,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FetchBlocksRequest {
@@ -712,6 +715,9 @@ pub struct FetchBlocksRequest {
     /// Asks for the proofs of final blocks, without blocks and votes.
     #[prost(bool, tag = "4")]
     pub proofs_only: bool,
+    /// Also asks for blocks that are not final; they come without a proof. The base of a resume may be such a block.
+    #[prost(bool, tag = "5")]
+    pub unfinal: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FetchLogRequest {
@@ -730,38 +736,13 @@ pub struct FetchLogReply {
     pub references: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct StandingRequest {}
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct StandingReply {
-    #[prost(uint64, tag = "1")]
-    pub final_height: u64,
-    /// The caller's own newest vote, as the receiver heard it; empty if there is none.
-    #[prost(bytes = "bytes", tag = "3")]
-    pub vote: ::prost::bytes::Bytes,
-    #[prost(uint64, tag = "5")]
-    pub term: u64,
-    /// Whether the receiver leads in that term.
-    #[prost(bool, tag = "6")]
-    pub leads: bool,
-    /// Last index of the receiver's log.
-    #[prost(uint64, tag = "7")]
-    pub last: u64,
-    /// Whether the receiver is on its way back, too.
-    #[prost(bool, tag = "9")]
-    pub rejoining: bool,
-    /// Whether it votes: it has found out where it stands itself.
-    #[prost(bool, tag = "10")]
-    pub voting: bool,
-    /// The farthest that the caller has told the receiver, since that one was started, of how far it is in ordering: canonical encoding
-    /// of its signed Raft standing.
-    #[prost(bytes = "bytes", tag = "12")]
-    pub raft_standing: ::prost::bytes::Bytes,
-}
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ConfigChangesRequest {
     /// Those that are in force from a height above this one.
     #[prost(uint64, tag = "1")]
     pub after: u64,
+    /// The caller's newest epoch. Changes of later epochs are sent whatever their height.
+    #[prost(uint64, tag = "2")]
+    pub epoch: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ConfigChangesReply {
@@ -2410,28 +2391,6 @@ pub mod peering_client {
                 .insert(GrpcMethod::new("event2ledger.v1.Peering", "FetchLog"));
             self.inner.unary(req, path, codec).await
         }
-        /// What the receiver knows of itself and of the caller, which has just been started.
-        pub async fn standing(
-            &mut self,
-            request: impl tonic::IntoRequest<super::StandingRequest>,
-        ) -> std::result::Result<tonic::Response<super::StandingReply>, tonic::Status> {
-            self.inner
-                .ready()
-                .await
-                .map_err(|e| {
-                    tonic::Status::unknown(
-                        format!("Service was not ready: {}", e.into()),
-                    )
-                })?;
-            let codec = crate::codec::BoundedCodec::default();
-            let path = http::uri::PathAndQuery::from_static(
-                "/event2ledger.v1.Peering/Standing",
-            );
-            let mut req = request.into_request();
-            req.extensions_mut()
-                .insert(GrpcMethod::new("event2ledger.v1.Peering", "Standing"));
-            self.inner.unary(req, path, codec).await
-        }
     }
 }
 /// Generated server implementations.
@@ -2487,11 +2446,6 @@ pub mod peering_server {
             &self,
             request: tonic::Request<super::FetchLogRequest>,
         ) -> std::result::Result<tonic::Response<super::FetchLogReply>, tonic::Status>;
-        /// What the receiver knows of itself and of the caller, which has just been started.
-        async fn standing(
-            &self,
-            request: tonic::Request<super::StandingRequest>,
-        ) -> std::result::Result<tonic::Response<super::StandingReply>, tonic::Status>;
     }
     /// Between peers.
     #[derive(Debug)]
@@ -2778,49 +2732,6 @@ pub mod peering_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = FetchLogSvc(inner);
-                        let codec = crate::codec::BoundedCodec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/event2ledger.v1.Peering/Standing" => {
-                    #[allow(non_camel_case_types)]
-                    struct StandingSvc<T: Peering>(pub Arc<T>);
-                    impl<T: Peering> tonic::server::UnaryService<super::StandingRequest>
-                    for StandingSvc<T> {
-                        type Response = super::StandingReply;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::StandingRequest>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Peering>::standing(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = StandingSvc(inner);
                         let codec = crate::codec::BoundedCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

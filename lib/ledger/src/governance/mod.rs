@@ -10,6 +10,7 @@ mod own_changes;
 mod preparation;
 mod proposal;
 mod record;
+mod resume;
 
 pub use change::{Change, NewActor, ProposedChange, authorities_digest};
 pub use engines::Engines;
@@ -22,6 +23,7 @@ pub use proposal::{CannotApply, Decision, GovernanceProposal, MAX_NOTE, Proposin
 pub use record::{
     OpenProposal, ProposalIndex, ProposalRecord, ProposalStatus, Verdict, Vote as GovernanceVote, may_decide,
 };
+pub use resume::{ApprovedResume, InvalidResume, Resume, ResumeSigner};
 
 /// Name of the chaincode that changes the network; no contract can be deployed under it.
 pub const GOVERNANCE: &str = "governance";
@@ -46,4 +48,6 @@ pub mod function {
     /// Names the engines of other releases that are installed beside a peer; signed by that peer, whose actor votes. The argument is
     /// [`Engines`](super::Engines).
     pub const CAN_EXECUTE: &str = "can_execute";
+    /// Approves a [`Resume`](super::Resume), which is the argument. It counts only in the block of that resume.
+    pub const RESUME: &str = "resume";
 }

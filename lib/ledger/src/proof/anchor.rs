@@ -1,8 +1,9 @@
-use super::{ConfigChange, ConfigVersion, FinalHeader, FinalHeaderProof, Pin, ProofError};
+use super::{ConfigChange, ConfigVersion, FinalHeader, FinalHeaderProof, ProofError, WINDOW};
 use crate::block::Header;
 use crate::genesis::{Genesis, GenesisError, GenesisFile};
 use crate::hash::Digest;
 use crate::in_force::InForce;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 /// What a verifier trusts: a genesis that every actor has approved, and the first changes of its configuration, without a gap.
@@ -10,9 +11,10 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 pub struct Anchor {
     network: Digest,
     created_nano: i64,
-    pins: Arc<[Pin]>,
     /// Ordered by height. The first is that of the genesis.
     versions: RwLock<Vec<ConfigVersion>>,
+    /// How many versions resumes have dropped.
+    dropped: AtomicUsize,
     last_verified: Mutex<Option<Verified>>,
 }
 
@@ -45,31 +47,13 @@ impl Anchor {
         Self {
             network: genesis.digest(),
             created_nano: genesis.created_nano,
-            pins: Arc::default(),
             versions: RwLock::new(vec![ConfigVersion::new(0, genesis.in_force(), None)]),
+            dropped: AtomicUsize::default(),
             last_verified: Mutex::default(),
         }
     }
 
-    /// Trusts the same genesis, has learned nothing yet, and refuses all proofs that contradict these pins.
-    pub fn with_pins(&self, pins: Vec<Pin>) -> Self {
-        Self {
-            pins: pins.into(),
-            ..self.afresh()
-        }
-    }
-
-    /// The blocks that the operator has pinned.
-    pub fn pins(&self) -> &[Pin] {
-        &self.pins
-    }
-
-    pub(super) fn check_pins(&self, proof: &FinalHeaderProof) -> Result<(), ProofError> {
-        let mut headers = proof.headers();
-        headers.try_for_each(|header| self.pins.iter().try_for_each(|pin| pin.check(header)))
-    }
-
-    /// Trusts the same genesis and pins, and has learned nothing yet.
+    /// Trusts the same genesis, and has learned nothing yet.
     pub fn afresh(&self) -> Self {
         self.up_to(0)
     }
@@ -79,8 +63,8 @@ impl Anchor {
         Self {
             network: self.network,
             created_nano: self.created_nano,
-            pins: self.pins.clone(),
             versions: RwLock::new(self.read(|versions| begun_by(versions, height).to_vec())),
+            dropped: AtomicUsize::default(),
             last_verified: Mutex::default(),
         }
     }
@@ -108,9 +92,9 @@ impl Anchor {
         })
     }
 
-    /// How many configurations are known, that of the genesis among them. It never shrinks.
+    /// How many configurations were learned, that of the genesis and those that a resume has dropped among them. It never shrinks.
     pub fn count(&self) -> usize {
-        self.read(<[ConfigVersion]>::len)
+        self.read(|versions| versions.len() + self.dropped.load(Ordering::Relaxed))
     }
 
     /// The newest configuration that is known.
@@ -128,6 +112,16 @@ impl Anchor {
         self.version_at(height).config
     }
 
+    /// Whether the block of a height is a resume, as far as is known.
+    pub fn resumes_at(&self, height: u64) -> bool {
+        self.config_at(height).epoch < self.config_at(height.saturating_add(1)).epoch
+    }
+
+    /// The configuration whose voters certify the block of a height. That of a resume is the one that it brings.
+    pub fn signers_at(&self, height: u64) -> Arc<InForce> {
+        self.config_at(height.saturating_add(u64::from(self.resumes_at(height))))
+    }
+
     /// The newest version that begins at a height or below.
     pub fn version_at(&self, height: u64) -> ConfigVersion {
         let found = self.read(|versions| begun_by(versions, height).last().cloned());
@@ -142,15 +136,29 @@ impl Anchor {
         self.check_network(header)?;
         let (height, found) = (header.height, header.config_root);
         let version = self.version_at(height);
-        if version.root == found {
-            return Ok(version.config);
-        }
+        // Another block in the place of a resume is of an abandoned chain.
+        let next = self.version_at(height.saturating_add(1));
+        let (found, version) = match version.root == found {
+            true if next.config.epoch == version.config.epoch || next.root == header.next_config_root => {
+                return Ok(version.config);
+            }
+            true => (header.next_config_root, next),
+            false => (found, version),
+        };
         Err(ProofError::Configuration {
             height,
             found,
             expected: version.root,
             changed_later: self.newest_from() == version.from,
         })
+    }
+
+    /// Like [`config_of`](Self::config_of), but also finds a configuration that an abandoned chain has replaced.
+    pub(super) fn config_named_by(&self, header: &Header) -> Result<Arc<InForce>, ProofError> {
+        self.check_network(header)?;
+        let is_named = |version: &&ConfigVersion| version.root == header.config_root;
+        let found = self.read(|versions| begun_by(versions, header.height).iter().rfind(is_named).cloned());
+        found.map_or_else(|| self.config_of(header), |version| Ok(version.config))
     }
 
     pub(super) fn check_network(&self, header: &Header) -> Result<(), ProofError> {
@@ -163,14 +171,14 @@ impl Anchor {
         })
     }
 
-    /// Learns the next change of the configuration. A change that is known is only verified.
+    /// Learns the next change of the configuration. A change that is known is only verified. A resume drops the changes above its base.
     ///
     /// # Errors
     /// Its block is not final or does not make this change, an earlier change is missing, or it contradicts a known one.
     pub fn learn(&self, change: &ConfigChange) -> Result<(), ProofError> {
         let header = &change.finality.header;
         let from = header.height.saturating_add(1);
-        let version = ConfigVersion::new(from, change.prove(self)?, Some(change.finality.clone()));
+        let version = ConfigVersion::new(from, change.prove(self)?, Some(change));
         if self.append(&header.config_root, version) {
             return Ok(());
         }
@@ -199,6 +207,16 @@ impl Anchor {
     /// Adds a version if it follows the newest one, whose root must be `before`. Returns whether it is known now.
     fn append(&self, before: &Digest, mut version: ConfigVersion) -> bool {
         let mut versions = self.versions.write().unwrap_or_else(PoisonError::into_inner);
+        if versions
+            .last()
+            .is_some_and(|newest| newest.config.epoch < version.config.epoch)
+            && let Some(base) = versions
+                .iter()
+                .rposition(|known| known.root == *before && known.from < version.from)
+        {
+            self.dropped
+                .fetch_add(versions.split_off(base + 1).len(), Ordering::Relaxed);
+        }
         let at = versions.partition_point(|known| known.from < version.from);
         if let Some(known) = versions.get_mut(at) {
             let is_same = (known.from, known.root) == (version.from, version.root);
@@ -221,12 +239,18 @@ impl Anchor {
     /// The changes that somebody who has only the genesis must learn to judge headers up to this height, in order. The list ends early
     /// at a change that is known here without its proof.
     pub fn changes_up_to(&self, height: u64) -> Vec<ConfigChange> {
+        // A proof for this height may end with a resume.
+        let resume = (height..=height.saturating_add(WINDOW)).find(|above| self.resumes_at(*above));
+        let height = resume.map_or(height, |resume| resume + 1);
         self.read(|versions| {
             let versions = begun_by(versions, height);
             let pairs = versions.iter().zip(versions.iter().skip(1));
             let changes = pairs.map_while(|(before, version)| {
-                let finality = version.certificate.as_deref()?.clone();
-                Some(ConfigChange::new(&before.config, &version.config, finality))
+                let (finality, resume) = version.certificate.as_deref()?.clone();
+                Some(ConfigChange {
+                    resume,
+                    ..ConfigChange::new(&before.config, &version.config, finality)
+                })
             });
             changes.collect()
         })

@@ -3,6 +3,7 @@ use crate::admission::{SenderHead, check_envelope, check_signature};
 use crate::block::{Block, EnvelopeOutcome, Header};
 use crate::certificate::Certificate;
 use crate::collector_code::check_code;
+use crate::governance::Resume;
 use crate::hash::Digest;
 use crate::in_force::InForce;
 use crate::inspection::Inspection;
@@ -128,6 +129,9 @@ impl<'a> Auditor<'a> {
         if proposal.previous != tip.proposal {
             return Err("its proposal does not follow that of the block below".to_owned());
         }
+        if block.proposal.is_resume() {
+            return Ok(());
+        }
         block
             .proposal
             .check(self.anchor.network(), &config.limits)
@@ -147,6 +151,14 @@ impl<'a> Auditor<'a> {
 
     fn check_leader(&self, block: &Block, config: &InForce) -> Result<(), String> {
         let proposal = &block.proposal;
+        if proposal.is_resume() {
+            let (resume, next) =
+                Resume::verify(proposal, config).map_err(|error| format!("its resume: {error}"))?;
+            let fits = resume.base == self.tip && next.root() == block.header.next_config_root;
+            return fits
+                .then_some(())
+                .ok_or_else(|| "it is not the block that its resume determines".to_owned());
+        }
         let certificate = self
             .certificates
             .get(&proposal.signature.certificate)

@@ -1,8 +1,10 @@
 use super::{Anchor, FinalHeaderProof, ProofError};
 use crate::canonical::Canonical;
 use crate::config::NetworkConfig;
+use crate::governance::{InvalidResume, Resume};
 use crate::hash::Digest;
 use crate::in_force::InForce;
+use crate::proposal::SignedProposal;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Proof that a block changed the configuration: its header names the next one, and a quorum of the one before has signed it.
@@ -13,8 +15,10 @@ pub struct ConfigChange {
     pub config: NetworkConfig,
     /// The keys that the block has revoked, in order.
     pub revoked: Vec<Digest>,
-    /// The block's own quorum certificate.
+    /// The block's own quorum certificate. The base of a resume may have none, and then has the resume's.
     pub finality: FinalHeaderProof,
+    /// The proposal of the resume, if that is the block which `finality` certifies.
+    pub resume: Option<SignedProposal>,
 }
 
 impl Canonical for ConfigChange {
@@ -32,12 +36,20 @@ impl ConfigChange {
             config: next.config().clone(),
             revoked: next.revoked_since(before.revocations.count),
             finality,
+            resume: None,
         }
     }
 
     /// Checks the change, and returns what is in force from the next height on.
     pub(super) fn prove(&self, anchor: &Anchor) -> Result<InForce, ProofError> {
-        let header = self.finality.verify(anchor)?.header;
+        let header = &self.finality.header;
+        let before = match self.resume {
+            Some(_) => anchor.config_named_by(header)?,
+            None => {
+                self.finality.verify(anchor)?;
+                anchor.config_at(header.height)
+            }
+        };
         let not_included = |what| ProofError::NotIncluded {
             what,
             height: header.height,
@@ -49,13 +61,41 @@ impl ConfigChange {
         self.config
             .check()
             .map_err(|error| ProofError::Inconsistent(error.to_string()))?;
-        let before = anchor.config_at(header.height);
-        if self.config.epoch != before.epoch {
+        let is_resume = self.resume.is_some() && self.finality.descendants.is_empty();
+        if self.config.epoch != before.epoch && !is_resume {
             return Err(ProofError::Inconsistent(
-                "a change cannot begin another epoch".to_owned(),
+                "only a resume can begin another epoch".to_owned(),
             ));
         }
         let next = before.followed_by(self.config.clone(), &self.revoked);
-        next.ok_or_else(|| not_included("list of revoked keys"))
+        let next = next.ok_or_else(|| not_included("list of revoked keys"))?;
+        if let Some(proposal) = &self.resume {
+            self.check_resume(anchor, proposal, if is_resume { &before } else { &next })?;
+        }
+        Ok(next)
+    }
+
+    /// Checks that the certified block is this resume, and that the change's block is that one or its base. `before` is the
+    /// configuration after the base.
+    fn check_resume(
+        &self,
+        anchor: &Anchor,
+        proposal: &SignedProposal,
+        before: &InForce,
+    ) -> Result<(), ProofError> {
+        let ((resume, next), finality) = (Resume::verify(proposal, before)?, &self.finality);
+        let (block, above) = (finality.certified_header(), finality.descendants.len());
+        let is_its_block = block.follows(&resume.base)
+            && block.proposal == proposal.header.digest()
+            && block.next_config_root == next.root();
+        if !is_its_block || !(above == 0 || above == 1 && finality.header == resume.base) {
+            return Err(InvalidResume::Form.into());
+        }
+        // Former actors and revoked keys must not take a verifier back. Nor may a base bring the voters that approve it.
+        let newest = anchor.newest();
+        if newest.epoch < resume.epoch {
+            resume.check_approved_under(proposal, &newest)?;
+        }
+        finality.check_signatures(&next)
     }
 }

@@ -1,10 +1,11 @@
 //! One entry in the history of the configuration. One actor alone can add eight a day, so each must be small.
 
-use super::FinalHeaderProof;
+use super::{ConfigChange, FinalHeaderProof};
 use crate::config::NetworkConfig;
 use crate::governance::authorities_digest;
 use crate::hash::{Digest, Domain};
 use crate::in_force::InForce;
+use crate::proposal::SignedProposal;
 use std::sync::Arc;
 
 /// What is in force from a height on.
@@ -14,8 +15,8 @@ pub struct ConfigVersion {
     pub from: u64,
     /// The configuration, and the keys that are revoked.
     pub config: Arc<InForce>,
-    /// The quorum certificate of the block that has brought it. `None` for the genesis, and if the caller vouches for it.
-    pub(super) certificate: Option<Arc<FinalHeaderProof>>,
+    /// The quorum certificate of the block that has brought it, and the resume that it rests on. `None` for the genesis, and if the caller vouches for it.
+    pub(super) certificate: Option<Arc<(FinalHeaderProof, Option<SignedProposal>)>>,
     /// Commitment to the configuration.
     pub(super) root: Digest,
     /// Digest of the actors' authorities and the revoked keys.
@@ -23,13 +24,13 @@ pub struct ConfigVersion {
 }
 
 impl ConfigVersion {
-    pub(super) fn new(from: u64, in_force: InForce, certificate: Option<FinalHeaderProof>) -> Self {
+    pub(super) fn new(from: u64, in_force: InForce, change: Option<&ConfigChange>) -> Self {
         Self {
             from,
             root: in_force.root(),
             trust: trust_digest(&in_force),
             config: Arc::new(in_force),
-            certificate: certificate.map(Arc::new),
+            certificate: change.map(|change| Arc::new((change.finality.clone(), change.resume.clone()))),
         }
     }
 

@@ -1,4 +1,5 @@
 use crate::certificate::CertificateError;
+use crate::governance::InvalidResume;
 use crate::hash::Digest;
 use crate::signature::SignatureError;
 
@@ -28,14 +29,10 @@ pub enum ProofError {
         /// Whether a change that is not known yet may be the reason.
         changed_later: bool,
     },
-    /// The header contradicts a [`Pin`](super::Pin).
-    #[error("block {height} belongs to an abandoned chain, according to pins.json")]
-    Abandoned {
-        /// Height of the block.
-        height: u64,
-    },
     /// A header does not name the one below, or has another configuration.
-    #[error("header {height} does not follow the header below it under the same configuration")]
+    #[error(
+        "header {height} does not follow the header below it under the same configuration, within the window"
+    )]
     Chain {
         /// Height of the upper header.
         height: u64,
@@ -62,6 +59,9 @@ pub enum ProofError {
         /// Actors that vote.
         voters: usize,
     },
+    /// A resume.
+    #[error("resume: {0}")]
+    Resume(#[from] InvalidResume),
     /// A certificate.
     #[error("certificate: {0}")]
     Certificate(#[from] CertificateError),
@@ -100,6 +100,14 @@ pub enum ProofError {
 }
 
 impl ProofError {
+    /// Whether the proof might hold for a verifier that knows a further change of the configuration, or a resume.
+    pub fn may_be_outdated(&self) -> bool {
+        matches!(
+            self,
+            Self::Configuration { .. } | Self::Chain { .. } | Self::Endorsement { .. }
+        )
+    }
+
     /// Whether the proof may be true and only lacks something needed to decide, as opposed to being false.
     pub fn is_undecided(&self) -> bool {
         matches!(self, Self::TooFewEndorsements { .. } | Self::Configuration { .. })

@@ -67,7 +67,7 @@ pub enum Evidence {
         /// The headers of that other chain above the height of `lower`, up to the one of `upper`. At most [`WINDOW`].
         headers: Vec<Header>,
     },
-    /// A leader signed two proposals for one term and height.
+    /// A leader signed two proposals for one term and height, on top of the same proposal.
     Proposals(Signed<ProposalHeader>, Signed<ProposalHeader>),
     /// A collector signed two batches with one incarnation and sequence number.
     Batches(Signed<BatchHeader>, Signed<BatchHeader>),
@@ -269,6 +269,10 @@ fn check_proposals(
             "they are for term {} height {}, and term {} height {}",
             a.term, a.height, b.term, b.height
         )));
+    }
+    // Terms begin anew after a resume.
+    if a.previous != b.previous {
+        return Err(innocent("they continue different proposals"));
     }
     let digests = (a.digest(), b.digest());
     let statements = [(first, &a.network, &digests.0), (second, &b.network, &digests.1)];

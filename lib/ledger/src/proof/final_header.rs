@@ -13,12 +13,12 @@ pub const WINDOW: u64 = 64;
 
 /// Proof that a header is final: a quorum certificate for it, or for a descendant under the same configuration.
 ///
-/// A block that changes the configuration always has a quorum certificate of its own.
+/// A block that changes the configuration always has a quorum certificate of its own, unless it is the base of a resume.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct FinalHeaderProof {
     /// The header.
     pub header: Header,
-    /// The headers above it, up to the certified one. Fewer than [`WINDOW`]; none if the header is certified itself.
+    /// The headers above it, up to the certified one. Fewer than [`WINDOW`], besides a resume; none if the header is certified itself.
     pub descendants: Vec<Header>,
     /// The voters' signatures on the [vote](Vote) for the certified header, by actor.
     pub signatures: BTreeMap<String, [u8; 64]>,
@@ -96,10 +96,11 @@ impl FinalHeaderProof {
 
     fn check(&self, anchor: &Anchor) -> Result<FinalHeader, ProofError> {
         anchor.check_network(&self.header)?;
-        self.check_chain()?;
-        anchor.check_pins(self)?;
-        let config = anchor.config_of(&self.header)?;
-        anchor.config_of(self.certified_header())?;
+        let certified = self.certified_header();
+        self.check_chain(anchor.resumes_at(certified.height))?;
+        self.headers()
+            .try_for_each(|header| anchor.config_of(header).map(drop))?;
+        let config = anchor.signers_at(certified.height);
         self.check_signatures(&config)?;
         Ok(FinalHeader {
             header: self.header.clone(),
@@ -108,21 +109,14 @@ impl FinalHeaderProof {
         })
     }
 
-    /// Checks that each header follows the one before it, within the window and under one configuration.
-    fn check_chain(&self) -> Result<(), ProofError> {
-        if self.descendants.len() as u64 >= WINDOW {
-            return Err(ProofError::Inconsistent(format!(
-                "it has more than {WINDOW} headers"
-            )));
-        }
-        for (below, header) in self.headers().zip(&self.descendants) {
-            let follows = header.network == below.network
-                && header.previous == below.digest()
-                && Some(header.height) == below.height.checked_add(1)
-                && below.next_config_root == below.config_root
-                && header.config_root == below.config_root
-                && header.time_nano >= below.time_nano;
-            if !follows {
+    /// Checks that each header follows the one before it, within the window and under one configuration. A resume comes on top of
+    /// the window, and its base may change the configuration.
+    fn check_chain(&self, ends_with_resume: bool) -> Result<(), ProofError> {
+        let top = self.certified_header().height;
+        for (depth, (below, header)) in (1..).zip(self.headers().zip(&self.descendants)) {
+            let is_resume = ends_with_resume && header.height == top;
+            let is_in_reach = depth < WINDOW && below.next_config_root == below.config_root;
+            if !header.follows(below) || !(is_in_reach || is_resume) {
                 return Err(ProofError::Chain {
                     height: header.height,
                 });
@@ -131,7 +125,7 @@ impl FinalHeaderProof {
         Ok(())
     }
 
-    fn check_signatures(&self, config: &NetworkConfig) -> Result<(), ProofError> {
+    pub(super) fn check_signatures(&self, config: &NetworkConfig) -> Result<(), ProofError> {
         let vote = Vote::of(self.certified_header());
         let (height, digest) = (vote.height, vote.digest());
         let unfit = |why: String| ProofError::Endorsement { height, why };

@@ -15,8 +15,8 @@ mod log_page;
 mod log_range;
 mod map_proof;
 mod outcome;
-mod pin;
 mod receipt;
+mod report;
 mod sender_head;
 mod state_value;
 
@@ -34,7 +34,7 @@ pub use log_page::{LogPage, LogPageProof, PageEntry};
 pub use log_range::{perfect_root, prove_range, prove_range_with, verify_range};
 pub use map_proof::MapProof;
 pub use outcome::OutcomeProof;
-pub use pin::Pin;
 pub use receipt::{Receipt, Statement, Subject, VerifiedTransaction};
+pub use report::{REPORTED_HEADERS, Report};
 pub use sender_head::SenderHeadProof;
 pub use state_value::StateValueProof;

@@ -1,4 +1,5 @@
 use super::members::{Identity, Members, START};
+use e2l_ledger::governance::{Resume, ResumeSigner};
 use e2l_ledger::proof::{
     AncestryProof, Anchor, ConfigChange, FinalHeaderProof, HeaderRange, LogPageProof, PageEntry, Receipt,
     SenderHeadProof, StateValueProof, prove_range,
@@ -25,6 +26,20 @@ pub fn new_network() -> (Ledger, Anchor, [Identity; 3]) {
     let anchor = Anchor::new(&ledger.members.genesis).unwrap();
     let peers = ["developer", "provider", "user"].map(|actor| ledger.members.peer(actor));
     (ledger, anchor, peers)
+}
+
+/// The change that the base of a resume makes, with the resume's quorum certificate in place of its own.
+pub fn proven_by_resume(base: ConfigChange, resume: &ConfigChange) -> ConfigChange {
+    let finality = FinalHeaderProof {
+        header: base.finality.header,
+        descendants: vec![resume.finality.header.clone()],
+        signatures: resume.finality.signatures.clone(),
+    };
+    ConfigChange {
+        finality,
+        resume: resume.resume.clone(),
+        ..base
+    }
 }
 
 /// Blocks made by hand: every call's argument names a container, to whose log it is appended; batches advance their
@@ -327,6 +342,62 @@ impl Ledger {
         edit(&mut next);
         self.add_change(&next);
         ConfigChange::new(&before, &next, self.finality(self.blocks.len() as u64, endorsers))
+    }
+
+    /// A resume from the newest block into the next epoch, which gives these actors their [next keys](Identity::in_epoch).
+    pub fn resume(&self, signers: &[&str]) -> Resume {
+        let newest = self.blocks.last().map(|block| block.header.clone());
+        let base = newest.unwrap_or_else(|| self.members.genesis.genesis.header());
+        let epoch = self.config.epoch + 1;
+        let signer = |actor: &&str| {
+            let peer = PeerPlace {
+                name: "peer".to_owned(),
+                address: format!("{actor}:7051"),
+                signing_key: self
+                    .members
+                    .peer(actor)
+                    .in_epoch(epoch)
+                    .signing_key()
+                    .public_key(),
+            };
+            let newest = Some((base.height, base.digest()));
+            (actor.to_string(), ResumeSigner { newest, peer })
+        };
+        Resume {
+            epoch,
+            time_nano: base.time_nano + 1_000_000_000,
+            signers: signers.iter().map(signer).collect(),
+            dropped: Default::default(),
+            revoked: Default::default(),
+            base,
+        }
+    }
+
+    /// Adds the block of a resume that its signers' administrators approve. Returns the change, certified by their new keys.
+    pub fn add_resume(&mut self, resume: &Resume) -> ConfigChange {
+        let admin = |actor: &String| self.members.one(actor, Role::Admin, "admin");
+        let admins = Vec::from_iter(resume.signers.keys().map(admin));
+        self.add_resume_by(resume, &admins, resume.apply(&self.config).unwrap())
+    }
+
+    /// The same with any approvals and any next configuration.
+    pub fn add_resume_by(&mut self, resume: &Resume, admins: &[Identity], next: InForce) -> ConfigChange {
+        let before = self.config.clone();
+        let approve = |admin: &Identity| (resume.sign(&before, admin), admin.certificate().der().to_vec());
+        let approvals = Vec::from_iter(admins.iter().map(approve));
+        let ids = approvals
+            .iter()
+            .map(|(request, _)| request.header.transaction_id());
+        let results = ids.map(valid).collect();
+        let proposal = resume.proposal(approvals).unwrap();
+        self.push_with(proposal.clone(), results, Vec::new(), next.clone());
+        let peer = |actor: &String| self.members.peer(actor).in_epoch(resume.epoch);
+        let peers = Vec::from_iter(resume.signers.keys().map(peer));
+        let finality = self.finality(resume.height(), &Vec::from_iter(&peers));
+        ConfigChange {
+            resume: Some(proposal),
+            ..ConfigChange::new(&before, &next, finality)
+        }
     }
 
     /// The receipt of a request that is alone in its block, or the first of it, with the block's own quorum certificate.

@@ -29,6 +29,15 @@ impl Identity {
         &self.signing_key
     }
 
+    /// The same peer with the signing key that a resume gives it.
+    pub fn in_epoch(&self, epoch: u64) -> Self {
+        let of = format!("signing key of {} in epoch {epoch}", self.certificate.member());
+        Self {
+            signing_key: SigningKey::from_seed(&secret(&of).to_bytes()),
+            ..self.clone()
+        }
+    }
+
     /// Its signed vote for a header.
     pub fn vote(&self, header: &Header) -> SignedVote {
         SignedVote::sign(Vote::of(header), &self.signing_key)

@@ -10,7 +10,7 @@
 mod ledger;
 mod members;
 
-pub use ledger::{Ledger, event_log, new_network};
+pub use ledger::{Ledger, event_log, new_network, proven_by_resume};
 pub use members::{
     Certificates, Identity, Members, NETWORK, START, add_voter, authority, issued_by, place, signing_key,
 };

@@ -1,5 +1,7 @@
 //! Vectors of proofs: true ones with what they prove, and forged ones with how they fail.
 
+mod resumes;
+
 use crate::support::{Certificates, Identity, Ledger, Members, add_voter, event_log, place};
 use e2l_ledger::governance::Change;
 use e2l_ledger::proof::{
@@ -111,7 +113,7 @@ fn name(error: &ProofError) -> &'static str {
     match error {
         ProofError::OtherNetwork { .. } => "OtherNetwork",
         ProofError::Configuration { .. } => "Configuration",
-        ProofError::Abandoned { .. } => "Abandoned",
+        ProofError::Resume(_) => "Resume",
         ProofError::Chain { .. } => "Chain",
         ProofError::Endorsement { .. } => "Endorsement",
         ProofError::TooFewEndorsements { .. } => "TooFewEndorsements",
@@ -153,6 +155,7 @@ pub fn compute(known: &Value) -> Value {
     vectors.changes();
     vectors.order_of_changes();
     vectors.replaced_peer();
+    vectors.resumes();
     let certificates = vectors.ledger.members.certificates.all();
     let certificates = certificates
         .iter()
@@ -202,6 +205,7 @@ impl Vectors {
         };
         ledger.add_request(SignedRequest::sign(
             ledger.members.network(),
+            0,
             [6; 16],
             100,
             call,
@@ -465,7 +469,7 @@ impl Vectors {
             KIND,
             "64 descendants",
             &ledger.finality(1, &[&developer, &user]),
-            "Inconsistent",
+            "Chain",
         );
     }
 
@@ -934,6 +938,12 @@ impl Vectors {
         let proposals = Evidence::Proposals(proposal(0, &user), proposal(1, &expired));
         let renewed = Evidence::Proposals(proposal(0, &user), proposal(0, &expired));
         let framed = Evidence::Proposals(proposal(0, &user), proposal(1, &impostor));
+        let elsewhere = ProposalHeader {
+            previous: Digest([9; 32]),
+            ..self.ledger.blocks[0].proposal.header.clone()
+        };
+        let digest = elsewhere.digest();
+        let resumed = Evidence::Proposals(proposal(0, &user), signed(elsewhere, digest, &user));
         let one = self.vote(5, 1, &user);
         let beside = |other| votes(one.clone(), other);
         let twice = beside(self.vote(5, 2, &user));
@@ -958,6 +968,8 @@ impl Vectors {
             &renewed,
             "NoContradiction",
         );
+        let name = "resume: proposals of one term and height on two chains";
+        self.fails(KIND, name, &resumed, "NoContradiction");
         self.fails(KIND, "one vote twice", &beside(one.clone()), "NoContradiction");
         self.fails(KIND, "two heights", &heights, "NoContradiction");
         self.fails(KIND, "two peers", &two, "NoContradiction");

@@ -47,7 +47,7 @@ impl Source for Answers {
         }
     }
 
-    async fn config_changes(&self, after: u64) -> Result<Vec<Bytes>, Unproven> {
+    async fn config_changes(&self, after: u64, _: u64) -> Result<Vec<Bytes>, Unproven> {
         let changes = self.changes.get(&after).into_iter().flatten();
         Ok(changes.cloned().map(Bytes::from).collect())
     }
@@ -105,8 +105,8 @@ impl<S: Source> Source for Keeping<S> {
         Ok(page)
     }
 
-    async fn config_changes(&self, after: u64) -> Result<Vec<Bytes>, S::Error> {
-        self.source.config_changes(after).await
+    async fn config_changes(&self, after: u64, epoch: u64) -> Result<Vec<Bytes>, S::Error> {
+        self.source.config_changes(after, epoch).await
     }
 
     async fn block(&self, height: u64) -> Result<SentBlock, S::Error> {

@@ -1,9 +1,9 @@
 //! What a client has proven before: whatever it is shown later must be of the same chain, and no older.
 
-use super::configurations::learn_changes;
+use super::configurations::proven;
 use super::source::{Heights, Source};
 use super::unproven::Unproven;
-use e2l_ledger::proof::{AncestryProof, Anchor, ProofError};
+use e2l_ledger::proof::{AncestryProof, Anchor};
 use e2l_ledger::{Canonical, Digest, Header};
 use futures::lock::Mutex;
 use std::collections::BTreeMap;
@@ -65,10 +65,7 @@ impl Chain {
     }
 
     /// The digest of this chain's header at a height.
-    ///
-    /// # Errors
-    /// The source does not prove it.
-    pub async fn digest_at<S: Source>(
+    async fn digest_at<S: Source>(
         &self,
         height: u64,
         source: &S,
@@ -98,16 +95,9 @@ impl Chain {
         let wanted = [heights(self.checkpoint.height, 1), heights(from, AHEAD)];
         let proof = source.ancestry(&wanted).await?;
         let proof = AncestryProof::decode(&proof).map_err(Unproven::from)?;
-        let newest = match proof.verify(anchor) {
-            Err(ProofError::Configuration {
-                changed_later: true, ..
-            }) => {
-                learn_changes(source, anchor).await?;
-                proof.verify(anchor)
-            }
-            verified => verified,
-        };
-        let newest = newest.map_err(Unproven::from)?.header;
+        let newest = proven(source, anchor, |anchor| proof.verify(anchor))
+            .await?
+            .header;
         self.check_newest(newest.height)?;
         let newest = (newest.height, newest.digest());
         let of_chain = match newest {

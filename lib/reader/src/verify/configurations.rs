@@ -4,7 +4,7 @@ use super::source::Source;
 use super::unproven::Unproven;
 use bytes::Bytes;
 use e2l_ledger::Canonical;
-use e2l_ledger::proof::{Anchor, ConfigChange};
+use e2l_ledger::proof::{Anchor, ConfigChange, ProofError};
 use std::collections::BTreeSet;
 
 /// Names of all actors that there are or were, as far as the configurations are known.
@@ -19,24 +19,39 @@ pub fn actors_of(anchor: &Anchor) -> BTreeSet<String> {
 /// # Errors
 /// There is no answer, or what it says does not hold.
 pub async fn learn_changes<S: Source>(source: &S, anchor: &Anchor) -> Result<bool, S::Error> {
-    learn_changes_from(anchor, |after| source.config_changes(after)).await
+    learn_changes_from(anchor, |after, epoch| source.config_changes(after, epoch)).await
 }
 
-/// Like [`learn_changes`], but without a [`Source`]. `ask` brings the proofs of the next changes after a height.
+/// Verifies something. If an unknown change may be why that fails, it learns the source's changes and verifies once more.
+pub(super) async fn proven<S: Source, T>(
+    source: &S,
+    anchor: &Anchor,
+    verify: impl Fn(&Anchor) -> Result<T, ProofError>,
+) -> Result<T, S::Error> {
+    match verify(anchor) {
+        Err(error) if error.may_be_outdated() => {
+            learn_changes(source, anchor).await?;
+            Ok(verify(anchor).map_err(Unproven::from)?)
+        }
+        verified => Ok(verified.map_err(Unproven::from)?),
+    }
+}
+
+/// Like [`learn_changes`], but without a [`Source`]. `ask` takes the arguments of [`Source::config_changes`].
 ///
 /// # Errors
 /// `ask` fails, or what it brings does not hold.
-pub async fn learn_changes_from<F, E>(anchor: &Anchor, ask: impl Fn(u64) -> F) -> Result<bool, E>
+pub async fn learn_changes_from<F, E>(anchor: &Anchor, ask: impl Fn(u64, u64) -> F) -> Result<bool, E>
 where
     F: Future<Output = Result<Vec<Bytes>, E>>,
     E: From<Unproven>,
 {
     let before = anchor.count();
     loop {
-        let after = anchor.newest_from();
-        learn_answer(anchor, ask(after).await?)?;
-        if anchor.newest_from() == after {
-            return Ok(anchor.count() != before);
+        let (known, newest) = (anchor.count(), anchor.version_at(u64::MAX));
+        learn_answer(anchor, ask(newest.from, newest.config.epoch).await?)?;
+        if anchor.count() == known {
+            return Ok(known != before);
         }
     }
 }
@@ -44,8 +59,9 @@ where
 fn learn_answer(anchor: &Anchor, answer: Vec<Bytes>) -> Result<(), Unproven> {
     for bytes in answer {
         let change = ConfigChange::decode(&bytes)?;
-        // Known changes are not verified again: a liar could send one thousands of times.
-        if change.finality.header.height >= anchor.newest_from() {
+        let newest = anchor.version_at(u64::MAX);
+        // Known changes are not verified again: a liar could send one thousands of times. A resume may lie below the newest of them.
+        if change.finality.header.height >= newest.from || change.config.epoch > newest.config.epoch {
             anchor.learn(&change)?;
         }
     }

@@ -47,8 +47,12 @@ pub trait Source: Sync {
         missing("a value of the state")
     }
 
-    /// Changes of the configuration that are in force from heights above `after`.
-    fn config_changes(&self, after: u64) -> impl Future<Output = Result<Vec<Bytes>, Self::Error>> + Send;
+    /// Changes of the configuration that are in force from heights above `after`, or in epochs above `epoch`.
+    fn config_changes(
+        &self,
+        after: u64,
+        epoch: u64,
+    ) -> impl Future<Output = Result<Vec<Bytes>, Self::Error>> + Send;
 
     /// Headers below the newest.
     fn ancestry(&self, _heights: &[Heights]) -> impl Future<Output = Result<Bytes, Self::Error>> + Send {

@@ -22,7 +22,7 @@ pub enum Unproven {
     /// A final block of another chain than the checkpoint: a quorum has signed each.
     #[error(
         "block {height} is not of the chain of your checkpoint at height {checkpoint}: some keys have signed two \
-         ledgers"
+         ledgers, or a resume has abandoned the checkpoint"
     )]
     Fork {
         /// Height of the block, or of the checkpoint that is not there.
@@ -58,7 +58,7 @@ pub enum Unproven {
     /// Two blocks that do not follow each other, though both are final.
     #[error(
         "block {0} does not follow the block that was shown beside it: the peers show two ledgers, and some keys \
-         have signed both"
+         have signed both, or a resume has abandoned one"
     )]
     Unlinked(u64),
     /// An older ledger than is known.

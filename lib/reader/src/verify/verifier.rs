@@ -1,7 +1,7 @@
 //! Reads that are proven against a genesis: what a peer says of itself counts for nothing.
 
 use super::checkpoint::{Chain, Checkpoint};
-use super::configurations::learn_changes;
+use super::configurations::{learn_changes, proven};
 use super::log_pages::LogPages;
 use super::source::Source;
 use super::unproven::Unproven;
@@ -371,29 +371,8 @@ impl<S: Source> Verifier<S> {
         Ok((proof.value, block))
     }
 
-    /// Verifies something, and learns changes of the configuration first if that is why it cannot be verified.
     async fn proven<T>(&self, verify: impl Fn(&Anchor) -> Result<T, ProofError>) -> Result<T, S::Error> {
-        match verify(&self.anchor) {
-            Err(ProofError::Configuration {
-                changed_later: true, ..
-            }) => {
-                learn_changes(&self.source, &self.anchor).await?;
-                Ok(verify(&self.anchor).map_err(Unproven::from)?)
-            }
-            verified => Ok(verified.map_err(Unproven::from)?),
-        }
-    }
-
-    /// The digests of the headers from the height `from` up to and including `last`.
-    ///
-    /// # Errors
-    /// The source does not prove that they lead to `last`.
-    pub async fn ancestors(&self, from: u64, last: Checkpoint) -> Result<Vec<Digest>, S::Error> {
-        let (chain, mut digests) = (Chain::of(last), Vec::new());
-        for height in from..=last.height {
-            digests.push(chain.digest_at(height, &self.source, &self.anchor).await?);
-        }
-        Ok(digests)
+        proven(&self.source, &self.anchor, verify).await
     }
 
     /// A final block.

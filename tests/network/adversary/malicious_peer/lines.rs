@@ -5,11 +5,29 @@ use super::*;
 /// Connections to the others.
 pub struct Lines {
     pub raft_id: u64,
+    /// Digest of the header that has opened its Raft group.
+    pub group: Mutex<Digest>,
     pub channels: BTreeMap<u64, Channel>,
     pub(super) lies: Arc<Lies>,
 }
 
 impl Lines {
+    pub fn group(&self) -> Bytes {
+        self.group.lock().unwrap().0.to_vec().into()
+    }
+
+    /// Waits until the others vote in its group. A peer that has just started refuses Raft messages.
+    pub async fn others_vote(&self) {
+        for target in self.channels.keys() {
+            // The poll of a node with an empty log changes nothing.
+            let poll = || async {
+                let body = Bytes::from_static(&[0]);
+                Ok(self.raft(*target, self.raft_id, MessageKind::Poll, body).await?)
+            };
+            eventually("the honest peers vote", PATIENCE, poll).await.unwrap();
+        }
+    }
+
     pub async fn raft(
         &self,
         target: u64,
@@ -23,8 +41,7 @@ impl Lines {
             kind: kind.into(),
             body,
             format: MESSAGE_FORMAT,
-
-            ..RaftRequest::default()
+            group: self.group(),
         };
         let mut stub = PeeringClient::new(self.channels[&target].clone());
         Ok(stub.raft(request).await?.into_inner())

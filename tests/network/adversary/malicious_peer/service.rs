@@ -3,7 +3,7 @@
 use super::*;
 
 pub struct Service {
-    pub network: Digest,
+    pub lines: Arc<Lines>,
     pub raft: Arc<RaftNode>,
     pub signing_key: SigningKey,
     pub(super) lies: Arc<Lies>,
@@ -16,16 +16,16 @@ impl Peering for Service {
 
     async fn raft(&self, request: Request<RaftRequest>) -> Result<Response<RaftReply>, Status> {
         let request = request.into_inner();
+        if request.group != self.lines.group() {
+            return Err(Status::unavailable("it is in another Raft group"));
+        }
         let kind = MessageKind::try_from(request.kind).unwrap();
         let answer = self
             .raft
             .handle(request.sender, request.sender, kind, request.body);
         let body = answer.await;
         let body = body.map_err(|error| Status::failed_precondition(error.to_string()))?;
-        Ok(Response::new(RaftReply {
-            body,
-            ..RaftReply::default()
-        }))
+        Ok(Response::new(RaftReply { body }))
     }
 
     async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardReply>, Status> {
@@ -60,30 +60,5 @@ impl Peering for Service {
 
     async fn fetch_log(&self, _request: Request<FetchLogRequest>) -> Result<Response<FetchLogReply>, Status> {
         Err(Status::not_found("it keeps no ledger"))
-    }
-
-    async fn standing(&self, _request: Request<StandingRequest>) -> Result<Response<StandingReply>, Status> {
-        if let Some((reply, told)) = &mut *self.lies.standing.lock().unwrap() {
-            *told += 1;
-            return Ok(Response::new(reply.clone()));
-        }
-        // All that would keep the caller from voting, if it believed it.
-        let claim = RaftStanding {
-            network: self.network,
-            raft_id: 1,
-            generation: 0,
-            term: u64::MAX,
-            leader: u64::MAX,
-            entry: u64::MAX,
-        };
-        Ok(Response::new(StandingReply {
-            final_height: u64::MAX,
-            term: u64::MAX,
-            leads: true,
-            last: u64::MAX,
-            rejoining: true,
-            raft_standing: SignedStanding::sign(claim, &self.signing_key).encode().into(),
-            ..StandingReply::default()
-        }))
     }
 }

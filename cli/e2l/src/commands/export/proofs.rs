@@ -109,9 +109,9 @@ impl Source for ExportSource {
         }
     }
 
-    async fn config_changes(&self, after: u64) -> CliResult<Vec<Bytes>> {
+    async fn config_changes(&self, after: u64, epoch: u64) -> CliResult<Vec<Bytes>> {
         match &self.peers {
-            Some(peers) => Ok(Source::config_changes(peers, after).await?),
+            Some(peers) => Ok(Source::config_changes(peers, after, epoch).await?),
             None => change_questions(after)
                 .map_while(|question| self.read(&question).transpose())
                 .collect(),

@@ -2,6 +2,7 @@
 
 use super::own_actor;
 use crate::commands::proposal::{Lifetime, propose};
+use crate::deploy::write_signer_file;
 use crate::error::{CliError, CliResult};
 use crate::peer_name::check_peer_name;
 use crate::session::Session;
@@ -38,6 +39,10 @@ pub(super) async fn run(
     {
         check_address_gets_free(&client, &actor).await?;
     }
+    // The old peer is asked last. If it has halted, it never proves the replacement.
+    let mut peers = Vec::from_iter(client.peers());
+    peers.sort_by_key(|peer| peer.actor == actor);
+    let session = &session.with_client(client.with_peers(peers)?);
     let peer = PeerPlace {
         name: name.to_owned(),
         address: address.to_owned(),
@@ -49,11 +54,14 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Creates the new peer's signing key. An existing file is used again, because an interrupted run may have sent its key already.
+/// Creates the new peer's signing key and signer file. An existing key is used again, because an interrupted run may have sent its key already.
 fn new_signing_key(session: &Session, path: &Path) -> CliResult<PublicKey> {
     let key = match path.exists() {
         true => read_signing_key(path).map(|key| key.public_key()),
-        false => create_signing_key(path),
+        false => {
+            write_signer_file(path.parent().unwrap_or(path))?;
+            create_signing_key(path)
+        }
     };
     let next = "name a file in the new peer's directory that does not exist yet";
     let key = key.map_err(|error| CliError::usage(error, next))?;

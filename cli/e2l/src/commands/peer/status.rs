@@ -24,7 +24,9 @@ pub(super) async fn one(session: &Session) -> CliResult<()> {
     let address = known.map(|peer| peer.address).unwrap_or_default();
     let view = StatusView::new(status, &address);
     if session.format() == Format::Table {
-        return print_people(&view);
+        // A peer that cannot prove its changes still has a status.
+        let epoch = session.current_config().await.map_or(0, |config| config.epoch);
+        return print_people(&view, epoch);
     }
     let listing = Listing {
         columns: &FIELDS,
@@ -34,9 +36,13 @@ pub(super) async fn one(session: &Session) -> CliResult<()> {
     listing.print_one(session.format())
 }
 
-fn print_people(view: &StatusView) -> CliResult<()> {
+fn print_people(view: &StatusView, epoch: u64) -> CliResult<()> {
     let terminal = Terminal::stdout();
     let mut out = std::io::stdout().lock();
+    let epoch = match epoch {
+        0 => String::new(),
+        epoch => format!(", epoch {epoch}"),
+    };
     let lines = [
         (
             "peer",
@@ -47,7 +53,7 @@ fn print_people(view: &StatusView) -> CliResult<()> {
         ),
         (
             "network",
-            format!("{}, genesis {}", view.network, view.network_hash),
+            format!("{}{epoch}, genesis {}", view.network, view.network_hash),
         ),
         (
             "raft",
@@ -314,7 +320,7 @@ fn judge(answers: &[Answer], session: &Session) -> CliResult<()> {
                             "{actor} and {} have different headers at height {}: {header} and {}",
                             view.actor, view.final_height, view.header
                         ),
-                        "stop both peers and keep their directories: one of the two ledgers was altered",
+                        "stop both peers and keep their directories: one of the two ledgers was altered, or a resume has abandoned it",
                     ));
                 }
             }

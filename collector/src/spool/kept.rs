@@ -1,0 +1,135 @@
+//! Segments whose batches are all final. They are kept, because a resume can drop final blocks.
+//!
+//! Such a segment is renamed to `<first group>-<incarnation>-<batch>.kept`. It holds nothing of a later batch than the named one.
+//! A start reads only the names. Sealed batches are older than the others, so evicting the oldest evicts them first.
+
+use super::error::SpoolError;
+use super::segment;
+use std::collections::VecDeque;
+use std::fs::File;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+
+/// How long a sealed batch is kept. That covers peers that are restored from backups.
+const RETENTION: Duration = Duration::from_secs(7 * 24 * 3600);
+
+/// Incarnation and number of a batch.
+pub type BatchId = (u64, u64);
+
+struct KeptSegment {
+    first_group: u64,
+    last: BatchId,
+    path: PathBuf,
+    bytes: u64,
+    /// The file's modification time, which is set when it is renamed.
+    since: SystemTime,
+}
+
+impl KeptSegment {
+    /// `None` for a file of another kind.
+    fn at(path: PathBuf) -> Option<Self> {
+        let name = path.file_name()?.to_str()?.strip_suffix(".kept")?;
+        let numbers: Option<Vec<u64>> = name.split('-').map(|number| number.parse().ok()).collect();
+        let [first_group, incarnation, batch] = <[u64; 3]>::try_from(numbers?).ok()?;
+        let metadata = path.metadata().ok()?;
+        Some(Self {
+            first_group,
+            last: (incarnation, batch),
+            path,
+            bytes: metadata.len(),
+            since: metadata.modified().ok()?,
+        })
+    }
+}
+
+/// The kept segments of a spool, oldest first.
+#[derive(Default)]
+pub struct Kept {
+    segments: VecDeque<KeptSegment>,
+    /// The last batch that is proven to be sealed. After a start it is learned again.
+    pub sealed: BatchId,
+}
+
+impl Kept {
+    /// Lists those in a directory.
+    pub fn list(directory: &Path) -> Result<Self, SpoolError> {
+        let mut segments = Vec::new();
+        for entry in std::fs::read_dir(directory).map_err(SpoolError::io("read", directory))? {
+            let entry = entry.map_err(SpoolError::io("read", directory))?;
+            segments.extend(KeptSegment::at(entry.path()));
+        }
+        segments.sort_by_key(|segment| segment.first_group);
+        Ok(Self {
+            segments: segments.into(),
+            sealed: (0, 0),
+        })
+    }
+
+    /// Bytes of their files.
+    pub fn bytes(&self) -> u64 {
+        self.segments.iter().map(|segment| segment.bytes).sum()
+    }
+
+    /// Keeps a segment that holds nothing of a later batch than `last`. Deletes it if the disk has no room even for its new name.
+    pub fn add(&mut self, directory: &Path, first_group: u64, last: BatchId) -> Result<(), SpoolError> {
+        let from = segment::path_of(directory, first_group);
+        let to = directory.join(format!("{first_group:020}-{}-{}.kept", last.0, last.1));
+        let renamed = File::open(&from)
+            .and_then(|file| file.set_modified(SystemTime::now()))
+            .and_then(|()| std::fs::rename(&from, &to));
+        match renamed.map_err(SpoolError::writing("rename", &from)) {
+            Err(SpoolError::Full { .. }) => delete(&from)?,
+            renamed => renamed?,
+        }
+        self.segments.extend(KeptSegment::at(to));
+        Ok(())
+    }
+
+    /// First group and path of an incarnation's segments that may hold something of a later batch than `head`.
+    pub fn after(&self, head: BatchId, incarnation: u64) -> Vec<(u64, PathBuf)> {
+        self.segments
+            .iter()
+            .filter(|segment| segment.last.0 == incarnation && segment.last > head)
+            .map(|segment| (segment.first_group, segment.path.clone()))
+            .collect()
+    }
+
+    /// Deletes the segments that are sealed and old. Then evicts the oldest, until the others take at most `room` bytes.
+    pub fn shrink_to(&mut self, room: u64) -> Result<(), SpoolError> {
+        while let Some(oldest) = self.segments.front() {
+            let is_old = oldest.since.elapsed().is_ok_and(|age| age >= RETENTION);
+            let is_expired = is_old && oldest.last <= self.sealed;
+            if !is_expired && self.bytes() <= room {
+                break;
+            }
+            self.evict_oldest()?;
+        }
+        Ok(())
+    }
+
+    /// Evicts the oldest segment. Returns false if there is none.
+    pub fn evict_oldest(&mut self) -> Result<bool, SpoolError> {
+        match self.segments.pop_front() {
+            Some(oldest) => delete(&oldest.path).map(|()| true),
+            None => Ok(false),
+        }
+    }
+
+    /// Evicts the oldest segment, and all others up to this file. Returns false if there is none.
+    pub fn evict_through(&mut self, file: &Path) -> Result<bool, SpoolError> {
+        let is_evicted = self.evict_oldest()?;
+        while let Some(next) = self.segments.pop_front_if(|next| next.path.as_path() <= file) {
+            delete(&next.path)?;
+        }
+        Ok(is_evicted)
+    }
+}
+
+/// An operator who needed the room may have deleted the file already.
+fn delete(path: &Path) -> Result<(), SpoolError> {
+    match std::fs::remove_file(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        deleted => deleted.map_err(SpoolError::io("delete", path)),
+    }
+}

@@ -1,0 +1,119 @@
+//! After a resume has dropped final batches, the kept ones wait for the ledger again.
+
+use super::error::SpoolError;
+use super::kept::Kept;
+use super::record::Record;
+use super::stored::StoredBatch;
+use super::{Spool, recovery, segment};
+use e2l_ledger::SenderHead;
+
+/// What a spool still has of the batches that the ledger has lost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Rewound {
+    /// All of them. They can be sent as they are.
+    Whole,
+    /// All of them, but some are of earlier incarnations. The spool must be [reopened](Spool::reopen).
+    AcrossIncarnations,
+    /// Some are evicted. The spool must be reopened, with a gap.
+    Incomplete,
+}
+
+impl Spool {
+    /// Makes the batches after `head` unfinal again, as far as they are kept. It can be repeated after a crash.
+    ///
+    /// # Errors
+    /// As for [`Spool::commit`].
+    pub fn rewind(&mut self, head: &SenderHead) -> Result<Rewound, SpoolError> {
+        self.commit()?;
+        let (path, incarnation) = (self.directory.path().to_owned(), self.head.incarnation);
+        self.kept = Kept::list(&path)?;
+        let batch = self
+            .read_kept(head, incarnation)?
+            .map_or(self.head.final_batch, |all| all.last_before_resend(head));
+        // The newest first, so that a crash leaves no hole between the segments.
+        let files = self.kept.after((head.incarnation, head.sequence), incarnation);
+        for (first_group, file) in files.iter().rev() {
+            std::fs::rename(file, segment::path_of(&path, *first_group))
+                .map_err(SpoolError::io("rename", file))?;
+            segment::sync_directory(&path)?;
+        }
+        self.put(&Record::Final {
+            batch,
+            failed: head.failed,
+        });
+        let written = self.write_group();
+        // The files do not hold what comparisons with the container engine have shown.
+        let known = self.known.clone();
+        self.read_again()?;
+        self.known = known;
+        written?;
+        self.earlier = self.read_earlier(head)?;
+        Ok(match (self.continues(head), self.earlier.is_empty()) {
+            (true, true) => Rewound::Whole,
+            (true, false) => Rewound::AcrossIncarnations,
+            (false, _) => Rewound::Incomplete,
+        })
+    }
+
+    /// The earlier incarnations that wait for a reopening, and then this one.
+    pub(super) fn incarnations(&self) -> impl Iterator<Item = &Self> {
+        self.earlier.iter().chain([self])
+    }
+
+    /// Whether the waiting batches are one chain from `head` to the last signed batch.
+    fn continues(&self, head: &SenderHead) -> bool {
+        let mut previous = head.digest;
+        for batch in self.incarnations().flat_map(|part| &part.batches) {
+            if batch.header.previous != previous {
+                return false;
+            }
+            previous = batch.header.digest();
+        }
+        previous == self.head.head_digest
+    }
+
+    /// The number before that of the first batch that the ledger lacks and whose events are all here.
+    fn last_before_resend(&self, head: &SenderHead) -> u64 {
+        let can_resend =
+            |batch: &&StoredBatch| !head.covers(&batch.header) && batch.first_event >= self.first_stored;
+        let first = self.batches.iter().find(can_resend);
+        first.map_or(self.head.head_sequence, |first| first.header.sequence - 1)
+    }
+
+    /// The earlier incarnations, oldest first. Each has only its lost batches and their events.
+    fn read_earlier(&mut self, head: &SenderHead) -> Result<Vec<Self>, SpoolError> {
+        let (mut earlier, mut last) = (Vec::new(), self.head.follows);
+        while last > (head.incarnation, head.sequence)
+            && let Some(mut part) = self.read_kept(head, last.0)?
+        {
+            // The next incarnation has taken over the events of later batches.
+            let end = last.1.min(part.head.final_batch);
+            part.note_final(part.last_before_resend(head), head.failed);
+            part.batches.retain(|batch| batch.header.sequence <= end);
+            let events = part.batches.iter().map(|batch| batch.header.count as usize);
+            part.events.truncate(events.sum());
+            last = part.head.follows;
+            earlier.insert(0, part);
+        }
+        Ok(earlier)
+    }
+
+    /// Reads what an incarnation has after `head`, final or not. A damaged segment is evicted, with all before it.
+    fn read_kept(&mut self, head: &SenderHead, incarnation: u64) -> Result<Option<Self>, SpoolError> {
+        loop {
+            let mut files = self.kept.after((head.incarnation, head.sequence), incarnation);
+            if incarnation == self.head.incarnation {
+                let current = self.segments.iter();
+                files.extend(current.map(|segment| (segment.first_group, segment.path.clone())));
+            }
+            let read = recovery::read(&self.directory, &files);
+            let Err(SpoolError::Corrupt { path, why, .. }) = &read else {
+                return read;
+            };
+            if !self.kept.evict_through(path)? {
+                return read;
+            }
+            tracing::error!(alarm = true, path = %path.display(), %why, "kept batches are damaged: they are evicted");
+        }
+    }
+}

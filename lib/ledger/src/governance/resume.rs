@@ -1,0 +1,328 @@
+//! A resume: two thirds of the voting actors go on from a block of their choice, with new signing keys (docs/spec/governance.md).
+//!
+//! Each signer's administrator signs a request whose argument is the [`Resume`]. These requests are the block above the base. No leader
+//! proposes that block, and the new voters certify it.
+
+use super::{Change, GOVERNANCE, function};
+use crate::address::check_address;
+use crate::admission::{check_envelope, check_signature};
+use crate::batch::Call;
+use crate::block::Header;
+use crate::canonical::{Canonical, DecodeError};
+use crate::certificate::Certificate;
+use crate::config::{ConfigError, PeerPlace};
+use crate::hash::Digest;
+use crate::in_force::InForce;
+use crate::inspection::Inspection;
+use crate::policy::Policy;
+use crate::proposal::{Envelope, ProposalHeader, SignedProposal};
+use crate::request::SignedRequest;
+use crate::signature::Signer;
+use borsh::{BorshDeserialize, BorshSerialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How far one resume may raise the epoch. Each unfinished resume uses a number up.
+const MAX_EPOCH_STEP: u64 = 1024;
+
+/// What the actors agree on.
+#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Resume {
+    /// The new epoch.
+    pub epoch: u64,
+    /// The block from which the ledger goes on. It names the network.
+    pub base: Header,
+    /// Time of the resume's block, nanoseconds since the Unix epoch. Not before the base's.
+    pub time_nano: i64,
+    /// The voting actors that sign, by name.
+    pub signers: BTreeMap<String, ResumeSigner>,
+    /// Actors that are removed. None of them signs.
+    pub dropped: BTreeSet<String>,
+    /// Digests of the X.509 keys that are revoked.
+    pub revoked: BTreeSet<Digest>,
+}
+
+impl Canonical for Resume {
+    const WHAT: &'static str = "resume";
+}
+
+/// One signer's part in a resume.
+#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct ResumeSigner {
+    /// Height and header digest of its peer's newest block. `None` if it has none, or has lost its ledger.
+    pub newest: Option<(u64, Digest)>,
+    /// Its peer from now on, with a new signing key.
+    pub peer: PeerPlace,
+}
+
+/// A resume with all its approvals, as a peer needs it to go on.
+#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct ApprovedResume {
+    /// The proposal of the resume's block.
+    pub proposal: SignedProposal,
+    /// The headers up to the base, the lowest first. They include all that have no quorum certificate. Empty if the base is the genesis.
+    pub headers: Vec<Header>,
+}
+
+impl Canonical for ApprovedResume {
+    const WHAT: &'static str = "approved resume";
+}
+
+/// Why a resume cannot be used.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidResume {
+    /// Its bytes.
+    #[error(transparent)]
+    Encoding(#[from] DecodeError),
+    /// The proposal or its headers do not have the one form that the resume determines.
+    #[error("it is not made of one approval of the same resume by each signer, on top of its base")]
+    Form,
+    /// A signer's approval does not hold.
+    #[error("the approval of `{actor}` does not hold: {why}")]
+    Approval {
+        /// The signer.
+        actor: String,
+        /// What is wrong.
+        why: String,
+    },
+    /// Too few actors have signed.
+    #[error("{found} of {voters} voting actors sign the resume, and {required} must")]
+    TooFewSigners {
+        /// Voters that sign.
+        found: usize,
+        /// Voters that must.
+        required: usize,
+        /// All voters.
+        voters: usize,
+    },
+    /// It does something that no resume may.
+    #[error("{0}")]
+    Forbidden(String),
+    /// The resulting configuration makes no sense.
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+}
+
+impl Resume {
+    /// Height of the resume's own block.
+    pub fn height(&self) -> u64 {
+        self.base.height.saturating_add(1)
+    }
+
+    /// An administrator's approval. `before` is the configuration after the base.
+    pub fn sign(&self, before: &InForce, signer: &dyn Signer) -> SignedRequest {
+        let (call, mut nonce) = (self.call(), [0; 16]);
+        nonce.copy_from_slice(&call.digest().0[..16]);
+        SignedRequest::sign(
+            self.base.network,
+            before.epoch,
+            nonce,
+            self.height(),
+            call,
+            signer,
+        )
+    }
+
+    fn call(&self) -> Call {
+        Call {
+            chaincode: GOVERNANCE.to_owned(),
+            function: function::RESUME.to_owned(),
+            argument: self.encode(),
+        }
+    }
+
+    /// The proposal of the resume's block. Each approval comes with the DER bytes of its certificate. No signature is verified.
+    ///
+    /// # Errors
+    /// There is not exactly one approval of this resume for each signer.
+    pub fn proposal(
+        &self,
+        mut approvals: Vec<(SignedRequest, Vec<u8>)>,
+    ) -> Result<SignedProposal, InvalidResume> {
+        approvals.sort_by(|(one, _), (other, _)| one.header.sender.actor.cmp(&other.header.sender.actor));
+        let (requests, certificates): (Vec<_>, Vec<_>) = approvals.into_iter().unzip();
+        let (actors, call) = (
+            requests.iter().map(|request| &request.header.sender.actor),
+            self.call(),
+        );
+        let fits =
+            |request: &SignedRequest| request.call == call && request.header.expires_at == self.height();
+        let is_whole = actors.eq(self.signers.keys()) && requests.iter().all(fits);
+        let first = requests.first().filter(|_| is_whole).ok_or(InvalidResume::Form)?;
+        let header = ProposalHeader {
+            network: self.base.network,
+            leader: first.header.sender.clone(),
+            // Term 0 is that of a network which has never had a leader.
+            term: 1,
+            raft_index: self.base.raft_index.saturating_add(1),
+            height: self.height(),
+            previous: self.base.proposal,
+            time_nano: self.time_nano,
+            certificates_root: Digest::ZERO,
+            envelopes_root: Digest::ZERO,
+            envelopes: 0,
+        };
+        // Nobody signs this proposal. The first approval's signature fills the place.
+        let signature = first.signature.clone();
+        let envelopes = requests.into_iter().map(Envelope::Request);
+        Ok(SignedProposal::with_roots(
+            header,
+            certificates,
+            envelopes,
+            |_| signature,
+        ))
+    }
+
+    /// The resume that a proposal is made of. No signature is verified.
+    ///
+    /// # Errors
+    /// The proposal is not the one that [`proposal`](Self::proposal) gives.
+    pub fn of(proposal: &SignedProposal) -> Result<Self, InvalidResume> {
+        let approval = |(envelope, der): (&std::sync::Arc<Envelope>, &Vec<u8>)| match &**envelope {
+            Envelope::Request(request) => Some((request.clone(), der.clone())),
+            Envelope::Batch(_) => None,
+        };
+        let approvals = Vec::from_iter(
+            proposal
+                .envelopes
+                .iter()
+                .zip(&proposal.certificates)
+                .filter_map(approval),
+        );
+        let (first, _) = approvals.first().ok_or(InvalidResume::Form)?;
+        let resume = Self::decode(&first.call.argument)?;
+        let is_same = proposal.is_resume() && resume.proposal(approvals)? == *proposal;
+        is_same.then_some(resume).ok_or(InvalidResume::Form)
+    }
+
+    /// Checks a resume's proposal and all its approvals. `before` is the configuration after its base. Returns the resume, and the
+    /// configuration that it brings.
+    ///
+    /// # Errors
+    /// The first rule that it breaks.
+    pub fn verify(proposal: &SignedProposal, before: &InForce) -> Result<(Self, InForce), InvalidResume> {
+        let resume = Self::of(proposal)?;
+        let approvals = proposal.envelopes.iter().zip(&proposal.certificates);
+        for (actor, (envelope, der)) in resume.signers.keys().zip(approvals) {
+            let checked = resume.check_approval(envelope, der, before);
+            checked.map_err(|why| InvalidResume::Approval {
+                actor: actor.clone(),
+                why,
+            })?;
+        }
+        let next = resume.apply(before)?;
+        Ok((resume, next))
+    }
+
+    fn check_approval(&self, envelope: &Envelope, der: &[u8], config: &InForce) -> Result<(), String> {
+        let certificate = Certificate::parse(der).map_err(|error| error.to_string())?;
+        if self.revoked.contains(&certificate.key_digest()) {
+            return Err("the resume revokes its key".to_owned());
+        }
+        let (inspection, network) = (Inspection::of(envelope), &self.base.network);
+        check_envelope(
+            envelope,
+            &inspection,
+            &certificate,
+            network,
+            config,
+            self.time_nano,
+        )
+        .and_then(|()| check_signature(envelope, &certificate))
+        .map_err(|refused| refused.reason)
+    }
+
+    /// Checks that two thirds of another configuration's voters have approved it, with certificates that are good there.
+    /// `proposal` is this resume's, and is [verified](Self::verify).
+    pub(crate) fn check_approved_under(
+        &self,
+        proposal: &SignedProposal,
+        config: &InForce,
+    ) -> Result<(), InvalidResume> {
+        let good = proposal
+            .certificates
+            .iter()
+            .filter_map(|der| Certificate::parse(der).ok())
+            .filter(|certificate| certificate.check(config, self.time_nano).is_ok());
+        let actors = BTreeSet::from_iter(good.map(|certificate| certificate.member().actor.clone()));
+        check_two_thirds(config, |actor| actors.contains(actor))
+    }
+
+    /// The configuration that it brings. `before` is the one after its base. Actors that neither sign nor are dropped stay as they are.
+    ///
+    /// # Errors
+    /// The first rule that it breaks.
+    pub fn apply(&self, before: &InForce) -> Result<InForce, InvalidResume> {
+        let forbidden = |why: String| Err(InvalidResume::Forbidden(why));
+        if self.base.next_config_root != before.root() || self.time_nano < self.base.time_nano {
+            return Err(InvalidResume::Form);
+        }
+        if !(1..=MAX_EPOCH_STEP).contains(&self.epoch.saturating_sub(before.epoch)) {
+            return forbidden(format!(
+                "epoch {} cannot follow epoch {}",
+                self.epoch, before.epoch
+            ));
+        }
+        check_two_thirds(before, |actor| self.signers.contains_key(actor))?;
+        let mut next = before.clone();
+        next.epoch = self.epoch;
+        next.revoke(&self.revoked);
+        for (name, signer) in &self.signers {
+            check_address(&signer.peer.address).map_err(ConfigError::from)?;
+            if self.dropped.contains(name) || before.voters().all(|(actor, _)| actor.name != *name) {
+                return forbidden(format!(
+                    "`{name}` cannot sign: it has no vote at the base, or is dropped"
+                ));
+            }
+            if before.voter_with(&signer.peer.signing_key).is_some() {
+                return forbidden(format!("the peer of `{name}` needs a new signing key"));
+            }
+            let peer = next.admit_peer(&signer.peer);
+            if let Some(actor) = next.actors.iter_mut().find(|actor| actor.name == *name) {
+                actor.peer = Some(peer);
+            }
+        }
+        for name in &self.dropped {
+            Change::RemoveActor(name.clone()).apply(&mut next)?;
+        }
+        next.check()?;
+        if self.signers.len() < next.quorum() {
+            return forbidden(format!(
+                "its {} signers could make no block final, because that takes {}: drop the voters that do not sign",
+                self.signers.len(),
+                next.quorum()
+            ));
+        }
+        Ok(next)
+    }
+}
+
+fn check_two_thirds(config: &InForce, signs: impl Fn(&String) -> bool) -> Result<(), InvalidResume> {
+    let voters = config.voters().count();
+    let found = config.voters().filter(|(actor, _)| signs(&actor.name)).count();
+    let required = Policy::TwoThirds.required(voters);
+    match found >= required {
+        true => Ok(()),
+        false => Err(InvalidResume::TooFewSigners {
+            found,
+            required,
+            voters,
+        }),
+    }
+}
+
+impl ApprovedResume {
+    /// The resume, if the headers lead to its base. No signature is verified.
+    ///
+    /// # Errors
+    /// The proposal or the headers have another form.
+    pub fn resume(&self) -> Result<Resume, InvalidResume> {
+        let resume = Resume::of(&self.proposal)?;
+        let ends_at_base = self
+            .headers
+            .last()
+            .map_or(resume.base.height == 0, |last| *last == resume.base);
+        (ends_at_base && Header::are_chain(&self.headers))
+            .then_some(resume)
+            .ok_or(InvalidResume::Form)
+    }
+}
