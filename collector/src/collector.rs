@@ -57,8 +57,8 @@ pub struct Collector {
     spool: Spool,
     /// Whether the spool was there before.
     resumed: bool,
-    /// Whether it is known where the collector stands on the ledger, and the spool goes on from there.
-    is_placed: bool,
+    /// The spool's last batch on the ledger. `None` unless that is known, and the spool goes on from there.
+    settled: Option<u64>,
     source: Box<dyn Source>,
     stats: SharedStats,
     recorder: Recorder,
@@ -165,13 +165,14 @@ impl Collector {
                 .as_ref()
                 .is_none_or(|waiting| spool.has_signed(waiting))
         });
-        let is_placed = !resumed || place.is_some();
-        let head = place.map(|place| place.head);
-        let most = BatchLimits::new(&anchor.newest().limits, options.batch.max_events).event_bytes;
-        if let Some(head) = head.filter(|head| spool.compare(head, spool.epoch(), true) == Verdict::Diverges)
-        {
-            let reason = Reason::of(&spool, &head, None, started_nano);
-            Renewal::after(head, reason).renew(&mut spool, (&mut recorder, most), &stats)?;
+        let mut settled = (!resumed).then_some(0);
+        if let Some(SenderPlace { head, .. }) = place {
+            if spool.compare(&head, spool.epoch(), true) == Verdict::Diverges {
+                let most = BatchLimits::new(&anchor.newest().limits, options.batch.max_events).event_bytes;
+                let reason = Reason::of(&spool, &head, None, started_nano);
+                Renewal::after(head.clone(), reason).renew(&mut spool, (&mut recorder, most), &stats)?;
+            }
+            settled = Some(spool.reached_by(&head));
         }
         stats.change(|stats| {
             stats.component = code_name(component);
@@ -189,7 +190,7 @@ impl Collector {
             saved_changes,
             spool,
             resumed,
-            is_placed,
+            settled,
             source,
             stats,
             recorder,
@@ -256,7 +257,7 @@ impl Collector {
             batches,
             progress_sender,
             (self.stats.clone(), self.code.clone()),
-            if self.is_placed { Asks::Nobody } else { Asks::Most },
+            self.settled.map_or(Asks::Most, |_| Asks::Nobody),
         );
         let name = self.source.name();
         let resume = Resume {
@@ -302,7 +303,7 @@ impl Collector {
             events,
             batches: batch_sender,
             progress,
-            settled: 0,
+            settled: self.settled.unwrap_or(0),
             stats: self.stats.clone(),
             pace: Pace::new(
                 Duration::from_millis(self.options.batch.linger_ms),
@@ -320,11 +321,9 @@ impl Collector {
             new_code,
             code: self.code,
             renewal: None,
-            signing: if self.is_placed {
-                Signing::Begins
-            } else {
-                Signing::Waits
-            },
+            signing: self
+                .settled
+                .map_or(Signing::Waits, |_| Signing::Resends { sent: 0 }),
             proven: VecDeque::new(),
             standstill: Standstill::default(),
         };

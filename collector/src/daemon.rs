@@ -5,7 +5,7 @@
 
 use crate::{Collector, CollectorOptions};
 use anyhow::Result;
-use e2l_client::{asked_to_stop, say_ready};
+use e2l_client::{asked_to_stop, raise_open_file_limit, say_ready};
 use std::time::Duration;
 
 /// Threads that run tasks: several would wake each other for every event. What may keep one of them
@@ -20,6 +20,8 @@ const GRACE: Duration = Duration::from_secs(1);
 /// # Errors
 /// The collector cannot start, or its spool cannot be written.
 pub fn collect(options: CollectorOptions, exit_with_parent: bool) -> Result<()> {
+    // Each segment of a backlog is an open file, and a rewind or a reopening adds as many.
+    raise_open_file_limit();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(WORKERS)
         .enable_all()

@@ -38,22 +38,22 @@ pub async fn follow_configuration(client: LedgerClient, anchor: Arc<Anchor>, mut
             sleep(SEARCH_PAUSE).await;
         }
     };
-    tokio::join!(save, search, ask_in_turn(&client, &anchor, &unanswered));
-}
-
-/// Asks one peer after the other for changes, because one alone might keep a change to itself.
-async fn ask_in_turn(client: &LedgerClient, anchor: &Anchor, unanswered: &Notify) {
-    loop {
-        for peer in client.peers() {
-            if let Some(one) = client.only(&peer.actor)
-                && let Err(error) = learn_changes(&one, anchor).await
-            {
-                tracing::debug!(peer = %peer.actor, %error, "it does not say how the configuration has changed");
+    let ask = async {
+        for (actor, peer) in each_in_turn(&client) {
+            if let Err(error) = learn_changes(&peer, &anchor).await {
+                tracing::debug!(peer = %actor, %error, "it does not say how the configuration has changed");
                 unanswered.notify_one();
             }
             sleep(ASK_EVERY).await;
         }
-    }
+    };
+    tokio::join!(save, search, ask);
+}
+
+/// Each peer's actor and a client of that peer alone, in turn and without end. One peer alone might show an old state.
+pub fn each_in_turn(client: &LedgerClient) -> impl Iterator<Item = (String, LedgerClient)> {
+    let peers = std::iter::repeat_with(|| client.peers()).flatten();
+    peers.filter_map(|peer| client.only(&peer.actor).map(|one| (peer.actor, one)))
 }
 
 /// Reports which batches are sealed. The submitter's proofs do not show it: they come before the slowest voter has signed.
@@ -63,19 +63,15 @@ pub async fn follow_seals(
     sender: Member,
     progress: mpsc::WeakUnboundedSender<Progress>,
 ) {
-    loop {
-        for peer in client.peers() {
-            let one = client.only(&peer.actor);
-            if let Some(verifier) = one.map(|one| Verifier::new(one, anchor.clone()))
-                && let Ok((head, Some(block))) = verifier.sender_head_at(&sender).await
-                && block.is_sealed()
-                && let Some(progress) = progress.upgrade()
-            {
-                // This fails only when the collector stops.
-                let _ = progress.send(Progress::Sealed(head, epoch_of(&anchor, &block.header)));
-            }
-            sleep(SEAL_EVERY).await;
+    for (_, peer) in each_in_turn(&client) {
+        if let Ok((head, Some(block))) = Verifier::new(peer, anchor.clone()).sender_head_at(&sender).await
+            && block.is_sealed()
+            && let Some(progress) = progress.upgrade()
+        {
+            // This fails only when the collector stops.
+            let _ = progress.send(Progress::Sealed(head, epoch_of(&anchor, &block.header)));
         }
+        sleep(SEAL_EVERY).await;
     }
 }
 

@@ -5,11 +5,12 @@
 //!
 //! [`taking`] has what is taken, [`pace`] when batches are cut, [`returned`] what comes of events that the ledger did not execute,
 //! [`own_word`] what the collector says itself, [`room`] what it does when spool or disk are full, [`throttling`] what it does before that,
-//! [`epoch`] what it does after a resume.
+//! [`epoch`] what it does after a resume, [`resending`] how signed batches are sent again.
 
 mod epoch;
 mod own_word;
 mod pace;
+mod resending;
 mod returned;
 mod room;
 mod taking;
@@ -61,8 +62,11 @@ const FEW: usize = 16;
 pub enum Signing {
     /// Peers have not said yet where that is, or it is not where the spool stands.
     Waits,
-    /// The spool goes on from there: what it has signed before is still to be handed on.
-    Begins,
+    /// The spool goes on from there: what it has signed before is handed on first.
+    Resends {
+        /// The last batch that was handed on; 0 for none.
+        sent: u64,
+    },
     /// They are.
     Goes,
 }
@@ -95,7 +99,7 @@ pub struct Pipeline {
     pub(crate) events: mpsc::Receiver<Given>,
     pub(crate) batches: mpsc::UnboundedSender<Prepared>,
     pub(crate) progress: mpsc::UnboundedReceiver<Progress>,
-    /// The last batch that a peer has called final.
+    /// The last batch that a peer has called final, or has proven to be on the ledger.
     pub(crate) settled: u64,
     pub(crate) stats: SharedStats,
     pub(crate) pace: Pace,
@@ -168,6 +172,8 @@ impl Pipeline {
                 self.sync_left(),
                 self.heartbeat_left(),
                 self.standstill.left(Instant::now()),
+                // A pause may have ended since the round.
+                self.next_to_resend().map(|_| Duration::ZERO),
             ];
             let waiting = match self.full_disk {
                 Some(full) => Some(full.retry.saturating_duration_since(Instant::now())),
@@ -228,7 +234,7 @@ impl Pipeline {
             } => {
                 let placed = match epoch > self.spool.epoch() {
                     true => self.enter_epoch(place.head, epoch)?,
-                    false => self.place(place, is_newest, is_overdue),
+                    false => self.place(place, is_newest, is_overdue)?,
                 };
                 // Nobody waits for it only when the collector stops.
                 let _ = answer.send(placed);
@@ -238,23 +244,32 @@ impl Pipeline {
     }
 
     /// Goes on where the collector stands, or in another incarnation if the spool has not left it there.
-    fn place(&mut self, place: SenderPlace, is_newest: bool, is_overdue: bool) -> Placed {
+    fn place(
+        &mut self,
+        place: SenderPlace,
+        is_newest: bool,
+        is_overdue: bool,
+    ) -> Result<Placed, CollectorError> {
         let SenderPlace { head, waiting } = place;
         let unsigned = waiting.filter(|waiting| !self.spool.has_signed(waiting));
         if unsigned.is_some() && !is_overdue {
-            return Placed::Waits;
+            return Ok(Placed::Waits);
         }
         let verdict = self.spool.compare(&head, self.spool.epoch(), is_newest);
         if verdict == Verdict::Agrees && unsigned.is_none() {
             self.standstill.awaits_refused |= self.spool.has_unknown_failures(&head);
             if self.signing == Signing::Waits {
-                self.signing = Signing::Begins;
+                self.signing = Signing::Resends { sent: 0 };
             }
-            return Placed::GoesOn;
+            // The submitter has all batches up to the head when it gets the answer.
+            self.settled = self.settled.max(self.spool.reached_by(&head));
+            self.watch_contract();
+            self.resend()?;
+            return Ok(Placed::GoesOn);
         }
         let reason = Reason::of(&self.spool, &head, unsigned.as_ref(), now_nano());
         self.give_up(head, reason);
-        Placed::GivenUp(self.spool.incarnation())
+        Ok(Placed::GivenUp(self.spool.incarnation()))
     }
 
     fn give_up(&mut self, head: SenderHead, reason: Reason) {
@@ -262,23 +277,13 @@ impl Pipeline {
         self.renewal = Some(Renewal::after(head, reason));
     }
 
-    /// Hands on what was signed in an earlier run, once that may be.
-    fn begin_to_sign(&mut self) -> Result<(), CollectorError> {
-        if self.signing == Signing::Begins {
-            // There may be gigabytes of them.
-            let unfinal = block_in_place(|| self.spool.unfinal_batches(&*self.identity.get()))?;
-            unfinal.into_iter().for_each(|batch| self.hand_on(batch));
-            self.signing = Signing::Goes;
-        }
-        Ok(())
-    }
-
     /// Takes events, cuts batches, makes both durable, and only then hands the batches on. Only where it writes much
     /// to the disk does it tell the runtime that it blocks: that costs another thread, more than most rounds do.
     fn round(&mut self, taken: &mut Vec<Given>) -> Result<(), CollectorError> {
         // On a full disk too: what becomes final makes room.
-        self.begin_to_sign()?;
         self.forget_proven()?;
+        self.watch_contract();
+        self.resend()?;
         if let Some(full) = self.full_disk {
             return if full.retry <= Instant::now() {
                 block_in_place(|| self.retry_full_disk(full))
@@ -288,12 +293,9 @@ impl Pipeline {
         }
         self.take_what_waits(taken);
         self.take_new_code();
-        let config = self.anchor.newest();
-        self.options.limits = BatchLimits::new(&config.limits, self.options.max_events);
-        self.watch_contract(&config);
         self.renew()?;
         self.standstill.awaits_refused &= self.spool.in_flight() > 0;
-        self.watch_pressure(config.limits.actor_daily_bytes);
+        self.watch_pressure(self.anchor.newest().limits.actor_daily_bytes);
         let gap = self.watch_bound();
         if !taken.is_empty() {
             self.watch_clock();

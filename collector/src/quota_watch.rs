@@ -1,5 +1,6 @@
 //! Follows how much of their shared quota the actor's collectors have used.
 
+use crate::followers::each_in_turn;
 use crate::stats::SharedStats;
 use crate::submit::epoch_of;
 use e2l_client::{LedgerClient, Verifier};
@@ -66,7 +67,7 @@ impl QuotaWatch {
     }
 }
 
-/// Asks the peers in turn, because one alone might show an old state. An idle collector does not ask.
+/// Asks the peers in turn. An idle collector does not ask.
 async fn follow(
     client: LedgerClient,
     anchor: Arc<Anchor>,
@@ -75,19 +76,16 @@ async fn follow(
     newest: watch::Sender<Option<Reading>>,
 ) {
     let mut taken_at_proof = None;
-    loop {
-        for peer in client.peers() {
-            let taken = Some(stats.get().taken);
-            if taken != taken_at_proof
-                && let Some(one) = client.only(&peer.actor)
-                && let Some(reading) = read(&Verifier::new(one, anchor.clone()), &key).await
-                && newest.borrow().is_none_or(|known| known.block < reading.block)
-            {
-                taken_at_proof = taken;
-                newest.send_replace(Some(reading));
-            }
-            sleep(ASK_EVERY).await;
+    for (_, peer) in each_in_turn(&client) {
+        let taken = Some(stats.get().taken);
+        if taken != taken_at_proof
+            && let Some(reading) = read(&Verifier::new(peer, anchor.clone()), &key).await
+            && newest.borrow().is_none_or(|known| known.block < reading.block)
+        {
+            taken_at_proof = taken;
+            newest.send_replace(Some(reading));
         }
+        sleep(ASK_EVERY).await;
     }
 }
 

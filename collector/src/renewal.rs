@@ -12,6 +12,7 @@ use crate::stats::SharedStats;
 use e2l_ledger::SenderHead;
 use e2l_ledger::event::Event;
 use std::time::Duration;
+use tokio::task::block_in_place;
 use tokio::time::Instant;
 
 /// Between two attempts to write on a full disk.
@@ -218,7 +219,7 @@ impl Pipeline {
         };
         // What is cut is in the old spool, once it is durable.
         self.cut.clear();
-        match self.spool.commit() {
+        match block_in_place(|| self.spool.commit()) {
             Ok(()) => {}
             Err(SpoolError::Full { .. }) => {
                 self.renewal = Some(Renewal {
@@ -232,7 +233,7 @@ impl Pipeline {
         self.unsynced = None;
         let most = self.options.limits.event_bytes;
         let began = Instant::now();
-        match renewal.renew(&mut self.spool, (&mut self.recorder, most), &self.stats) {
+        match block_in_place(|| renewal.renew(&mut self.spool, (&mut self.recorder, most), &self.stats)) {
             Err(error @ SpoolError::NoRoomForCopy(_)) => {
                 tracing::error!(alarm = true, %error, "the collector sends nothing for now");
                 self.stats.trouble_because(NO_ROOM, Some(error.to_string()));

@@ -181,6 +181,18 @@ fn the_oldest_final_batches_make_way_and_no_others() {
 }
 
 #[test]
+fn a_backlog_of_half_the_room_leaves_the_newest_kept_segment() {
+    let collector = Collector::new();
+    let (mut spool, _) = with_kept_segments(&collector);
+    let files = kept(&collector);
+    spool.set_max_bytes(72 << 20);
+    while spool.bytes() < 36 << 20 {
+        sign(&mut spool, &collector, "unfinal", LARGE);
+    }
+    assert_eq!(kept(&collector), files[2..]);
+}
+
+#[test]
 fn what_follows_an_evicted_or_damaged_segment_is_sent_in_a_new_incarnation() {
     for is_damaged in [false, true] {
         let collector = Collector::new();
@@ -225,7 +237,7 @@ fn events_of_earlier_incarnations_are_sent_exactly_once() {
 
     let mut spool = collector.open().unwrap();
     assert_eq!(spool.rewind(&c).unwrap(), Rewound::Whole);
-    assert_eq!(spool.rewind(&a).unwrap(), Rewound::AcrossIncarnations);
+    assert_eq!(spool.rewind(&a).unwrap(), Rewound::EventsOnly);
     reopen(&mut spool, &a, "second");
     assert_eq!(sent(&mut spool, &collector), ["b", "c", "d", "first", "second"]);
 
@@ -239,7 +251,7 @@ fn events_of_earlier_incarnations_are_sent_exactly_once() {
     finalize_all(&mut spool);
 
     let nothing = SenderHead::default();
-    assert_eq!(spool.rewind(&nothing).unwrap(), Rewound::AcrossIncarnations);
+    assert_eq!(spool.rewind(&nothing).unwrap(), Rewound::EventsOnly);
     reopen(&mut spool, &nothing, "fourth");
     assert_eq!(
         sent(&mut spool, &collector).join(" "),
@@ -248,21 +260,29 @@ fn events_of_earlier_incarnations_are_sent_exactly_once() {
 }
 
 #[test]
-fn an_event_that_was_refused_and_taken_again_is_not_taken_a_third_time() {
+fn an_event_that_was_refused_and_taken_again_is_sent_once_after_a_rewind() {
     let collector = Collector::new();
     let mut spool = collector.begin();
-    sign(&mut spool, &collector, "refused", 0);
+    let first = head(&sign(&mut spool, &collector, "refused", 0));
     let mut returned = spool.signed_event(1, 0).unwrap().unwrap();
     spool.mark_refused(1, 0);
     spool.take_again(&mut returned.event, 1);
     spool.finalize(1, 1);
     cut_all(&mut spool, &collector);
     finalize_all(&mut spool);
+    // Only the copy is dropped.
+    let refused = SenderHead { failed: 1, ..first };
+    assert_eq!(spool.rewind(&refused).unwrap(), Rewound::Whole);
 
     let nothing = SenderHead::default();
-    assert_eq!(spool.rewind(&nothing).unwrap(), Rewound::Whole);
+    assert_eq!(spool.rewind(&nothing).unwrap(), Rewound::EventsOnly);
     assert_eq!((spool.in_flight(), spool.failed()), (2, 0));
-    assert_eq!(spool.signed_event(1, 0).unwrap(), None);
+    // After a crash the loss is found again.
+    drop(spool);
+    let mut spool = collector.open().unwrap();
+    assert_eq!(spool.compare(&nothing, 1, true), Verdict::Lost);
+    assert_eq!(spool.rewind(&nothing).unwrap(), Rewound::EventsOnly);
     reopen(&mut spool, &nothing, "gap");
+    assert_eq!(spool.compare(&nothing, 1, true), Verdict::Agrees);
     assert_eq!(sent(&mut spool, &collector), ["refused", "gap"]);
 }

@@ -30,7 +30,7 @@ impl Pipeline {
             );
             let renewal = match block_in_place(|| self.spool.rewind(&head)) {
                 Ok(Rewound::Whole) => None,
-                Ok(Rewound::AcrossIncarnations) => Some(Reason::NotTaken),
+                Ok(Rewound::EventsOnly) => Some(Reason::NotTaken),
                 Ok(Rewound::Incomplete) => Some(Reason::LostBatches {
                     since_nano: now_nano(),
                 }),

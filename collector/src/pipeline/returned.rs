@@ -7,11 +7,11 @@ use super::Pipeline;
 use crate::error::CollectorError;
 use crate::gap;
 use crate::shortening::{encoded_len, fit};
-use crate::spool::{CHAINCODE, Returned};
+use crate::spool::{BatchLimits, CHAINCODE, Returned};
 use crate::submit::{Failure, Proven};
+use e2l_ledger::ValidationCode;
 use e2l_ledger::attributes::{REFUSED, REFUSED_AT};
 use e2l_ledger::event::{Event, EventKind, Observation};
-use e2l_ledger::{NetworkConfig, ValidationCode};
 use std::collections::HashMap;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -36,7 +36,7 @@ const TRIES: u32 = 3;
 pub struct Standstill {
     pause: Option<Pause>,
     /// There is no contract to execute anything.
-    lacks_contract: bool,
+    pub(super) lacks_contract: bool,
     /// Signed batches hold refused events. Another batch would overtake those.
     pub(super) awaits_refused: bool,
     /// Events that were executed since the start.
@@ -55,7 +55,7 @@ struct Pause {
 
 impl Standstill {
     /// Something was refused under the configuration that is in force from this height on.
-    fn begin(&mut self, config_from: u64, now: Instant) {
+    pub(super) fn begin(&mut self, config_from: u64, now: Instant) {
         let length = match self.pause {
             Some(pause) if now < pause.until => return,
             Some(pause) => (pause.length * 2).min(PAUSES.1),
@@ -96,10 +96,15 @@ impl Standstill {
         }
     }
 
+    /// Whether a signed batch may be sent, with so many under way.
+    pub(super) fn may_send(&self, in_flight: u64, now: Instant) -> bool {
+        let rests = self.pause.is_some_and(|pause| now < pause.until || in_flight > 0);
+        !self.lacks_contract && !rests
+    }
+
     /// Whether a batch may be signed, with so many under way.
     pub(super) fn may_cut(&self, in_flight: u64, now: Instant) -> bool {
-        let rests = self.pause.is_some_and(|pause| now < pause.until || in_flight > 0);
-        !self.lacks_contract && !self.awaits_refused && !rests
+        !self.awaits_refused && self.may_send(in_flight, now)
     }
 
     /// Until something may be tried again; `None` where nothing stands still.
@@ -121,8 +126,10 @@ impl Pipeline {
         self.stats.trouble_because(NOT_EXECUTED, Some(why));
     }
 
-    /// Sends nothing that nobody would execute, and tries again at once what another configuration may execute.
-    pub(super) fn watch_contract(&mut self, config: &NetworkConfig) {
+    /// Follows the limits, sends nothing that nobody would execute, and tries again at once what another configuration may execute.
+    pub(super) fn watch_contract(&mut self) {
+        let config = self.anchor.newest();
+        self.options.limits = BatchLimits::new(&config.limits, self.options.max_events);
         let lacks_contract = config.chaincode(CHAINCODE).is_none();
         if self.standstill.lacks_contract != lacks_contract {
             self.standstill.lacks_contract = lacks_contract;

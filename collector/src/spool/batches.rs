@@ -130,25 +130,31 @@ impl Spool {
         self.batches.push_back(batch);
     }
 
-    /// The batches that are signed and not final, oldest first, byte for byte as they were signed. One that was
+    /// Every [unfinal batch](Self::unfinal_batch), oldest first. It fails as that does.
+    pub fn unfinal_batches(&mut self, signer: &dyn Signer) -> Result<Vec<Prepared>, SpoolError> {
+        (self.head.final_batch + 1..)
+            .map_while(|sequence| self.unfinal_batch(sequence, signer).transpose())
+            .collect()
+    }
+
+    /// The batch of this number, byte for byte as it was signed; `None` if it is final or not signed. One that was
     /// signed with an older certificate is signed again: its digest leaves the signature out.
     ///
     /// # Errors
     /// Events cannot be read from disk, or are not those that were signed.
-    pub fn unfinal_batches(&mut self, signer: &dyn Signer) -> Result<Vec<Prepared>, SpoolError> {
-        let stored: Vec<StoredBatch> = self.batches.iter().cloned().collect();
-        stored
-            .into_iter()
-            .map(|batch| self.rebuild(batch, signer))
-            .collect()
-    }
-
-    fn rebuild(&mut self, stored: StoredBatch, signer: &dyn Signer) -> Result<Prepared, SpoolError> {
-        let StoredBatch {
+    pub fn unfinal_batch(
+        &mut self,
+        sequence: u64,
+        signer: &dyn Signer,
+    ) -> Result<Option<Prepared>, SpoolError> {
+        let Some(StoredBatch {
             header,
             mut signature,
             first_event,
-        } = stored;
+        }) = self.stored_batch(sequence).cloned()
+        else {
+            return Ok(None);
+        };
         let calls = self.calls(first_event, header.count as usize)?;
         let digest = header.digest();
         if signature.certificate != signer.certificate().digest() {
@@ -169,7 +175,14 @@ impl Spool {
                 ),
             });
         }
-        Ok(self.prepared(batch, first_event, digest))
+        Ok(Some(self.prepared(batch, first_event, digest)))
+    }
+
+    pub(super) fn stored_batch(&self, sequence: u64) -> Option<&StoredBatch> {
+        let at = self
+            .batches
+            .binary_search_by_key(&sequence, |stored| stored.header.sequence);
+        self.batches.get(at.ok()?)
     }
 
     fn prepared(&mut self, batch: SignedBatch, first_event: u64, digest: Digest) -> Prepared {

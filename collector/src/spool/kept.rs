@@ -4,7 +4,7 @@
 //! A start reads only the names. Sealed batches are older than the others, so evicting the oldest evicts them first.
 
 use super::error::SpoolError;
-use super::segment;
+use super::{HEADROOM, segment};
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::ErrorKind;
@@ -126,10 +126,28 @@ impl Kept {
     }
 }
 
+/// Bytes of `room` that kept segments may take beside a backlog.
+///
+/// They fill it up to half, so that a rewind throttles no container. They keep an eighth until the backlog needs it, because the
+/// outage before a resume makes a backlog.
+pub fn share(room: u64, backlog: u64) -> u64 {
+    let wanted = (room / 2).saturating_sub(backlog).max(room / 8);
+    wanted.min(room.saturating_sub(backlog + HEADROOM))
+}
+
 /// An operator who needed the room may have deleted the file already.
 fn delete(path: &Path) -> Result<(), SpoolError> {
     match std::fs::remove_file(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
         deleted => deleted.map_err(SpoolError::io("delete", path)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn an_eighth_of_the_room_is_kept_until_the_backlog_needs_it() {
+        let shares = [0, 200, 400, 690, 750, 900].map(|backlog| super::share(800 << 20, backlog << 20) >> 20);
+        assert_eq!(shares, [400, 200, 100, 100, 46, 0]);
     }
 }

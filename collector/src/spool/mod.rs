@@ -193,7 +193,7 @@ impl Spool {
         self.executable = executable;
     }
 
-    /// Kept segments are evicted while the spool takes more than half of this, or half of the room on its disk.
+    /// Kept segments get a share of this, or of the room on the disk if that is less.
     pub fn set_max_bytes(&mut self, max_bytes: u64) {
         self.max_bytes = max_bytes;
     }
@@ -532,9 +532,8 @@ impl Spool {
         if self.kept.bytes() == 0 {
             return Ok(());
         }
-        // With half of the room, a rewind throttles no container, and a reopening has room for its copy.
         let on_disk = self.free_bytes().unwrap_or(u64::MAX).saturating_add(self.bytes());
-        let half = self.max_bytes.min(on_disk) / 2;
-        self.kept.shrink_to(half.saturating_sub(self.bytes()))
+        self.kept
+            .shrink_to(kept::share(self.max_bytes.min(on_disk), self.bytes()))
     }
 }

@@ -21,13 +21,12 @@ pub enum Verdict {
 impl Spool {
     /// Compares the spool with a head that is proven in `epoch`. `is_newest` says that most peers were asked.
     pub fn compare(&self, head: &SenderHead, epoch: u64, is_newest: bool) -> Verdict {
-        if (head.incarnation, head.sequence) < self.last_final() {
-            // Within an epoch, such a head comes from a stale peer or a fork.
-            match epoch > self.head.epoch {
-                true => Verdict::Lost,
-                false => Verdict::Agrees,
-            }
-        } else if self.has_signed(head) && (!is_newest || self.can_follow(head)) {
+        // Within an epoch, such a head comes from a stale peer or a fork.
+        let is_behind = (head.incarnation, head.sequence) < self.last_final();
+        // Refused events remain if a crash came between a rewind and its reopening.
+        if epoch > self.head.epoch && (is_behind || (self.has_signed(head) && self.holds_refused())) {
+            Verdict::Lost
+        } else if is_behind || (self.has_signed(head) && (!is_newest || self.can_follow(head))) {
             Verdict::Agrees
         } else {
             Verdict::Diverges
@@ -83,7 +82,7 @@ impl Spool {
 
     /// The last of this spool's batches that is surely on a ledger with this head; 0 for none.
     /// A head that this spool has not signed proves nothing: a thief or a clone may have used the same numbers.
-    pub(super) fn reached_by(&self, head: &SenderHead) -> u64 {
+    pub(crate) fn reached_by(&self, head: &SenderHead) -> u64 {
         match head.incarnation == self.head.incarnation && self.has_signed(head) {
             true => head.sequence,
             false => self.head.final_batch,

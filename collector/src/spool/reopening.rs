@@ -9,7 +9,7 @@ use super::error::SpoolError;
 use super::kept::Kept;
 use super::record::{Checkpoint, Record};
 use super::reserve::{FullDisk, Reserve};
-use super::{Owner, Spool, segment};
+use super::{HEADROOM, Owner, Spool, segment};
 use crate::reconcile::Known;
 use e2l_ledger::event::{Event, EventKind};
 use e2l_ledger::{Digest, SenderHead};
@@ -64,6 +64,13 @@ impl Spool {
                 final_batch: 0,
                 ..full
             })?;
+        }
+        // Kept segments make way for the copy, if that is enough and the copy does not read them.
+        let spare = self
+            .free_bytes()
+            .and_then(|free| free.checked_sub(self.bytes() + HEADROOM));
+        if let Some(spare) = spare.filter(|_| self.earlier.is_empty()) {
+            self.kept.shrink_to(spare)?;
         }
         let path = self.directory.path().to_owned();
         let first = match self.write_anew(reopening, &mut anew, statement) {

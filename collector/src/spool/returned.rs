@@ -16,14 +16,12 @@ pub struct Returned {
 }
 
 impl Spool {
-    /// The event at this place of a batch that is signed and not final yet, counted from 0; `None` if there is none, or it
-    /// is [marked](Self::mark_refused).
+    /// The event at this place of a batch that is signed and not final yet, counted from 0; `None` if there is none.
     ///
     /// # Errors
     /// It cannot be read from disk.
     pub fn signed_event(&self, batch: u64, index: u32) -> Result<Option<Returned>, SpoolError> {
         let stored = self.position_of(batch, index).and_then(|at| self.events.get(at));
-        let stored = stored.filter(|stored| !stored.is_refused);
         let returned = |stored| {
             Ok(Returned {
                 event: self.event_of(stored)?,
@@ -33,7 +31,7 @@ impl Spool {
         stored.map(returned).transpose()
     }
 
-    /// Marks an event that the ledger did not execute. If its batch is sent again after a resume, the event is not taken a second time.
+    /// Marks an event that the ledger did not execute. If a resume drops its batch, a reopening leaves the event out.
     pub fn mark_refused(&mut self, batch: u64, index: u32) {
         self.put(&Record::Refused { batch, index });
         self.note_refused(batch, index);
@@ -47,12 +45,8 @@ impl Spool {
     }
 
     fn position_of(&self, batch: u64, index: u32) -> Option<usize> {
-        let at = self
-            .batches
-            .binary_search_by_key(&batch, |stored| stored.header.sequence);
         let found = self
-            .batches
-            .get(at.ok()?)
+            .stored_batch(batch)
             .filter(|found| index < found.header.count)?;
         usize::try_from((found.first_event + u64::from(index)).checked_sub(self.first_stored)?).ok()
     }

@@ -12,8 +12,9 @@ use e2l_ledger::SenderHead;
 pub enum Rewound {
     /// All of them. They can be sent as they are.
     Whole,
-    /// All of them, but some are of earlier incarnations. The spool must be [reopened](Spool::reopen).
-    AcrossIncarnations,
+    /// All their events. But some batches are of earlier incarnations, or hold a refused event, which would be executed beside its
+    /// copy. The spool must be [reopened](Spool::reopen).
+    EventsOnly,
     /// Some are evicted. The spool must be reopened, with a gap.
     Incomplete,
 }
@@ -48,11 +49,16 @@ impl Spool {
         self.known = known;
         written?;
         self.earlier = self.read_earlier(head)?;
-        Ok(match (self.continues(head), self.earlier.is_empty()) {
-            (true, true) => Rewound::Whole,
-            (true, false) => Rewound::AcrossIncarnations,
-            (false, _) => Rewound::Incomplete,
+        Ok(match self.continues(head) {
+            true if self.earlier.is_empty() && !self.holds_refused() => Rewound::Whole,
+            true => Rewound::EventsOnly,
+            false => Rewound::Incomplete,
         })
+    }
+
+    /// Whether a waiting batch holds an event that the ledger has refused before. Only a rewind brings such a batch back.
+    pub(super) fn holds_refused(&self) -> bool {
+        self.events.iter().any(|event| event.is_refused)
     }
 
     /// The earlier incarnations that wait for a reopening, and then this one.

@@ -23,7 +23,7 @@ impl Submitter {
                 let Ok(Some((SenderPlace { head, .. }, _))) = self.ask_for_newest().await else {
                     return self.peers.is_behind(peer);
                 };
-                if self.has_epoch_ended() {
+                if self.compare_head(&head).await.is_some() {
                     return;
                 }
                 self.take_back();

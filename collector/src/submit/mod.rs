@@ -295,6 +295,8 @@ impl Submitter {
         );
         self.take_back();
         self.peers.failed(peer, Some(DISTRUST));
+        // The proof may need the outcomes of batches that the spool holds back, until it hears that the ledger has them.
+        self.asks = Asks::One;
     }
 
     /// Another peer may name them. When most cannot, nobody can: the ledger forgets nothing, but an answer may have been lost with an
@@ -332,14 +334,11 @@ impl Submitter {
         }
         // A head above the proven batches proves them only if it follows them, which is certain if this spool has signed it.
         let is_sent = |unfinal: &Unfinal| unfinal.batch.digest == proven.head.digest;
-        if proven.last < proven.head.sequence && !self.unfinal.iter().any(is_sent) {
-            let place = SenderPlace {
-                head: proven.head.clone(),
-                waiting: None,
-            };
-            if let Some(ended) = self.compare_with_one(place).await {
-                return Some(ended);
-            }
+        if proven.last < proven.head.sequence
+            && !self.unfinal.iter().any(is_sent)
+            && let Some(ended) = self.compare_head(&proven.head).await
+        {
+            return Some(ended);
         }
         self.note_head(&proven.head, self.epoch);
         self.peers.worked(peer);

@@ -112,8 +112,14 @@ impl Submitter {
         }
     }
 
+    /// Compares the spool with a proven head. If it agrees, it has handed on all batches up to there. `Some`: nothing is to be sent now.
+    pub(super) async fn compare_head(&mut self, head: &SenderHead) -> Option<Ended> {
+        let (head, waiting) = (head.clone(), None);
+        self.compare_with_one(SenderPlace { head, waiting }).await
+    }
+
     /// Compares the spool with the place that one peer has proven. `Some`: nothing is to be sent now.
-    pub(super) async fn compare_with_one(&mut self, place: SenderPlace) -> Option<Ended> {
+    async fn compare_with_one(&mut self, place: SenderPlace) -> Option<Ended> {
         if self.has_epoch_ended() {
             return Some(Ended::NewEpoch);
         }
