@@ -11,8 +11,8 @@ target=${CARGO_TARGET_DIR:-target}
 what=(--workspace --bins --locked)
 programs=(e2l e2l-peer e2l-collector e2l-intruder)
 case "${1:-}" in
-    '') what+=(--exclude e2l-bench --exclude e2l-tests) ;;
-    --benchmark) what+=(--exclude e2l-tests); programs+=(e2l-bench) ;;
+    '') what+=(--exclude e2l-bench --exclude e2l-simulator --exclude e2l-tests) ;;
+    --benchmark) what+=(--exclude e2l-simulator --exclude e2l-tests); programs+=(e2l-bench) ;;
     # Programs and tests at once: tests add features to some libraries, and cargo would build the programs twice.
     --tests) what+=(--tests); programs+=(e2l-bench) ;;
     *) echo "build: unknown argument \`$1\`: use scripts/build.sh [--benchmark | --tests]" >&2; exit 2 ;;

@@ -2,6 +2,7 @@
 # Tests that take longer than CI may, in rounds that each have a seed. A round that this very tree has passed is not run
 # again: its log is in target/test-long/, under the tree's hash. With changes that are not committed nothing is skipped.
 #
+#   E2L_SEEDS=10000     runs of the simulator (tests/simulator)
 #   E2L_ROUNDS=5        rounds of 2,000 random edits of a peer's files (tests/network/tampering.rs)
 #   E2L_FUZZ_ROUNDS=10  rounds of 100,000 components that go through admission (host/runtime/tests/fuzzed_admission.rs)
 #   E2L_FAULT_ROUNDS=20 rounds of 50 faults around a collector of a real engine (tests/network/collector_faults.rs)
@@ -67,6 +68,7 @@ rounds() { # how many at once, number of rounds, then as round() but for the see
     echo "test-long: $((rounds * $2)) $3 in $rounds rounds on tree $tree, commit $commit"
 }
 
+rounds 1 1 seeds E2L_SEEDS "${E2L_SEEDS:-10000}" seeds E2L_SEEDS
 rounds 1 "${E2L_ROUNDS:-5}" tampering E2L_TAMPER_EDITS 2000 edits E2L_ROUNDS
 rounds 1 "${E2L_FUZZ_ROUNDS:-10}" fuzzed_admission E2L_FUZZ_CASES 100000 components E2L_FUZZ_ROUNDS
 rounds "${E2L_JOBS:-4}" "${E2L_FAULT_ROUNDS:-20}" collector_faults E2L_ROUNDS 50 faults E2L_FAULT_ROUNDS

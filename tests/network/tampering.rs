@@ -23,6 +23,8 @@ mod shortage;
 mod stage;
 #[path = "tampering/start.rs"]
 mod start;
+#[path = "tampering/victim.rs"]
+mod victim;
 
 use edits::Kinds;
 use stage::Stage;

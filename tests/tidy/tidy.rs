@@ -226,6 +226,29 @@ fn documents_are_short() {
     );
 }
 
+/// The peer's rooms have the order of their table in ARCHITECTURE.md, so their imports have no cycle.
+#[test]
+fn a_room_uses_only_the_rooms_above_it() {
+    let (_, section) = text_of("ARCHITECTURE.md")
+        .unwrap()
+        .split_once("## The rooms of a peer")
+        .unwrap();
+    let rows = section.lines().take_while(|line| !line.starts_with("## "));
+    let rooms = Vec::from_iter(rows.filter_map(|row| Some(row.strip_prefix("| `")?.split_once('`')?.0)));
+    let room_of = |path: &str| Some(path.strip_prefix("host/peer/src/")?.split_once('/')?.0.to_owned());
+    let rank = |room: &str| rooms.iter().position(|known| *known == room);
+    check_lines(texts(), |path, line| {
+        // The offline tools are no part of a running peer.
+        let room = room_of(path).filter(|room| room != "offline")?;
+        let mut used = line
+            .split("crate::")
+            .skip(1)
+            .filter_map(|rest| rest.split("::").next());
+        let below = used.find(|used| rank(used).is_none() || rank(used) > rank(&room))?;
+        Some(format!("{room} uses {below}"))
+    });
+}
+
 /// cargo turns them off by default, and a wrapped number could become a wrong bill.
 #[test]
 fn release_builds_have_overflow_checks() {

@@ -3,8 +3,9 @@
 //! vote for it (Raft's "pre-vote"): that changes nothing anywhere. It stands when a majority would.
 
 use crate::application::Application;
+use crate::election_timer::ElectionTimer;
 use crate::members::membership;
-use crate::patience::Patience;
+use crate::scheduler::Scheduler;
 use crate::state_machine::snapshot;
 use crate::transport::{MessageKind, Transport};
 use crate::types::{NOBODY, Pointer, TypeConfig, decode, encode, log_id};
@@ -16,7 +17,6 @@ use openraft::{LogId, Raft, ServerState, Vote};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -47,7 +47,7 @@ pub(crate) struct Poll {
 
 /// What a node knows of its leader, and whether it may lead itself.
 pub(crate) struct Elections {
-    patience: Mutex<Patience>,
+    timer: Mutex<ElectionTimer>,
     /// This node does not stand before that time.
     held_back: Mutex<Instant>,
     /// Longest time from a leader's last message to an election.
@@ -55,34 +55,40 @@ pub(crate) struct Elections {
     /// Whether enough of the others call this node.
     reached: AtomicBool,
     leaderless: watch::Sender<bool>,
+    scheduler: Arc<dyn Scheduler>,
 }
 
 impl Elections {
     /// Of a node that starts now. `pause` is the shortest and the longest time between the end of a leader's lease and an
     /// election.
-    pub fn new(lease: Duration, pause: (Duration, Duration)) -> Self {
+    pub fn new(lease: Duration, pause: (Duration, Duration), scheduler: Arc<dyn Scheduler>) -> Self {
         Self {
-            patience: Mutex::new(Patience::new(Instant::now(), lease, pause)),
+            timer: Mutex::new(ElectionTimer::new(Instant::now(), lease, pause)),
             held_back: Mutex::new(Instant::now()),
             election_timeout: lease + pause.1,
             reached: AtomicBool::new(true),
             leaderless: watch::Sender::new(false),
+            scheduler,
         }
     }
 
     /// A message of the leader has come.
     pub fn heard_leader(&self) {
-        self.patience.lock().heard_leader(Instant::now(), chance());
+        self.timer
+            .lock()
+            .heard_leader(Instant::now(), self.scheduler.random());
         self.tell(false);
     }
 
     /// This node has voted: whoever asked for it needs time to win.
     pub fn voted(&self) {
-        self.patience.lock().voted(Instant::now(), chance());
+        self.timer.lock().voted(Instant::now(), self.scheduler.random());
     }
 
     fn wait(&self, least: Duration) {
-        self.patience.lock().wait(Instant::now(), least, chance());
+        self.timer
+            .lock()
+            .wait(Instant::now(), least, self.scheduler.random());
     }
 
     /// This node cannot do a leader's work. It gives the others time to miss their leader, and then to hold a few elections.
@@ -92,7 +98,7 @@ impl Elections {
 
     /// Whether a leader was heard so lately that no other is needed.
     pub fn hears_leader(&self) -> bool {
-        self.patience.lock().hears_leader(Instant::now())
+        self.timer.lock().hears_leader(Instant::now())
     }
 
     /// Whether a poll that began at this moment is outdated, because another node leads or is about to.
@@ -100,7 +106,7 @@ impl Elections {
     /// A leader sends its next heartbeat when the last one was answered. On a long line it therefore arrives after the lease has ended,
     /// but before the answers to a poll.
     fn is_outdated(&self, poll: Instant) -> bool {
-        self.hears_leader() || self.patience.lock().has_followed_since(poll)
+        self.hears_leader() || self.timer.lock().has_followed_since(poll)
     }
 
     /// Whether this node has not heard its leader for longer than elections take.
@@ -121,19 +127,13 @@ impl Elections {
     /// Waits until another leader seems to be needed.
     async fn due(&self) {
         loop {
-            let due = self.patience.lock().due();
+            let due = self.timer.lock().due();
             if due <= Instant::now() {
                 return;
             }
             tokio::time::sleep_until(due).await;
         }
     }
-}
-
-/// A number between 0 and 1 that is another each time.
-fn chance() -> f64 {
-    let drawn = RandomState::new().hash_one(0u8) % 1000;
-    drawn as f64 / 1000.0
 }
 
 /// A node that stands for election when it is needed.
@@ -158,7 +158,7 @@ impl Candidate {
         let started = Instant::now();
         let mut stood = started;
         if self.is_first {
-            self.elections.patience.lock().stand_at(started);
+            self.elections.timer.lock().stand_at(started);
         }
         loop {
             self.elections.due().await;
@@ -193,7 +193,7 @@ impl Candidate {
             let is_early = self.is_first && started.elapsed() < self.others_first;
             if is_early && !would_win && !self.elections.is_outdated(started) {
                 self.elections
-                    .patience
+                    .timer
                     .lock()
                     .stand_at(Instant::now() + started.elapsed().max(FIRST_PAUSE));
             }
@@ -251,7 +251,7 @@ impl Candidate {
             return false;
         };
         let poll = Bytes::from(poll);
-        let timeout = self.elections.patience.lock().next_poll();
+        let timeout = self.elections.timer.lock().next_poll();
         let mut answers: FuturesUnordered<_> = self
             .voters
             .iter()

@@ -11,9 +11,6 @@ pub enum ConsensusError {
     /// The settings.
     #[error("the Raft settings are not usable: {0}")]
     Settings(String),
-    /// The system.
-    #[error("the system gives no thread: {0}")]
-    Thread(#[from] std::io::Error),
     /// A record of the log has an unknown form.
     #[error(
         "a record of the Raft log cannot be read or written: {0}; replace this peer with `e2l peer replace`"

@@ -20,7 +20,7 @@ use openraft::{Entry, LogId, Vote};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use tokio::time::Instant;
 
 /// Largest message, bytes.
 pub const MAX_BODY: usize = 64 << 20;

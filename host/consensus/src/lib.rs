@@ -15,9 +15,9 @@
 
 mod answers;
 mod application;
+mod election_timer;
 mod elections;
 mod error;
-mod flusher;
 #[doc(hidden)]
 pub mod forge;
 mod guard;
@@ -28,10 +28,10 @@ mod members;
 mod network;
 mod node;
 mod options;
-mod patience;
 mod recent_entries;
 mod refused_leaders;
 mod runtime;
+mod scheduler;
 mod state_machine;
 mod tasks;
 mod terms;
@@ -48,6 +48,7 @@ pub use guard::HandleError;
 pub use leadership::{Leadership, RaftRole};
 pub use node::{RaftNode, Reach};
 pub use options::RaftOptions;
+pub use scheduler::{Job, Scheduler, Stopped, System, run_blocking};
 pub use transport::{MESSAGE_FORMAT, MessageKind, Transport, TransportError, UnknownMessage};
 
 #[doc(hidden)]

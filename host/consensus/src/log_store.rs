@@ -1,7 +1,7 @@
 //! openraft's log storage over the durable log.
 
-use crate::flusher::Flusher;
 use crate::recent_entries::RecentEntries;
+use crate::scheduler::{Scheduler, run_blocking};
 use crate::types::{TypeConfig, decode, encode, encode_entry, entry_size};
 use e2l_store::RaftLog;
 use openraft::storage::{LogFlushed, RaftLogStorage};
@@ -23,7 +23,7 @@ const MESSAGE_BYTES: usize = 2 << 20;
 #[derive(Clone)]
 pub struct LogStore {
     log: RaftLog,
-    flusher: Flusher,
+    scheduler: Arc<dyn Scheduler>,
     recent: Arc<Mutex<RecentEntries>>,
     is_closed: Arc<AtomicBool>,
 }
@@ -32,16 +32,13 @@ type Result<T> = std::result::Result<T, StorageError<u64>>;
 
 impl LogStore {
     /// Over a durable log.
-    ///
-    /// # Errors
-    /// The system gives no thread.
-    pub fn new(log: RaftLog) -> std::io::Result<Self> {
-        Ok(Self {
-            flusher: Flusher::start(log.clone())?,
+    pub fn new(log: RaftLog, scheduler: Arc<dyn Scheduler>) -> Self {
+        Self {
+            log,
+            scheduler,
             recent: Arc::default(),
             is_closed: Arc::default(),
-            log,
-        })
+        }
     }
 }
 
@@ -144,7 +141,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn save_vote(&mut self, vote: &Vote<u64>) -> Result<()> {
         let bytes = io!(Vote, Write, encode(vote))?;
         let log = self.log.clone();
-        let saved = tokio::task::spawn_blocking(move || log.save_vote(&bytes)).await;
+        let saved = run_blocking(&*self.scheduler, move || log.save_vote(&bytes)).await;
         io!(Vote, Write, io!(Vote, Write, saved)?)
     }
 
@@ -185,7 +182,14 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let mut recent = self.recent.lock();
         appended.into_iter().for_each(|entry| recent.push(entry));
         drop(recent);
-        io!(Logs, Write, self.flusher.flush(callback))
+        // openraft 0.9 waits for this before its next append, so there is never more than one sync to do.
+        let log = self.log.clone();
+        self.scheduler.spawn_blocking(Box::new(move || {
+            let failed =
+                |error| std::io::Error::other(format!("the Raft log cannot be made durable: {error}"));
+            callback.log_io_completed(log.flush().map_err(failed));
+        }));
+        Ok(())
     }
 
     async fn truncate(&mut self, log_id: LogId<u64>) -> Result<()> {
@@ -221,7 +225,7 @@ mod tests {
                 (index, encode_entry(&entry).unwrap())
             });
         log.append(&entries.collect::<Vec<_>>()).unwrap();
-        let mut store = LogStore::new(log).unwrap();
+        let mut store = LogStore::new(log, Arc::new(crate::System));
         let mut lengths = Vec::new();
         let mut next = 0;
         while next < 5 {

@@ -12,6 +12,7 @@ use crate::log_store::LogStore;
 use crate::members::membership;
 use crate::network::Network;
 use crate::options::RaftOptions;
+use crate::scheduler::Scheduler;
 use crate::state_machine::StateMachine;
 use crate::tasks::{Proposed, bound_log, follow, hand_over};
 use crate::transport::Transport;
@@ -65,6 +66,7 @@ pub struct RaftNode {
     /// How long a leader counts as heard or followed after the last sign of it.
     lease: Duration,
     leadership: watch::Sender<Leadership>,
+    scheduler: Arc<dyn Scheduler>,
     /// Why ordering has stopped for good.
     fatal: watch::Sender<Option<String>>,
     /// Runs everything beside openraft.
@@ -105,7 +107,7 @@ impl RaftNode {
             others_first: shortest,
             application: application.clone(),
         };
-        let store = LogStore::new(log.clone())?;
+        let store = LogStore::new(log.clone(), options.scheduler.clone());
         let machine = StateMachine::new(application.clone(), log.clone());
         let machine = machine.of_group(membership(&voters), log_id(&newest));
         let guard = Guard::new(application.clone(), log, machine.applied_index(), voters.clone());
@@ -117,7 +119,11 @@ impl RaftNode {
             .map_err(|error| not_started(&error))?;
 
         let (elections, appending) = (
-            Arc::new(Elections::new(lease, (shortest, lease))),
+            Arc::new(Elections::new(
+                lease,
+                (shortest, lease),
+                options.scheduler.clone(),
+            )),
             Arc::<Mutex<()>>::default(),
         );
         let candidate = Candidate {
@@ -152,6 +158,7 @@ impl RaftNode {
             queueing: Turns::default(),
             lease,
             leadership,
+            scheduler: options.scheduler,
             fatal,
             tasks: Some(tasks).into(),
         })

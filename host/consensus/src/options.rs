@@ -1,6 +1,8 @@
 //! Settings of ordering.
 
+use crate::scheduler::{Scheduler, System};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// Settings of a Raft node. Times in milliseconds.
 #[derive(Debug, Clone)]
@@ -23,6 +25,8 @@ pub struct RaftOptions {
     pub purge_after: u64,
     /// Entries kept below that height, for a follower that is a little behind.
     pub keep: u64,
+    /// Syncs the log, and draws the election timeouts.
+    pub scheduler: Arc<dyn Scheduler>,
 }
 
 impl RaftOptions {
@@ -37,6 +41,7 @@ impl RaftOptions {
             max_payload_entries: 64,
             purge_after: 1000,
             keep: 500,
+            scheduler: Arc::new(System),
         }
     }
 }

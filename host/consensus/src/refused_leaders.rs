@@ -2,7 +2,8 @@
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// How long a leader is not heard whose proposal may be acceptable later. If nobody has taken its place by then, the others
 /// follow it, and this node must not stay behind for ever.

@@ -22,7 +22,11 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, tempfile::TempDir> for Sto
         let ledger = self.0.lock().upgrade().unwrap_or_default();
         *self.0.lock() = Arc::downgrade(&ledger);
         let machine = StateMachine::new(ledger, log.clone());
-        Ok((directory, LogStore::new(log).unwrap(), machine))
+        Ok((
+            directory,
+            LogStore::new(log, Arc::new(e2l_consensus::System)),
+            machine,
+        ))
     }
 }
 

@@ -4,7 +4,8 @@
 //! highest epoch. If none has one, follow the branch that most signers have signed. Stop at a tie.
 //!
 //! A final block has a quorum's signatures, and a resume has those of two thirds of the actors. So some signer reports every final
-//! block. Without a fork, the base is therefore at or above it.
+//! block. Without a fork, the base is therefore at or above it. The exception is a change of the configuration that only one signer
+//! has, without its quorum certificate: the others cannot check it.
 
 use crate::Policy;
 use crate::chain::{BlockId, Header};

@@ -1,17 +1,30 @@
-//! The peer as a process: its threads, its end.
+//! The peer as a process: its threads, its identity, its ports and its end.
 //!
 //! This is part of the library and not of the program, because what is `async` is compiled where it is polled: a program that
 //! polled it would compile the whole peer a second time.
 
-use crate::{Decisions, Peer, PeerOptions, wait_until_closed};
-use anyhow::Result;
-use e2l_client::{asked_to_stop, say_ready};
+use crate::base::{PeerOptions, read_genesis};
+use crate::peer::Peer;
+use crate::releases::until_change_is_handed_on;
+use crate::sync::rotate;
+use crate::watch::Watched;
+use anyhow::{Context, Result};
+use e2l_client::{TlsIncoming, asked_to_stop, raise_open_file_limit, say_ready, serve_metrics};
+use e2l_consensus::System;
+use e2l_identity::{CurrentIdentity, Wanted, server_config};
+use e2l_ledger::Role;
+use e2l_store::wait_until_closed;
 use futures::FutureExt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
+use tokio::net::TcpListener;
 
 /// How long work under way may take when the peer stops, and after that the databases to close.
 pub const GRACE: Duration = Duration::from_secs(5);
+
+/// How long calls under way may take when the peer stops.
+const CALL_GRACE: Duration = Duration::from_secs(2);
 
 /// How a peer has ended.
 pub(crate) struct Ended {
@@ -25,14 +38,14 @@ pub(crate) struct Ended {
 ///
 /// # Errors
 /// The threads or the signal handlers cannot be set up.
-pub(crate) fn serve(options: &PeerOptions, exit_with_parent: bool, decisions: Decisions) -> Result<Ended> {
+pub fn serve(options: &PeerOptions, exit_with_parent: bool) -> Result<Ended> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .thread_name_fn(thread_names())
         .enable_all()
         .build()?;
     let ended = runtime.block_on(async {
         let stop = asked_to_stop(exit_with_parent)?.shared();
-        let result = run(options, decisions, stop.clone()).await;
+        let result = run(options, stop.clone()).await;
         let was_asked = stop.now_or_never().is_some();
         Ok(Ended { result, was_asked })
     });
@@ -53,21 +66,65 @@ fn thread_names() -> impl Fn() -> String + Send + Sync + 'static {
     }
 }
 
-async fn run(
-    options: &PeerOptions,
-    decisions: Decisions,
-    mut stop: impl Future<Output = ()> + Unpin,
-) -> Result<()> {
+async fn run(options: &PeerOptions, mut stop: impl Future<Output = ()> + Unpin) -> Result<()> {
     // A peer that restores its ledger may take hours to start.
-    let peer = tokio::select! {
-        started = Peer::start(options, decisions) => started?,
+    let (peer, incoming) = tokio::select! {
+        started = start(options) => started?,
         () = &mut stop => return Ok(()),
     };
-    tracing::info!(address = peer.address(), "listening");
-    say_ready(peer.address());
-    peer.serve(async {
-        stop.await;
-        tracing::info!("stopping");
-    })
-    .await
+    let failed = async {
+        peer.until_failed().await;
+        until_change_is_handed_on(&peer.chain, options.releases.clone()).await;
+    };
+    let stopping = async {
+        tokio::select! {
+            () = stop => tracing::info!("stopping"),
+            () = failed => {}
+        }
+        peer.chain.process.shutdown.begin();
+    };
+    e2l_client::serve(peer.routes(), incoming, stopping, CALL_GRACE).await?;
+    peer.stop().await
+}
+
+async fn start(options: &PeerOptions) -> Result<(Peer, TlsIncoming)> {
+    let open_files = raise_open_file_limit().unwrap_or(usize::MAX);
+    let origin = options.identity_origin().map_err(anyhow::Error::msg)?;
+    let wanted = Wanted {
+        network: read_genesis(&options.genesis)?.config.network,
+        role: Role::Peer,
+    };
+    let opened = origin.open(wanted).await;
+    let (identity, source) = opened.with_context(|| format!("this peer's identity {origin}"))?;
+    let identity = CurrentIdentity::new(identity);
+
+    let mut peer = Peer::open(options, identity.clone(), Arc::new(System))?;
+    // A restore or a join can outlast the certificate.
+    peer.chain.process.spawn(rotate(peer.peers.clone(), source));
+    peer.connect().await?;
+    peer.start().await?;
+
+    let listener = TcpListener::bind(&options.listen).await.with_context(|| {
+        format!(
+            "cannot listen on {}: is another peer running, or the address not this machine's?",
+            options.listen
+        )
+    })?;
+    let (address, configs) = (listener.local_addr()?.to_string(), &peer.chain.configs);
+    let incoming = TlsIncoming::following(
+        listener,
+        server_config(&identity, configs.clone())?,
+        options.connections.limits().within_open_files(open_files),
+        configs.clone(),
+        configs.watch_trusted(),
+    )?;
+    let watched = Watched {
+        monitor: peer.monitor.clone(),
+        connections: incoming.connections(),
+        limits: (options.connections.clone(), options.pool.clone()),
+    };
+    serve_metrics(&options.metrics, Arc::new(watched)).await?;
+    tracing::info!(address, "listening");
+    say_ready(&address);
+    Ok((peer, incoming))
 }

@@ -1,13 +1,14 @@
 //! The command line of `e2l-peer`.
 
-use crate::daemon::{Ended, serve};
+use crate::base::{Engine, PeerOptions};
+use crate::daemon::{Ended, GRACE, serve};
+use crate::integrity::Step;
 use crate::offline::{read_ledger, replay};
 use crate::releases::take_over;
-use crate::resume::Step;
-use crate::{Decisions, Engine, GRACE, PeerOptions, wait_until_closed};
 use anyhow::{Context, Result};
 use clap::Parser;
 use e2l_client::start_log;
+use e2l_store::wait_until_closed;
 use std::ffi::{OsStr, OsString};
 use std::io::Write;
 use std::path::PathBuf;
@@ -135,11 +136,9 @@ pub fn program(engine: Engine) -> Result<()> {
     }
     let mut options = PeerOptions::load(&arguments.config)?;
     options.engine = engine.clone();
+    options.accept_time_nano = arguments.accept_time;
     let log = start_log(&options.log)?;
-    let decisions = Decisions {
-        accept_time_nano: arguments.accept_time,
-    };
-    let Ended { result, was_asked } = serve(&options, arguments.exit_with_parent, decisions)?;
+    let Ended { result, was_asked } = serve(&options, arguments.exit_with_parent)?;
     let Some(demanded) = engine.demanded().filter(|_| !was_asked) else {
         return result;
     };

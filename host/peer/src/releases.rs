@@ -1,10 +1,9 @@
 //! Other releases of this program that are installed beside it. The actors may agree on an engine that only another release has: that one
 //! takes over at the height from which on it executes, in the same process and with the same files.
 
-use crate::admission::{Brought, check, take};
-use crate::alarms::Cause;
-use crate::node::Node;
-use crate::own_request::own_request;
+use crate::base::Cause;
+use crate::chain::{Chain, own_request};
+use crate::intake::{Intake, RawEnvelope, add_to_pool, check_submission};
 use e2l_client::engine_of;
 use e2l_ledger::governance::{Engines, function};
 use e2l_ledger::{Canonical, EngineProfile, Signer, StateKey};
@@ -13,7 +12,8 @@ use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
 
 /// Pause before the programs are asked again: another one may be installed.
 const PAUSE: Duration = Duration::from_secs(30);
@@ -23,11 +23,11 @@ const HANDING_ON: Duration = Duration::from_secs(30);
 const LOOK: Duration = Duration::from_millis(100);
 
 /// Says on the ledger which engines the other releases have, whenever that has changed. Runs until the process ends.
-pub async fn tell_engines(node: Arc<Node>, releases: Vec<PathBuf>) {
+pub async fn tell_engines(intake: Arc<Intake>, releases: Vec<PathBuf>) {
     loop {
-        if node.me.votes_under(&node.config()) {
-            let (node, releases) = (node.clone(), releases.clone());
-            let told = tokio::task::spawn_blocking(move || tell(&node, &releases)).await;
+        if intake.chain.me.votes_under(&intake.chain.config()) {
+            let (owned, releases) = (intake.clone(), releases.clone());
+            let told = intake.process.blocking(move || tell(&owned, &releases)).await;
             if let Ok(Err(why)) = told {
                 tracing::warn!(
                     why,
@@ -39,9 +39,10 @@ pub async fn tell_engines(node: Arc<Node>, releases: Vec<PathBuf>) {
     }
 }
 
-fn tell(node: &Node, releases: &[PathBuf]) -> Result<(), String> {
-    let key = StateKey::engine(node.me.member());
-    let known = node.newest().view.get(&key).map_err(|error| error.to_string())?;
+fn tell(intake: &Intake, releases: &[PathBuf]) -> Result<(), String> {
+    let chain = &intake.chain;
+    let key = StateKey::engine(chain.me.member());
+    let known = chain.newest().view.get(&key).map_err(|error| error.to_string())?;
     let known = Engines::stored(known.as_deref()).map_err(|error| error.to_string())?;
     let engines = releases.iter().filter_map(|program| match engine_of(program) {
         Ok(engine) => Some(engine),
@@ -52,15 +53,16 @@ fn tell(node: &Node, releases: &[PathBuf]) -> Result<(), String> {
     });
     let engines = known.next(engines);
     // A leader can keep requests back. More of them would take the room of this actor's administrators.
-    let waiting = node
+    let waiting = intake
         .pool
-        .waiting(|pooled| pooled.envelope.sender() == node.me.member());
+        .waiting(|pooled| pooled.envelope.sender() == chain.me.member());
     if known.profiles() == engines.profiles() || !waiting.is_empty() {
         return Ok(());
     }
-    let request = own_request(node, function::CAN_EXECUTE, engines.encode());
-    let certificate = node.me.signer().certificate().clone();
-    let taken = check(node, &Brought::Plain(request), certificate).and_then(|pooled| take(node, pooled));
+    let request = own_request(chain, function::CAN_EXECUTE, engines.encode());
+    let certificate = chain.me.signer().certificate().clone();
+    let taken = check_submission(chain, &RawEnvelope::Plain(request), certificate)
+        .and_then(|pooled| add_to_pool(intake, pooled));
     taken.map(|_| ()).map_err(|refused| refused.message)
 }
 
@@ -68,21 +70,24 @@ fn tell(node: &Node, releases: &[PathBuf]) -> Result<(), String> {
 ///
 /// A leader can give the block that changes the engine to this peer alone. If this peer stopped then, the leader could give the others a
 /// rival block. So it waits until all other voters or two of them have the block. A single holder could be the liar.
-pub async fn until_change_is_handed_on(node: &Node, releases: Vec<PathBuf>) {
-    let Some((demanded, replaced_at)) = node.engine.demanded().cloned().zip(node.engine.replaced_at()) else {
+pub async fn until_change_is_handed_on(chain: &Chain, releases: Vec<PathBuf>) {
+    let Some((demanded, replaced_at)) = chain.engine.demanded().cloned().zip(chain.engine.replaced_at())
+    else {
         return;
     };
-    let height = node.newest().header.height;
+    let height = chain.newest().header.height;
     let is_handed_on = || {
-        let (mut holders, voters) = node.agreement.endorsers(height);
-        let is_voter = node.me.votes_under(&node.anchor.config_at(height));
-        holders.retain(|actor| *actor != node.me.member().actor);
+        let (mut holders, voters) = chain.agreement.endorsers(height);
+        let is_voter = chain.me.votes_under(&chain.anchor.config_at(height));
+        holders.retain(|actor| *actor != chain.me.member().actor);
         !is_voter || holders.len() >= voters.saturating_sub(1).min(2)
     };
-    let installed = tokio::task::spawn_blocking(move || release_with(&releases, &demanded).is_some());
+    let installed = chain
+        .process
+        .blocking(move || release_with(&releases, &demanded).is_some());
     let is_installed = installed.await.unwrap_or(false);
     if !is_installed {
-        node.alarms.raise(Cause::MissingEngine, format!(
+        chain.process.alarms.raise(Cause::MissingEngine, format!(
             "the network has changed its engine at height {height}, and no release under `releases` in peer.toml has it: install \
              that release, and restart this peer"
         ));

@@ -90,7 +90,9 @@ fn question(request: Request<RecvStream>, caller: Caller, place: &Place) -> Requ
         framing: Framing::new(has_streamed_question(head.uri.path())),
         turns: None,
     };
-    head.extensions.insert(caller);
+    if let Some(certificate) = caller.certificate {
+        head.extensions.insert(certificate);
+    }
     Request::from_parts(head, Body::new(body))
 }
 

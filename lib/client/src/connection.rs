@@ -53,7 +53,7 @@ impl TlsConnection {
     }
 
     /// Who is at the other end.
-    pub fn caller(&self) -> &Caller {
+    pub(crate) fn caller(&self) -> &Caller {
         &self.caller
     }
 

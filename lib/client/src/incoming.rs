@@ -242,7 +242,7 @@ fn is_the_callers(error: &io::Error) -> bool {
 
 impl Door {
     async fn enter(self: Arc<Self>, tcp: TcpStream, address: SocketAddr, queue: Queue) {
-        let shaken = timeout(self.handshake_timeout, self.handshake(tcp, address, queue)).await;
+        let shaken = timeout(self.handshake_timeout, self.handshake(tcp, queue)).await;
         let connection = shaken.unwrap_or_else(|_| {
             let limit = self.handshake_timeout.as_secs_f32();
             Err(Refused::new("timeout", format!("no handshake within {limit} s")))
@@ -258,12 +258,7 @@ impl Door {
         }
     }
 
-    async fn handshake(
-        &self,
-        tcp: TcpStream,
-        address: SocketAddr,
-        queue: Queue,
-    ) -> Result<TlsConnection, Refused> {
+    async fn handshake(&self, tcp: TcpStream, queue: Queue) -> Result<TlsConnection, Refused> {
         tcp.set_nodelay(true)
             .map_err(|error| Refused::new("connection", error))?;
         // A silent connection needs no turn.
@@ -299,7 +294,6 @@ impl Door {
         };
         let caller = Caller {
             certificate,
-            address,
             share: admitted.share(),
         };
         Ok(TlsConnection::new(tls, caller, admitted, distrust))

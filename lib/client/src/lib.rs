@@ -69,7 +69,7 @@ pub mod wire;
 
 pub use agreement::{Agreed, AgreementError, Said};
 pub use block_events::{FoundEvents, block_events, log_events};
-pub use caller::{Caller, caller};
+pub use caller::caller;
 pub use channel::{Channel, connect, connect_lazy};
 pub use client::LedgerClient;
 pub use config_changes::introduce;
@@ -90,7 +90,7 @@ pub use options::ClientOptions;
 pub use record::RecordError;
 pub use remedy::refusal_remedy;
 pub use serve::{MAX_MESSAGE_BYTES, ledger_server, peering_server, serve};
-pub use share::{Reserved, Thread, blocking, make_room_for, outside_call, reserve, spawn_for_call};
+pub use share::{Reserved, Thread, make_room_for, outside_call, reserve, spawn_for_call};
 pub use source::{Verifier, VerifyError};
 pub use status::{refusal, refusal_status, shortened, status_refusal};
 pub use stopping::{CaughtSignal, asked_to_stop};

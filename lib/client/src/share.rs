@@ -6,7 +6,7 @@ use crate::wire::refusal::Reason;
 use e2l_ledger::{Member, Role};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::task::{JoinError, JoinHandle};
+use tokio::task::JoinHandle;
 use tonic::Status;
 
 /// What callers come for. Those of one kind cannot shut out another's.
@@ -298,19 +298,6 @@ impl Thread {
             None => None,
         }
     }
-}
-
-/// Runs what may wait for the disk, or take long, on a thread of its own. For a call it waits until its caller has one to spare.
-///
-/// # Errors
-/// The work has panicked, or this process ends.
-pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, JoinError> {
-    let thread = Thread::for_call().await;
-    let work = move || {
-        let _occupied = thread;
-        work()
-    };
-    tokio::task::spawn_blocking(work).await
 }
 
 /// Counts an answer like a message of the call that this task works for. A stream keeps its last answer for as long as the caller does

@@ -179,6 +179,29 @@ impl Authority {
         validity: Validity,
         addresses: &[String],
     ) -> Result<Issued, IdentityError> {
+        let key =
+            KeyPair::generate_for(&PKCS_ED25519).map_err(|error| issue_error(&member.to_string(), &error))?;
+        self.issue_for_key(
+            &Zeroizing::new(key.serialize_pem()),
+            network,
+            member,
+            validity,
+            addresses,
+        )
+    }
+
+    /// Like [`issue`](Self::issue), for this key: PKCS #8 PEM of Ed25519. The same arguments give the same certificate.
+    ///
+    /// # Errors
+    /// As for `issue`, or the text is no such key.
+    pub fn issue_for_key(
+        &self,
+        key_pem: &str,
+        network: &str,
+        member: &Member,
+        validity: Validity,
+        addresses: &[String],
+    ) -> Result<Issued, IdentityError> {
         for name in [network, &member.actor, &member.name] {
             validate_name(name)?;
         }
@@ -187,7 +210,7 @@ impl Authority {
         if member.actor != self.actor {
             return Err(fail(&format!("the authority is that of actor `{}`", self.actor)));
         }
-        let key = KeyPair::generate_for(&PKCS_ED25519).map_err(|error| fail(&error))?;
+        let key = KeyPair::from_pem(key_pem).map_err(|error| fail(&error))?;
         let mut params = CertificateParams::default();
         params.distinguished_name = distinguished_name(&member.name, &member.actor);
         params.not_before = validity.not_before;

@@ -69,7 +69,6 @@ mod tests {
             ("rocksdb:low3\n", "rocksdb:low"),
             ("serve-1\n", "serve"),
             ("execute\n", "execute"),
-            ("raft-flush\n", "raft-flush"),
             ("7\n", "7"),
         ] {
             assert_eq!(stage_of(name), stage);

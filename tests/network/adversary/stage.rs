@@ -242,6 +242,8 @@ impl Stage {
 
     fn verify_offline(&self, actor: &str) {
         let directory = self.network.root().join(format!("evidence-of-{actor}"));
+        // `e2l` overwrites no file of an earlier look.
+        let _ = std::fs::remove_dir_all(&directory);
         let written = self
             .network
             .e2l(actor, &["evidence", "--out", directory.to_str().unwrap()]);

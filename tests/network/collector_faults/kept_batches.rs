@@ -56,7 +56,7 @@ fn final_batches_outlast_restarts_until_they_are_sealed_and_old() {
     // Without this peer nothing is sealed.
     network.stop_peer("user");
     let mut invented = 0;
-    while kept(&network).is_empty() {
+    while invented == 0 || kept(&network).is_empty() {
         assert!(invented < 100_000, "no final segment is kept");
         collect(&network, 5000);
         invented += 5000;

@@ -2,8 +2,8 @@
 //! background check, kept aside, and mended in place.
 
 use crate::edits::{Kinds, edit};
-use crate::stage::{Records, Stage, stop};
-use e2l_peer::Incident;
+use crate::stage::{Records, Stage};
+use e2l_client::wire::Incident;
 use e2l_store::{Intruder, RawRecord};
 use e2l_tests::wait_until;
 use fastrand::Rng;
@@ -134,11 +134,15 @@ impl Expected {
 }
 
 fn find_and_mend(stage: &Stage, expected: &Expected) {
-    let open = stage.open();
-    assert_eq!(open.restoring, None, "damage to single records needs no restore");
-    let mender = stage.mender(open);
-    let known = mender.incidents().unwrap().len();
-    let read = stage.truth.compare(&mender, stage.height);
+    let mut victim = stage.open();
+    assert_eq!(
+        victim.peer.restoring(),
+        None,
+        "damage to single records needs no restore"
+    );
+    victim.connect();
+    let known = victim.incidents().len();
+    let read = stage.truth.compare(&victim, stage.height);
     assert!(
         expected.blocks.is_subset(&read.damaged),
         "served: {:?} of {:?}",
@@ -146,12 +150,12 @@ fn find_and_mend(stage: &Stage, expected: &Expected) {
         expected.blocks
     );
     assert!(
-        mender.scrub_until_clean(PATIENCE),
+        victim.scrub_until_clean(PATIENCE),
         "not mended: {:?}, {:?}",
-        mender.fatal(),
-        mender.standing()
+        victim.peer.failure(),
+        victim.status()
     );
-    let read = stage.truth.compare(&mender, stage.height);
+    let read = stage.truth.compare(&victim, stage.height);
     assert!(
         read.refused.is_empty(),
         "mended, and not served: {:?}",
@@ -159,14 +163,14 @@ fn find_and_mend(stage: &Stage, expected: &Expected) {
     );
     // What was damaged through something else can be noted as mended a moment after all of it holds.
     wait_until("every incident is closed", PATIENCE, || {
-        let incidents = mender.incidents().unwrap();
+        let incidents = victim.incidents();
         incidents
             .iter()
-            .all(|incident| incident.repaired_from.is_some())
+            .all(|incident| !incident.repaired_from.is_empty())
             .then_some(())
     });
-    expected.check_incidents(&mender.incidents().unwrap(), known);
-    stop(mender);
+    expected.check_incidents(&victim.incidents(), known);
+    victim.close();
     expected.check_records(&stage.records, &stage.intruder());
 }
 
@@ -175,7 +179,7 @@ impl Expected {
     fn check_incidents(&self, incidents: &[Incident], known: usize) {
         let about = |what: &str| incidents.iter().any(|incident| incident.what.starts_with(what));
         for incident in incidents {
-            assert!(incident.repaired_from.is_some(), "{incident:?}");
+            assert!(!incident.repaired_from.is_empty(), "{incident:?}");
         }
         let blocks = || {
             incidents

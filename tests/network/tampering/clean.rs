@@ -1,6 +1,6 @@
 //! As many openings and readings as the edited files get, of files that nobody edits: no alarm, no incident.
 
-use crate::stage::{Stage, close, stop};
+use crate::stage::Stage;
 use std::time::Duration;
 
 /// How long a walk over everything may take.
@@ -11,27 +11,28 @@ pub fn run(stage: &Stage, in_place: u64, at_start: u64) {
     stage.renew();
     let mut known = None;
     for _ in 0..in_place {
-        let mender = stage.mender(stage.open());
-        let read = stage.truth.compare(&mender, stage.height);
+        let mut victim = stage.open();
+        victim.connect();
+        let read = stage.truth.compare(&victim, stage.height);
         let unchecked = |why: &String| !why.contains("has not checked yet");
         assert!(!read.refused.iter().any(unchecked), "{:?}", read.refused);
-        assert!(mender.scrub_until_clean(PATIENCE), "a false alarm");
-        let read = stage.truth.compare(&mender, stage.height);
+        assert!(victim.scrub_until_clean(PATIENCE), "a false alarm");
+        let read = stage.truth.compare(&victim, stage.height);
         assert!(read.refused.is_empty(), "{:?}", read.refused);
-        let incidents = mender.incidents().unwrap();
+        let incidents = victim.incidents();
         assert_eq!(
             *known.get_or_insert(incidents.clone()),
             incidents,
             "a false incident"
         );
-        assert_eq!(mender.node().alarms.active(), [], "a false alarm");
-        stop(mender);
+        assert_eq!(victim.status().alarms, [], "a false alarm");
+        victim.close();
     }
     for _ in 0..at_start {
         stage.renew();
-        let open = stage.open();
-        assert_eq!(open.restoring, None, "a false alarm");
-        assert_eq!(open.node.alarms.active(), [], "a false alarm");
-        close(open);
+        let victim = stage.open();
+        assert_eq!(victim.peer.restoring(), None, "a false alarm");
+        assert_eq!(victim.status().alarms, [], "a false alarm");
+        victim.close();
     }
 }

@@ -3,7 +3,7 @@
 
 use crate::edits::Kinds;
 use crate::raft::is_used;
-use crate::stage::{Stage, close, stop};
+use crate::stage::Stage;
 use crate::start::is_set_aside;
 use e2l_store::Intruder;
 use e2l_tests::copy_dir;
@@ -44,45 +44,48 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
 
 /// The ledger is set aside, or behind and known to be, or whole, as reading all of it shows.
 fn ledger(stage: &Stage, what: &str) -> usize {
-    let open = stage.open();
-    let is_behind = open
-        .restoring
-        .as_ref()
+    let mut victim = stage.open();
+    let is_behind = victim
+        .peer
+        .restoring()
         .is_some_and(|why| why.contains("an older one"));
-    if open.restoring.is_some() && !is_behind {
-        is_set_aside(stage, &open);
-        close(open);
+    if victim.peer.restoring().is_some() && !is_behind {
+        is_set_aside(stage, &victim);
+        victim.close();
         return 0;
     }
-    let height = open.node.newest().header.height;
+    let height = victim.status().applied_height;
     assert_eq!(
         is_behind,
         height < stage.height,
         "{what}: it ends at height {height}"
     );
-    let mender = stage.mender(open);
-    let read = stage.truth.compare(&mender, height);
+    victim.connect();
+    let read = stage.truth.compare(&victim, height);
     if is_behind {
-        stop(mender);
+        victim.close();
         return 1;
     }
-    if mender.scrub_until_clean(PATIENCE) {
-        let again = stage.truth.compare(&mender, height);
+    if victim.scrub_until_clean(PATIENCE) {
+        let again = stage.truth.compare(&victim, height);
         assert!(
             again.refused.is_empty(),
             "{what}: mended, and not served: {:?}",
             again.refused
         );
-        stop(mender);
+        victim.close();
         return if read.damaged.is_empty() { 2 } else { 0 };
     }
     // Files that cannot be mended are replaced: the peer stops, and its next start begins anew.
-    assert!(mender.fatal().is_some(), "{what}: neither mended nor given up");
-    stop(mender);
-    let open = stage.open();
-    assert!(open.restoring.is_some(), "{what}: found, and used again");
-    is_set_aside(stage, &open);
-    close(open);
+    assert!(
+        victim.peer.failure().is_some(),
+        "{what}: neither mended nor given up"
+    );
+    victim.close();
+    let victim = stage.open();
+    assert!(victim.peer.restoring().is_some(), "{what}: found, and used again");
+    is_set_aside(stage, &victim);
+    victim.close();
     0
 }
 

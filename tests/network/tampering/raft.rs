@@ -1,8 +1,8 @@
 //! Edits of the Raft log and vote: a peer with a damaged log does not start, and one without a log halts.
 
 use crate::edits::{Kinds, Older, edit};
-use crate::stage::{Stage, close};
-use e2l_peer::inside::open_ledger;
+use crate::stage::Stage;
+use crate::victim::Victim;
 use e2l_store::{Intruder, RawRecord, wait_until_closed};
 use e2l_tests::{PATIENCE, copy_dir};
 use fastrand::Rng;
@@ -39,10 +39,14 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
 
 /// Whether a start would vote with the Raft log. If it refuses, it must say what to do.
 pub fn is_used(stage: &Stage) -> bool {
-    match open_ledger(stage.options()) {
-        Ok(open) => {
-            let is_halted = open.node.agreement.is_halted();
-            close(open);
+    match Victim::open(stage.options()) {
+        Ok(victim) => {
+            let is_halted = victim
+                .status()
+                .alarms
+                .iter()
+                .any(|alarm| alarm.code == "not-voting");
+            victim.close();
             !is_halted
         }
         Err(error) => {

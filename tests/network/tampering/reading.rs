@@ -1,12 +1,12 @@
 //! Reads all there is as callers do, and compares it with what another peer says.
 
 use crate::stage::CONTAINERS;
+use crate::victim::Victim;
 use e2l_client::{Verifier, wire};
 use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::{DAYS, Index, Recording, of_day, recorded};
-use e2l_ledger::proof::FinalHeaderProof;
+use e2l_ledger::proof::{Anchor, FinalHeaderProof};
 use e2l_ledger::{Block, Canonical, Digest, LogEntry, Member, SenderHead, SignedVote};
-use e2l_peer::inside::Mender;
 use e2l_tests::{Members, made_up_id, now_nano};
 use futures::TryStreamExt;
 use serde_json::Value;
@@ -17,10 +17,12 @@ use tonic::{Code, Status};
 /// The contract.
 const EVENTDB: &str = "eventdb";
 /// Most entries asked for.
-const PAGE: usize = 1000;
+const PAGE: u32 = 1000;
 
 /// What is true: as two peers say that nobody edits.
 pub struct Truth {
+    /// The genesis.
+    pub anchor: Anchor,
     /// Every block; number 1 first.
     pub blocks: Vec<Block>,
     /// Of each height, the header that is final.
@@ -79,6 +81,7 @@ impl Truth {
         let replies = reader.events(wire::EventsRequest::default()).await.unwrap();
         let replies: Vec<wire::EventsReply> = replies.try_collect().await.unwrap();
         Self {
+            anchor: members.anchor(),
             headers: blocks.iter().map(|block: &Block| block.header.digest()).collect(),
             blocks,
             logs,
@@ -95,24 +98,24 @@ impl Truth {
     }
 
     /// Reads all there is up to a height: the truth, or an error.
-    pub fn compare(&self, mender: &Mender, up_to: u64) -> Read {
+    pub fn compare(&self, victim: &Victim, up_to: u64) -> Read {
         let mut read = Read::default();
         for height in 1..=up_to {
-            self.compare_block(mender, height, &mut read);
+            self.compare_block(victim, height, &mut read);
         }
         for result in self.blocks.iter().flat_map(|block| &block.results) {
-            self.compare_receipt(mender, &result.id, up_to, &mut read);
+            self.compare_receipt(victim, &result.id, up_to, &mut read);
         }
         if up_to == self.headers.len() as u64 {
-            self.compare_logs(mender, &mut read);
-            self.compare_rest(mender, &mut read);
-            self.compare_queries(mender, &mut read);
+            self.compare_logs(victim, &mut read);
+            self.compare_rest(victim, &mut read);
+            self.compare_queries(victim, &mut read);
         }
         read
     }
 
-    fn compare_block(&self, mender: &Mender, height: u64, read: &mut Read) {
-        match mender.block(height) {
+    fn compare_block(&self, victim: &Victim, height: u64, read: &mut Read) {
+        match victim.block(height) {
             Ok(Some(reply)) => {
                 let block = self.block(height);
                 assert!(
@@ -120,7 +123,7 @@ impl Truth {
                     "a lie about block {height} is served"
                 );
                 let proof = FinalHeaderProof::decode(&reply.finality).unwrap();
-                let proven = proof.verify(&mender.node().anchor).unwrap();
+                let proven = proof.verify(&self.anchor).unwrap();
                 assert_eq!(proven.header, block.header);
                 for vote in &reply.endorsements {
                     let vote = SignedVote::decode(vote).unwrap().vote;
@@ -141,10 +144,10 @@ impl Truth {
         }
     }
 
-    fn compare_receipt(&self, mender: &Mender, id: &Digest, up_to: u64, read: &mut Read) {
-        match mender.receipt(id) {
+    fn compare_receipt(&self, victim: &Victim, id: &Digest, up_to: u64, read: &mut Read) {
+        match victim.receipt(id) {
             Ok(Some(receipt)) => {
-                let proven = receipt.verify(&mender.node().anchor).unwrap();
+                let proven = receipt.verify(&self.anchor).unwrap();
                 let header = &proven.block.header;
                 let block = self.block(header.height);
                 assert_eq!(*header, block.header, "a receipt of another chain");
@@ -163,11 +166,11 @@ impl Truth {
         }
     }
 
-    fn compare_logs(&self, mender: &Mender, read: &mut Read) {
+    fn compare_logs(&self, victim: &Victim, read: &mut Read) {
         for (log, entries) in &self.logs {
-            match mender.log_page(EVENTDB, log, PAGE) {
+            match victim.log_page(EVENTDB, log, PAGE) {
                 Ok(page) => {
-                    let proven = page.verify(&mender.node().anchor).unwrap();
+                    let proven = page.verify(&self.anchor).unwrap();
                     assert!(
                         page.log_entries().eq(entries.iter().cloned()),
                         "a lie about a history is served"
@@ -179,17 +182,17 @@ impl Truth {
         }
     }
 
-    fn compare_rest(&self, mender: &Mender, read: &mut Read) {
-        match mender.sender_head(&self.sender) {
+    fn compare_rest(&self, victim: &Victim, read: &mut Read) {
+        match victim.sender_head(&self.sender) {
             Ok(proof) => {
-                proof.verify(&mender.node().anchor).unwrap();
+                proof.verify(&self.anchor).unwrap();
                 assert_eq!((&proof.sender, &proof.head), (&self.sender, &self.head));
             }
             Err(status) => read.refuse("sender head", &status),
         }
-        match mender.ancestry() {
+        match victim.ancestry() {
             Ok(proof) => {
-                proof.verify(&mender.node().anchor).unwrap();
+                proof.verify(&self.anchor).unwrap();
                 let shown: Vec<Digest> = proof
                     .ranges
                     .iter()
@@ -200,15 +203,15 @@ impl Truth {
             }
             Err(status) => read.refuse("ancestry", &status),
         }
-        match mender.events() {
+        match victim.events() {
             Ok(replies) => assert!(content(replies) == self.events, "a lie about events is served"),
             Err(status) => read.refuse("events", &status),
         }
     }
 
-    fn compare_queries(&self, mender: &Mender, read: &mut Read) {
+    fn compare_queries(&self, victim: &Victim, read: &mut Read) {
         for (function, argument, truth) in &self.queries {
-            match mender.query(EVENTDB, function, argument.as_bytes()) {
+            match victim.query(EVENTDB, function, argument.as_bytes()) {
                 Ok(output) => {
                     let output: Value = serde_json::from_slice(&output).unwrap();
                     assert_eq!(output, *truth, "a lie is the answer of {function}");

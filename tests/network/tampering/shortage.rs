@@ -1,7 +1,7 @@
 //! Too few files may be open: that passes, and is no damage. The start fails and says why, and every file stays.
 
-use crate::stage::{Stage, close};
-use e2l_peer::inside::open_ledger;
+use crate::stage::Stage;
+use crate::victim::{CLOSING, open_peer};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 /// Starts with room for one more file each time, until there is enough; returns how many starts failed.
@@ -30,9 +30,9 @@ pub fn starve(stage: &Stage) -> u64 {
 }
 
 fn start(stage: &Stage) -> anyhow::Result<()> {
-    let open = open_ledger(stage.options())?;
-    let restoring = open.restoring.clone();
-    close(open);
-    assert_eq!(restoring, None);
+    let peer = open_peer(stage.options())?;
+    assert_eq!(peer.restoring(), None);
+    drop(peer);
+    assert!(e2l_store::wait_until_closed(CLOSING), "a database stays open");
     Ok(())
 }

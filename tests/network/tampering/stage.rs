@@ -2,13 +2,12 @@
 
 use crate::edits::Older;
 use crate::reading::Truth;
+use crate::victim::Victim;
 use e2l_peer::PeerOptions;
-use e2l_peer::inside::{Mender, OpenLedger, open_ledger};
-use e2l_store::{Intruder, RawRecord, wait_until_closed};
+use e2l_store::{Intruder, RawRecord};
 use e2l_tests::{Members, Network, PATIENCE, TestCollector, copy_dir, event, wait_until};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 /// Blocks of the ledger.
 const BLOCKS: u64 = 40;
@@ -16,8 +15,6 @@ const BLOCKS: u64 = 40;
 const EVENTS: usize = 4;
 /// Containers that they are about.
 pub const CONTAINERS: u64 = 7;
-/// How long databases may take to close.
-const CLOSING: Duration = Duration::from_secs(20);
 /// Whose files are edited.
 const VICTIM: &str = "user";
 
@@ -125,13 +122,8 @@ impl Stage {
     }
 
     /// Opens the copy as a peer does when it is started.
-    pub fn open(&self) -> OpenLedger {
-        open_ledger(&self.options).unwrap()
-    }
-
-    /// Starts what reads, checks and repairs a ledger.
-    pub fn mender(&self, open: OpenLedger) -> Mender {
-        Mender::start(&self.options, open).unwrap()
+    pub fn open(&self) -> Victim {
+        Victim::open(&self.options).unwrap()
     }
 
     /// Edits the copy's ledger.
@@ -188,16 +180,4 @@ fn by_key(records: Vec<RawRecord>) -> Older {
         .into_iter()
         .map(|record| (record.key, record.value))
         .collect()
-}
-
-/// Lets the databases close.
-pub fn close(open: OpenLedger) {
-    drop(open);
-    assert!(wait_until_closed(CLOSING), "a database stays open");
-}
-
-/// Ends what runs, and lets the databases close.
-pub fn stop(mender: Mender) {
-    mender.stop();
-    assert!(wait_until_closed(CLOSING), "a database stays open");
 }

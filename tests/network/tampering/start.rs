@@ -3,9 +3,10 @@
 
 use crate::blocks::is_kept;
 use crate::edits::{Edited, Kinds, edit};
-use crate::stage::{Stage, close};
+use crate::stage::Stage;
+use crate::victim::Victim;
 use e2l_ledger::Canonical;
-use e2l_peer::inside::{OpenLedger, Unsound, sound_block};
+use e2l_ledger::proof::FinalHeaderProof;
 use e2l_store::RawRecord;
 use fastrand::Rng;
 
@@ -38,32 +39,33 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
         let edited = edit(&intruder, &records, stage.older_records(column), random, forge);
         kinds.count(column, edited.kind);
         drop(intruder);
-        let open = stage.open();
-        if open.restoring.is_some() {
-            is_set_aside(stage, &open);
+        let victim = stage.open();
+        if victim.peer.restoring().is_some() {
+            is_set_aside(stage, &victim);
         } else if column == "meta" {
-            is_no_loss(stage, &open, &edited);
+            is_no_loss(stage, &victim, &edited);
         } else {
             // No root covers signatures inside a block; they are checked whenever it is read.
             assert!(
                 matches!(column, "blocks" | "transactions"),
                 "an edit of {column} is not found"
             );
-            let read = sound_block(&open.node, stage.height);
             assert!(
-                matches!(read, Err(Unsound::Damaged { .. })),
+                victim
+                    .block(stage.height)
+                    .is_err_and(|status| status.code() == tonic::Code::DataLoss),
                 "an edit of {column} is not found"
             );
         }
-        close(open);
+        victim.close();
     }
     edits
 }
 
 /// Nothing of the old ledger is used, and it is evidence.
-pub fn is_set_aside(stage: &Stage, open: &OpenLedger) {
+pub fn is_set_aside(stage: &Stage, victim: &Victim) {
     assert_eq!(
-        open.node.newest().header.height,
+        victim.status().applied_height,
         0,
         "nothing of the old ledger is used"
     );
@@ -72,7 +74,7 @@ pub fn is_set_aside(stage: &Stage, open: &OpenLedger) {
 }
 
 /// A record of the store's own was removed, or is an older valid one: what is shown is true all the same.
-fn is_no_loss(stage: &Stage, open: &OpenLedger, edited: &Edited) {
+fn is_no_loss(stage: &Stage, victim: &Victim, edited: &Edited) {
     let names: Vec<String> = edited
         .keys
         .iter()
@@ -90,11 +92,14 @@ fn is_no_loss(stage: &Stage, open: &OpenLedger, edited: &Edited) {
         "{names:?} is not missed"
     );
     for height in 1..=stage.height {
-        let (block, proof) = sound_block(&open.node, height).unwrap().unwrap();
+        let reply = victim.block(height).unwrap().unwrap();
         assert!(
-            block.encode() == stage.truth.block(height).encode(),
+            reply.block == stage.truth.block(height).encode(),
             "a lie is served"
         );
-        proof.verify(&open.node.anchor).unwrap();
+        FinalHeaderProof::decode(&reply.finality)
+            .unwrap()
+            .verify(&stage.truth.anchor)
+            .unwrap();
     }
 }

@@ -3,6 +3,7 @@
 use super::RaftNode;
 use crate::guard::{HandleError, MAX_BODY};
 use crate::members::membership;
+use crate::scheduler::run_blocking;
 use crate::state_machine::snapshot;
 use crate::transport::MessageKind;
 use crate::types::{TypeConfig, decode, encode};
@@ -96,7 +97,7 @@ impl RaftNode {
         let judge = move || guard.append(sender, &body).map(|judged| (judged, turn));
         let (judged, turn) = match is_small {
             true => judge()?,
-            false => tokio::task::spawn_blocking(judge).await.map_err(stopped)??,
+            false => run_blocking(&*self.scheduler, judge).await.map_err(stopped)??,
         };
         let (vote, partial, reaches) = (judged.request.vote, judged.is_partial, judged.reaches());
         self.heard(&vote);

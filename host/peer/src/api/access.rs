@@ -1,7 +1,7 @@
 //! What a role may do.
 
-use crate::node::Node;
-use crate::votes_in::now_nano;
+use crate::chain::Chain;
+use crate::sync::Peers;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::{caller, refusal, refusal_status};
 use e2l_ledger::{Certificate, InForce, Member, Role};
@@ -44,9 +44,9 @@ impl Action {
 ///
 /// # Errors
 /// `UNAUTHENTICATED` or `PERMISSION_DENIED`, with the remedy.
-pub fn authorize<T>(node: &Node, request: &Request<T>, action: Action) -> Result<Certificate, Status> {
+pub fn authorize<T>(chain: &Chain, request: &Request<T>, action: Action) -> Result<Certificate, Status> {
     let certificate = caller(request)?;
-    permit(node, &certificate, action)?;
+    permit(chain, &certificate, action)?;
     Ok(certificate)
 }
 
@@ -54,18 +54,15 @@ pub fn authorize<T>(node: &Node, request: &Request<T>, action: Action) -> Result
 ///
 /// # Errors
 /// As [`authorize`].
-pub fn permit(node: &Node, certificate: &Certificate, action: Action) -> Result<(), Status> {
+pub fn permit(chain: &Chain, certificate: &Certificate, action: Action) -> Result<(), Status> {
     // The certificate was good when the connection was made; it may have expired or been revoked since.
     certificate
-        .check(&node.configs.trusted(), now_nano())
+        .check(&chain.configs.trusted(), chain.process.now_nano())
         .map_err(|error| refusal_status(&refusal(Reason::Unauthentic, error.to_string())))?;
     let member = certificate.member();
     // The peer of an actor that is to vote says that it is ready.
-    let joins = matches!(action, Action::Submit) && node.config().is_staging_peer(member);
+    let joins = matches!(action, Action::Submit) && chain.config().is_staging_peer(member);
     if action.allows(member.role) || joins {
-        if matches!(action, Action::Peer) {
-            node.callers.note(&member.actor);
-        }
         return Ok(());
     }
     let message = format!(
@@ -80,19 +77,22 @@ pub fn permit(node: &Node, certificate: &Certificate, action: Action) -> Result<
 ///
 /// # Errors
 /// As [`authorize`] and [`peer_in`].
-pub fn current_peer(node: &Node, certificate: &Certificate) -> Result<u64, Status> {
-    permit(node, certificate, Action::Peer)?;
-    peer_in(&node.config(), certificate.member())
+pub fn current_peer(peers: &Peers, certificate: &Certificate) -> Result<u64, Status> {
+    permit(&peers.chain, certificate, Action::Peer)?;
+    peers.callers.note(&certificate.member().actor);
+    peer_in(&peers.chain.config(), certificate.member())
 }
 
 /// Like [`current_peer`], but also accepts a peer that an unfinal change admits. It may bring that change's quorum certificate.
 ///
 /// # Errors
 /// As [`current_peer`].
-pub fn announcing_peer(node: &Node, certificate: &Certificate) -> Result<u64, Status> {
-    permit(node, certificate, Action::Peer)?;
+pub fn announcing_peer(peers: &Peers, certificate: &Certificate) -> Result<u64, Status> {
+    let chain = &peers.chain;
+    permit(chain, certificate, Action::Peer)?;
+    peers.callers.note(&certificate.member().actor);
     let peer_of = |config: &InForce| peer_in(config, certificate.member());
-    peer_of(&node.config()).or_else(|_| peer_of(&node.agreement.executed_config()))
+    peer_of(&chain.config()).or_else(|_| peer_of(&chain.agreement.executed_config()))
 }
 
 /// The Raft id of a member in a configuration.

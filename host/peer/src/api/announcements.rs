@@ -2,11 +2,8 @@
 
 use super::access::announcing_peer;
 use crate::evidence::{MAX_PASSED_ON, receive};
-use crate::node::Node;
 use crate::ordering::Ordering;
-use crate::outlook::outlook;
-use crate::votes_in::{MAX_VOTES, now_nano, take_votes};
-use e2l_client::blocking;
+use crate::sync::{MAX_VOTES, Peers, take_votes};
 use e2l_client::wire::{AnnounceReply, AnnounceRequest};
 use e2l_identity::LogLimit;
 use e2l_ledger::{Canonical, Certificate};
@@ -14,7 +11,8 @@ use e2l_store::StoreError;
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
 use tonic::{Status, Streaming};
 
 /// Signatures in a message that are checked where others are served; more take a thread of their own.
@@ -24,7 +22,7 @@ const REPEAT: Duration = Duration::from_secs(3);
 
 /// One peer's announcements.
 pub(super) struct Announcements {
-    pub(super) node: Arc<Node>,
+    pub(super) peers: Arc<Peers>,
     pub(super) ordering: Arc<Ordering>,
     pub(super) log: Arc<LogLimit>,
     /// Of the peer that speaks.
@@ -41,7 +39,7 @@ impl Announcements {
         self,
         requests: Streaming<AnnounceRequest>,
     ) -> BoxStream<'static, Result<AnnounceReply, Status>> {
-        let stopping = self.node.stopping.begun();
+        let stopping = self.peers.process.shutdown.begun();
         try_unfold(
             (self, requests, stopping),
             |(mut heard, mut requests, mut stopping)| async move {
@@ -60,7 +58,8 @@ impl Announcements {
                 {
                     heard.answer(&request)
                 } else {
-                    let checked = blocking(move || (heard.answer(&request), heard)).await;
+                    let process = heard.peers.process.clone();
+                    let checked = process.blocking(move || (heard.answer(&request), heard)).await;
                     let (reply, same) = checked.map_err(|_| Status::unavailable("this peer is stopping"))?;
                     heard = same;
                     reply
@@ -72,28 +71,31 @@ impl Announcements {
     }
 
     fn answer(&mut self, announced: &AnnounceRequest) -> Result<AnnounceReply, Status> {
-        let node = &self.node;
+        let peers = &self.peers;
         // It was checked when the stream began, but it may have expired, or its peer may have left.
-        announcing_peer(node, &self.certificate)?;
+        announcing_peer(peers, &self.certificate)?;
         let actor = &self.certificate.member().actor;
-        take_votes(node, &announced.votes).map_err(|error| {
+        take_votes(peers, &announced.votes).map_err(|error| {
             if let Some(suppressed) = self.log.admit("votes") {
                 tracing::warn!(peer = %actor, %error, suppressed, "votes are not acceptable");
             }
             Status::invalid_argument(error.to_string())
         })?;
-        node.heard_peers.on_outlook(actor, announced.outlook);
+        peers
+            .heard
+            .on_outlook(actor, announced.outlook, peers.process.now_nano());
         let unreadable = |error: StoreError| Status::unavailable(error.to_string());
-        receive(node, &announced.evidence).map_err(unreadable)?;
+        receive(&peers.evidence_pool, &announced.evidence).map_err(unreadable)?;
         let mut reply = AnnounceReply {
-            applied_height: node.newest().header.height,
-            final_height: node.agreement.final_height(),
-            outlook: Some(outlook(node, &self.ordering.leadership().borrow())),
-            clock_nano: now_nano(),
+            applied_height: peers.chain.newest().header.height,
+            final_height: peers.chain.agreement.final_height(),
+            outlook: Some(self.ordering.outlook()),
+            clock_nano: peers.process.now_nano(),
             ..AnnounceReply::default()
         };
         if !std::mem::replace(&mut self.has_answered, true) {
-            let newest = node
+            let newest = peers
+                .chain
                 .store
                 .newest_votes()
                 .into_iter()
@@ -106,11 +108,11 @@ impl Announcements {
 
     /// This peer's own announcements tell its votes. An answer repeats the newest one, in case the other peer lacks it.
     fn repeat_votes(&mut self, announced: &AnnounceRequest, reply: &mut AnnounceReply) {
-        let (node, actor) = (&self.node, &self.certificate.member().actor);
-        if self.repeated.is_some() && !announced.votes.is_empty() && node.heard_peers.is_linked(actor) {
+        let (peers, actor) = (&self.peers, &self.certificate.member().actor);
+        if self.repeated.is_some() && !announced.votes.is_empty() && peers.heard.is_linked(actor) {
             return;
         }
-        let Some((height, vote)) = node.agreement.outbox().newest() else {
+        let Some((height, vote)) = peers.chain.agreement.outbox().newest() else {
             return;
         };
         let is_recent = |(last, at): (u64, Instant)| last == height && at.elapsed() < REPEAT;

@@ -1,7 +1,8 @@
 //! What the ledger knows of collectors, for those who ask.
 
-use crate::collectors::{Seen, collectors};
-use crate::node::{Executed, Node};
+use crate::chain::Executed;
+use crate::reading::{CollectorState, collectors};
+use crate::watch::Monitor;
 use e2l_client::wire::{CollectorStatus, CollectorsReply};
 use e2l_store::StoreError;
 
@@ -9,9 +10,16 @@ use e2l_store::StoreError;
 ///
 /// # Errors
 /// The store cannot be read, or what is read is damaged.
-pub fn reply(node: &Node, at: &Executed, actor: &str) -> Result<CollectorsReply, StoreError> {
-    let seen = collectors(node, at, actor)?;
-    let collectors = seen.into_iter().map(|one| status(node, one)).collect();
+pub fn collectors_reply(
+    monitor: &Monitor,
+    at: &Executed,
+    actor: &str,
+) -> Result<CollectorsReply, StoreError> {
+    let seen = collectors(&monitor.chain, at, actor)?;
+    let collectors = seen
+        .into_iter()
+        .map(|one| collector_status(monitor, one))
+        .collect();
     Ok(CollectorsReply {
         collectors,
         height: at.header.height,
@@ -19,8 +27,8 @@ pub fn reply(node: &Node, at: &Executed, actor: &str) -> Result<CollectorsReply,
     })
 }
 
-fn status(node: &Node, one: Seen) -> CollectorStatus {
-    let silent = node.silent.contains(&one.member);
+fn collector_status(monitor: &Monitor, one: CollectorState) -> CollectorStatus {
+    let silent = monitor.silent.contains(&one.member);
     let (heartbeat, heartbeat_time_nano) = one.heartbeat.unwrap_or_default();
     CollectorStatus {
         member: one.member.to_string(),

@@ -1,12 +1,10 @@
 //! The answer to a batch that is on the ledger already: what the block says, never what an index alone says.
 
 use super::submit::{Settled, refuse};
+use crate::chain::{Chain, NoProof, Unsound, sound_block};
 use crate::evidence::{check_ledger_batch, executed_batch};
-use crate::node::Node;
-use crate::pool::Pooled;
-use crate::repair::{Damage, Damaged};
-use crate::soundness::{Unsound, sound_block};
-use crate::waiters::{answers, complete};
+use crate::intake::{Intake, Pooled, answers, complete};
+use crate::integrity::{Damage, Damaged, Integrity};
 use e2l_client::refusal;
 use e2l_client::wire::refusal::Reason;
 use e2l_ledger::{BatchHeader, Block, Envelope};
@@ -16,7 +14,7 @@ use e2l_store::StoreError;
 ///
 /// # Errors
 /// Its block is damaged or cannot be read.
-pub(super) fn on_ledger(node: &Node, pooled: &Pooled) -> Result<Settled, Unsound> {
+pub(super) fn on_ledger(intake: &Intake, integrity: &Integrity, pooled: &Pooled) -> Result<Settled, Unsound> {
     let Envelope::Batch(batch) = &*pooled.envelope else {
         return Ok(refuse(refusal(
             Reason::Duplicate,
@@ -24,14 +22,14 @@ pub(super) fn on_ledger(node: &Node, pooled: &Pooled) -> Result<Settled, Unsound
         )));
     };
     let header = &batch.header;
-    let Some(block) = block_of(node, header)? else {
-        return not_found(node, header);
+    let Some(block) = block_of_batch(integrity, header)? else {
+        return not_found(integrity, header);
     };
     let height = block.header.height;
     if let Some(stored) = executed_batch(&block, header)
         && stored.header.digest() != header.digest()
     {
-        check_ledger_batch(node, &block, batch, &pooled.certificate)?;
+        check_ledger_batch(&intake.evidence_pool, &block, batch, &pooled.certificate)?;
         let message = format!(
             "batch {} of incarnation {} is on the ledger at height {height} with another content: two batches may \
              never have one number",
@@ -53,13 +51,13 @@ pub(super) fn on_ledger(node: &Node, pooled: &Pooled) -> Result<Settled, Unsound
         },
         |(_, answer)| answer,
     );
-    if node.agreement.final_height() < height {
-        let receiver = node.waiters.register_executed(height, answer);
+    if integrity.chain.agreement.final_height() < height {
+        let receiver = intake.waiters.register_executed(height, answer);
         // It may have become final while we looked.
-        node.answer_waiters();
+        intake.answer_waiters();
         return Ok(Settled::Later(receiver));
     }
-    let (endorsed_by, voters) = node.agreement.endorsers(height);
+    let (endorsed_by, voters) = integrity.chain.agreement.endorsers(height);
     Ok(Settled::Now(Box::new(
         answer.map(|settled| complete(settled, &endorsed_by, voters)),
     )))
@@ -67,11 +65,12 @@ pub(super) fn on_ledger(node: &Node, pooled: &Pooled) -> Result<Settled, Unsound
 
 /// The block that holds a batch of this sender and number, checked. The index of batches says where, and so do the
 /// ids of its transactions: both may be damaged.
-fn block_of(node: &Node, header: &BatchHeader) -> Result<Option<Block>, Unsound> {
-    let view = node.newest().view;
+fn block_of_batch(integrity: &Integrity, header: &BatchHeader) -> Result<Option<Block>, Unsound> {
+    let chain = &integrity.chain;
+    let view = chain.newest().view;
     let noted = readable(view.batch(&header.sender, header.incarnation, header.sequence))?;
     let indexed = match noted {
-        Some(place) => block_with(node, place.height, header)?.map(|block| (block, place.digest)),
+        Some(place) => block_with(chain, place.height, header)?.map(|block| (block, place.digest)),
         None => None,
     };
     if let Some((block, digest)) = &indexed
@@ -82,12 +81,12 @@ fn block_of(node: &Node, header: &BatchHeader) -> Result<Option<Block>, Unsound>
     let block = match indexed {
         Some((block, _)) => Some(block),
         None => match readable(view.transaction(&header.transaction_id(0)))? {
-            Some((height, _)) => block_with(node, height, header)?,
+            Some((height, _)) => block_with(chain, height, header)?,
             None => None,
         },
     };
     if let Some(block) = &block {
-        node.damage.report(Damage {
+        integrity.report(Damage {
             what: Damaged::Index(block.header.height),
             found_by: "read",
             why: format!(
@@ -107,27 +106,28 @@ fn readable<T>(found: Result<Option<T>, StoreError>) -> Result<Option<T>, StoreE
     }
 }
 
-fn block_with(node: &Node, height: u64, header: &BatchHeader) -> Result<Option<Block>, Unsound> {
-    let is_final = height <= node.agreement.final_height();
+fn block_with(chain: &Chain, height: u64, header: &BatchHeader) -> Result<Option<Block>, Unsound> {
+    let is_final = height <= chain.agreement.final_height();
     let block = if is_final {
-        sound_block(node, height)?.map(|(block, _)| block)
+        sound_block(chain, height)?.map(|(block, _)| block)
     } else {
         // Whoever asks is not answered before it is final.
-        node.newest().view.block(height)?
+        chain.newest().view.block(height)?
     };
     Ok(block.filter(|block| executed_batch(block, header).is_some()))
 }
 
 /// Batches are executed without a gap, so one at or below the head of its incarnation is there.
-fn not_found(node: &Node, header: &BatchHeader) -> Result<Settled, Unsound> {
-    let head = node
+fn not_found(integrity: &Integrity, header: &BatchHeader) -> Result<Settled, Unsound> {
+    let head = integrity
+        .chain
         .ledger_head(&header.sender)
-        .map_err(crate::proofs::NoProof::from)?;
+        .map_err(NoProof::from)?;
     // They are counted from 1.
     let may_be = header.sequence > 0 && header.incarnation > 0;
     let there = may_be && head.incarnation == header.incarnation && header.sequence <= head.sequence;
     if there {
-        node.damage.report(Damage {
+        integrity.report(Damage {
             what: Damaged::Lookup(header.transaction_id(0)),
             found_by: "read",
             why: format!(
@@ -136,7 +136,7 @@ fn not_found(node: &Node, header: &BatchHeader) -> Result<Settled, Unsound> {
             ),
         });
     }
-    if there || (may_be && !node.scrub.index_is_whole()) {
+    if there || (may_be && !integrity.progress.index_is_whole()) {
         let message = format!(
             "this peer's index does not find batch {} of incarnation {}, and it is or may be on the ledger: try \
              another peer",

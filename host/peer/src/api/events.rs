@@ -2,18 +2,20 @@
 //! little, whatever its caller asks for, and ends with him.
 
 use super::ledger::unsound;
-use crate::node::{Finalized, Node};
-use crate::soundness::{Unsound, sound_block};
+use crate::chain::{Finalized, Unsound, sound_block};
+use crate::integrity::Integrity;
 use e2l_client::wire::{EventFilter, EventsReply, EventsRequest, LedgerEvent};
-use e2l_client::{FoundEvents, block_events, blocking};
+use e2l_client::{FoundEvents, block_events};
 use e2l_reader::Endorsers;
+use e2l_store::StoreError;
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
 use std::collections::VecDeque;
 use std::mem::replace;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::watch;
+use tokio::time::Instant;
 use tonic::Status;
 
 /// Events in one message.
@@ -24,13 +26,16 @@ const PAGE_BYTES: usize = 1 << 20;
 /// Blocks in one piece, so that a caller of a rare filter sees progress.
 const STRIDE: u64 = 256;
 /// Time after which a piece ends: others wait for the thread.
-const PATIENCE: Duration = Duration::from_millis(100);
+const TIME_SLICE: Duration = Duration::from_millis(100);
 
 /// Events from a height on, in ledger order, and then as they become final if the caller follows.
-pub fn stream(node: Arc<Node>, request: EventsRequest) -> BoxStream<'static, Result<EventsReply, Status>> {
-    let reader = Reader::new(node, request);
-    try_unfold(reader, |mut reader| async move {
-        Ok(reader.next().await?.map(|reply| (reply, reader)))
+pub fn event_stream(
+    integrity: Arc<Integrity>,
+    request: EventsRequest,
+) -> BoxStream<'static, Result<EventsReply, Status>> {
+    let cursor = Cursor::new(integrity, request);
+    try_unfold(cursor, |mut cursor| async move {
+        Ok(cursor.next().await?.map(|reply| (reply, cursor)))
     })
     .boxed()
 }
@@ -53,8 +58,8 @@ impl From<Finalized> for End {
 }
 
 /// What one stream has come to.
-struct Reader {
-    node: Arc<Node>,
+struct Cursor {
+    integrity: Arc<Integrity>,
     filter: Arc<EventFilter>,
     follow: bool,
     finalized: watch::Receiver<Option<Finalized>>,
@@ -92,8 +97,8 @@ struct Up {
     newest: Option<(End, usize)>,
 }
 
-impl Reader {
-    fn new(node: Arc<Node>, request: EventsRequest) -> Self {
+impl Cursor {
+    fn new(integrity: Arc<Integrity>, request: EventsRequest) -> Self {
         let next = match request.limit {
             limit if limit > 0 && request.newest => Next::Newest(limit),
             limit => Next::Up(Up {
@@ -105,11 +110,11 @@ impl Reader {
         Self {
             filter: Arc::new(request.filter.unwrap_or_default()),
             follow: request.follow,
-            finalized: node.watch_finalized(),
-            stopping: node.stopping.begun(),
+            finalized: integrity.chain.watch_finalized(),
+            stopping: integrity.chain.process.shutdown.begun(),
             ready: VecDeque::new(),
             next,
-            node,
+            integrity,
         }
     }
 
@@ -134,8 +139,8 @@ impl Reader {
 
     async fn look_down(&mut self, mut down: Down) -> Result<Next, Status> {
         let filter = self.filter.clone();
-        let read = read(self.node.clone(), move |node| {
-            down.read(node, &filter)?;
+        let read = read(self.integrity.clone(), move |integrity| {
+            down.read(integrity, &filter)?;
             Ok(down)
         });
         let down = read.await?;
@@ -193,8 +198,8 @@ impl Reader {
         }
         let filter = self.filter.clone();
         let enough = usize::try_from(left).unwrap_or(usize::MAX).min(PAGE);
-        let (mut found, last) = read(self.node.clone(), move |node| {
-            range(node, &filter, (first, end.height), enough)
+        let (mut found, last) = read(self.integrity.clone(), move |integrity| {
+            range(integrity, &filter, (first, end.height), enough)
         })
         .await?;
         let (complete, looked_at, newest) = match newest {
@@ -253,10 +258,10 @@ impl Down {
     }
 
     /// Reads a piece.
-    fn read(&mut self, node: &Node, filter: &EventFilter) -> Result<(), Unsound> {
+    fn read(&mut self, integrity: &Integrity, filter: &EventFilter) -> Result<(), Unsound> {
         let began = Instant::now();
-        while !self.is_done() && began.elapsed() < PATIENCE {
-            let found = of_block(node, filter, self.height)?;
+        while !self.is_done() && began.elapsed() < TIME_SLICE {
+            let found = of_block(integrity, filter, self.height)?;
             self.count += found.events.len() as u64;
             self.kept = self.kept.take().and_then(|kept| kept.and(found));
             self.height -= 1;
@@ -313,18 +318,18 @@ fn reply(found: FoundEvents, end: End, as_of_height: u64, caught_up: bool) -> Ev
 
 /// Reads blocks on a thread that may wait for the disk.
 async fn read<T: Send + 'static>(
-    node: Arc<Node>,
-    work: impl FnOnce(&Node) -> Result<T, Unsound> + Send + 'static,
+    integrity: Arc<Integrity>,
+    work: impl FnOnce(&Integrity) -> Result<T, Unsound> + Send + 'static,
 ) -> Result<T, Status> {
-    let reader = node.clone();
-    let done = blocking(move || work(&reader)).await;
+    let owned = integrity.clone();
+    let done = integrity.chain.process.blocking(move || work(&owned)).await;
     let done = done.map_err(|_| Status::unavailable("this peer is stopping: ask another"))?;
-    done.map_err(|error| unsound(&node, error))
+    done.map_err(|error| unsound(&integrity, error))
 }
 
 /// Events of these blocks, or of as many of them as have enough; and the last block that was looked at.
 fn range(
-    node: &Node,
+    integrity: &Integrity,
     filter: &EventFilter,
     (first, end): (u64, u64),
     enough: usize,
@@ -332,12 +337,12 @@ fn range(
     let began = Instant::now();
     let (mut found, mut last, mut bytes) = (FoundEvents::default(), first, 0);
     for height in first..=end.min(first.saturating_add(STRIDE - 1)) {
-        let of_block = of_block(node, filter, height)?;
+        let of_block = of_block(integrity, filter, height)?;
         bytes += bytes_of(&of_block);
         found.append(of_block);
         last = height;
         let is_much = found.events.len() >= enough || found.gaps.len() >= PAGE || bytes >= PAGE_BYTES;
-        if is_much || began.elapsed() >= PATIENCE {
+        if is_much || began.elapsed() >= TIME_SLICE {
             break;
         }
     }
@@ -376,14 +381,15 @@ impl Kept {
     }
 }
 
-fn of_block(node: &Node, filter: &EventFilter, height: u64) -> Result<FoundEvents, Unsound> {
-    let Some((block, _)) = sound_block(node, height)? else {
-        return Err(crate::node::missing(height).into());
+fn of_block(integrity: &Integrity, filter: &EventFilter, height: u64) -> Result<FoundEvents, Unsound> {
+    let chain = &integrity.chain;
+    let Some((block, _)) = sound_block(chain, height)? else {
+        return Err(StoreError::missing_block(height).into());
     };
-    let (actors, voters) = node.agreement.endorsers(height);
+    let (actors, voters) = chain.agreement.endorsers(height);
     let sealed = actors.len() == voters;
     let endorsers = Endorsers { actors, sealed };
-    let config = node.anchor.config_at(height);
+    let config = chain.anchor.config_at(height);
     Ok(block_events(&block, filter, &config.limits, &endorsers))
 }
 

@@ -1,20 +1,21 @@
 //! The `Ledger` service.
 
 use super::access::{Action, authorize, permit};
+use super::collectors::collectors_reply;
+use super::events::event_stream;
+use super::kept::{evidence, incidents};
 use super::query::checked_query;
-use super::submit::submit;
-use super::{collectors, events, kept, status};
-use crate::chain_query::QueryThreads;
-use crate::chain_thread::ChainThread;
-use crate::collector_code::collector_code;
-use crate::config_changes::config_changes;
+use super::submit::Submission;
+use crate::chain::{Chain, Executed, Finalized, NoProof, Unsound, config_changes, sound_block, vote_holds};
 use crate::evidence::signed_batch;
-use crate::links::Links;
-use crate::node::{Executed, Finalized, Node};
-use crate::ordering::Ordering;
-use crate::proofs::{self, NoProof};
-use crate::repair::{Damage, Damaged};
-use crate::soundness::{Unsound, sound_block, vote_holds};
+use crate::intake::Intake;
+use crate::integrity::{Damage, Damaged, Integrity};
+use crate::reading::{
+    Reader, checked_head, collector_code, prove_ancestry, prove_log_pages, prove_receipt, prove_sender_head,
+    prove_value,
+};
+use crate::sync::Peers;
+use crate::watch::{Monitor, status};
 use bytes::Bytes;
 use e2l_client::wire::ledger_server::Ledger;
 use e2l_client::wire::refusal::Reason;
@@ -26,7 +27,7 @@ use e2l_client::wire::{
     GetStateReply, GetStateRequest, IncidentsReply, IncidentsRequest, QueryReply, QueryRequest,
     SenderHeadReply, SenderHeadRequest, StatusReply, StatusRequest, SubmitReply, SubmitRequest,
 };
-use e2l_client::{blocking, refusal, refusal_status, spawn_for_call};
+use e2l_client::{refusal, refusal_status, spawn_for_call};
 use e2l_execution::QueryCall;
 use e2l_ledger::{Canonical, Digest, Envelope, InvalidName, Member, SenderHead, StateKey};
 use futures::stream::BoxStream;
@@ -48,31 +49,21 @@ const LEAST_START: usize = 4;
 
 /// The service.
 pub struct LedgerApi {
-    node: Arc<Node>,
-    links: Arc<Links>,
-    ordering: Arc<Ordering>,
-    queries: QueryThreads,
-    chain: ChainThread,
+    /// The chain that is served.
+    pub chain: Arc<Chain>,
+    /// Makes proofs and runs queries.
+    pub reader: Arc<Reader>,
+    /// Is told of damage.
+    pub integrity: Arc<Integrity>,
+    /// Knows the status.
+    pub monitor: Arc<Monitor>,
+    /// Takes envelopes.
+    pub intake: Arc<Intake>,
+    /// Calls a peer that asks for its vote.
+    pub peers: Arc<Peers>,
 }
 
 impl LedgerApi {
-    /// Serves a node.
-    pub fn new(
-        node: Arc<Node>,
-        links: Arc<Links>,
-        ordering: Arc<Ordering>,
-        queries: QueryThreads,
-        chain: ChainThread,
-    ) -> Self {
-        Self {
-            node,
-            links,
-            ordering,
-            queries,
-            chain,
-        }
-    }
-
     /// The only transaction whose id begins with some bytes.
     async fn only_transaction(&self, start: Bytes) -> Result<Digest, Status> {
         if !(LEAST_START..32).contains(&start.len()) {
@@ -81,11 +72,15 @@ impl LedgerApi {
                 start.len()
             )));
         }
-        let node = self.node.clone();
-        let found = blocking(move || node.store.view().transactions_beginning(&start, 2)).await;
+        let chain = self.chain.clone();
+        let found = self
+            .chain
+            .process
+            .blocking(move || chain.store.view().transactions_beginning(&start, 2))
+            .await;
         let found = found.map_err(|error| internal(&error))?;
         match found
-            .map_err(|error| unsound(&self.node, error.into()))?
+            .map_err(|error| unsound(&self.integrity, error.into()))?
             .as_slice()
         {
             [only] => Ok(*only),
@@ -97,7 +92,7 @@ impl LedgerApi {
     }
 
     fn finalized(&self) -> Result<Finalized, Status> {
-        self.node.finalized().ok_or_else(|| {
+        self.chain.finalized().ok_or_else(|| {
             refusal_status(&refusal(
                 Reason::Unavailable,
                 "this peer has started and waits for other peers to confirm its newest block: try again, or ask \
@@ -112,7 +107,7 @@ impl LedgerApi {
         if height == 0 {
             return Ok(newest);
         }
-        let mut finalized = self.node.watch_finalized();
+        let mut finalized = self.chain.watch_finalized();
         let reached = finalized.wait_for(|known| {
             known
                 .as_ref()
@@ -120,7 +115,7 @@ impl LedgerApi {
         });
         // Whether it was reached is seen below.
         let _ = tokio::time::timeout(HEIGHT_WAIT, reached).await;
-        self.node.heights.final_at(height).ok_or_else(|| {
+        self.chain.heights.final_at(height).ok_or_else(|| {
             refusal_status(&refusal(
                 Reason::Unavailable,
                 format!(
@@ -134,13 +129,13 @@ impl LedgerApi {
 }
 
 /// What a caller is told of a record that is not served; reports it if it is damaged.
-pub(crate) fn unsound(node: &Node, error: Unsound) -> Status {
+pub fn unsound(integrity: &Integrity, error: Unsound) -> Status {
     match error {
         Unsound::Damaged { height, why } => {
             let message = format!(
                 "block {height} in its database is damaged and is being repaired from the other peers: {why}"
             );
-            node.damage.report(Damage {
+            integrity.report(Damage {
                 what: Damaged::Block(height),
                 found_by: "read",
                 why,
@@ -148,23 +143,23 @@ pub(crate) fn unsound(node: &Node, error: Unsound) -> Status {
             Status::data_loss(message)
         }
         Unsound::Unproven(error) => {
-            report(node, &error);
+            report(integrity, &error);
             no_proof(error)
         }
     }
 }
 
 /// Reports what is damaged and no block.
-fn report(node: &Node, error: &NoProof) {
+fn report(integrity: &Integrity, error: &NoProof) {
     let (what, why) = match error {
         NoProof::DamagedLog { key, why, .. } => (Damaged::Log(key.clone()), why),
         NoProof::DamagedHeader { height, why } => (Damaged::Block(*height), why),
         NoProof::DamagedIndex { id, why } => (Damaged::Lookup(*id), why),
         // Only all blocks together say what the state is.
-        NoProof::DamagedState(why) => return node.must_restore(why),
+        NoProof::DamagedState(why) => return integrity.chain.must_restore(why),
         _ => return,
     };
-    node.damage.report(Damage {
+    integrity.report(Damage {
         what,
         found_by: "read",
         why: why.clone(),
@@ -182,8 +177,8 @@ fn head_reply(head: &SenderHead, height: u64) -> SenderHeadReply {
 }
 
 /// The last batch of a sender that waits here: the sender may not remember that it has signed it.
-fn waiting_batch(node: &Node, sender: &Member) -> bytes::Bytes {
-    let Some(pooled) = node.pool.last_of(sender) else {
+fn waiting_batch(intake: &Intake, sender: &Member) -> bytes::Bytes {
+    let Some(pooled) = intake.pool.last_of(sender) else {
         return bytes::Bytes::new();
     };
     match &*pooled.envelope {
@@ -227,15 +222,16 @@ impl Ledger for LedgerApi {
         &self,
         request: Request<Streaming<SubmitRequest>>,
     ) -> Result<Response<Self::SubmitStream>, Status> {
-        let certificate = authorize(&self.node, &request, Action::Submit)?;
+        let certificate = authorize(&self.chain, &request, Action::Submit)?;
         let (replies, receiver) = mpsc::channel(1);
-        spawn_for_call(submit(
-            self.node.clone(),
-            self.links.clone(),
+        let (intake, integrity) = (self.intake.clone(), self.integrity.clone());
+        let submission = Submission {
+            intake,
+            integrity,
             certificate,
-            request.into_inner(),
             replies,
-        ));
+        };
+        spawn_for_call(submission.serve(self.peers.clone(), request.into_inner()));
         Ok(Response::new(ReceiverStream::new(receiver)))
     }
 
@@ -243,7 +239,7 @@ impl Ledger for LedgerApi {
         &self,
         request: Request<SenderHeadRequest>,
     ) -> Result<Response<SenderHeadReply>, Status> {
-        let certificate = authorize(&self.node, &request, Action::Ask)?;
+        let certificate = authorize(&self.chain, &request, Action::Ask)?;
         let SenderHeadRequest { sender: named, prove } = request.into_inner();
         let sender = if named.is_empty() {
             certificate.member().clone()
@@ -251,11 +247,11 @@ impl Ledger for LedgerApi {
             parse_member(&named)?
         };
         // Looked up first: what is not there any more is on the ledger that is looked at then.
-        let waiting = waiting_batch(&self.node, &sender);
+        let waiting = waiting_batch(&self.intake, &sender);
         // Nobody has endorsed the genesis, and nothing stands on it.
-        if prove && self.node.newest().header.height > 0 {
-            let proven = proofs::sender_head(&self.node, &self.chain, sender).await;
-            let proven = proven.map_err(|error| unsound(&self.node, error.into()))?;
+        if prove && self.chain.newest().header.height > 0 {
+            let proven = prove_sender_head(&self.reader, sender).await;
+            let proven = proven.map_err(|error| unsound(&self.integrity, error.into()))?;
             let reply = head_reply(&proven.head, proven.finality.header.height);
             return Ok(Response::new(SenderHeadReply {
                 proof: proven.encode().into(),
@@ -263,8 +259,8 @@ impl Ledger for LedgerApi {
                 ..reply
             }));
         }
-        let head = proofs::checked_head(&self.chain, &sender).await;
-        let (height, head) = head.map_err(|error| unsound(&self.node, error.into()))?;
+        let head = checked_head(&self.reader, &sender).await;
+        let (height, head) = head.map_err(|error| unsound(&self.integrity, error.into()))?;
         Ok(Response::new(SenderHeadReply {
             waiting,
             ..head_reply(&head, height)
@@ -272,7 +268,7 @@ impl Ledger for LedgerApi {
     }
 
     async fn events(&self, request: Request<EventsRequest>) -> Result<Response<Self::EventsStream>, Status> {
-        authorize(&self.node, &request, Action::Read)?;
+        authorize(&self.chain, &request, Action::Read)?;
         self.finalized()?;
         let filter = request.get_ref().filter.as_ref();
         if filter.is_some_and(|filter| filter.container_ids.len() + filter.service_ids.len() > MAX_IDS) {
@@ -280,14 +276,14 @@ impl Ledger for LedgerApi {
                 "a filter may name at most {MAX_IDS} ids"
             )));
         }
-        Ok(Response::new(events::stream(
-            self.node.clone(),
+        Ok(Response::new(event_stream(
+            self.integrity.clone(),
             request.into_inner(),
         )))
     }
 
     async fn query(&self, request: Request<QueryRequest>) -> Result<Response<QueryReply>, Status> {
-        let certificate = authorize(&self.node, &request, Action::Read)?;
+        let certificate = authorize(&self.chain, &request, Action::Read)?;
         let QueryRequest {
             chaincode,
             function,
@@ -301,7 +297,7 @@ impl Ledger for LedgerApi {
             argument: argument.to_vec(),
         };
         let member = certificate.member().clone();
-        let output = checked_query(&self.node, &self.chain, &self.queries, &at, member, call).await?;
+        let output = checked_query(&self.reader, &at, member, call).await?;
         Ok(Response::new(QueryReply {
             output: output.into(),
             height: at.header.height,
@@ -311,7 +307,7 @@ impl Ledger for LedgerApi {
     }
 
     async fn get_block(&self, request: Request<GetBlockRequest>) -> Result<Response<GetBlockReply>, Status> {
-        authorize(&self.node, &request, Action::Read)?;
+        authorize(&self.chain, &request, Action::Read)?;
         let at = self.finalized()?.at;
         let height = request.into_inner().height;
         if height == 0 || height > at.header.height {
@@ -321,10 +317,14 @@ impl Ledger for LedgerApi {
             );
             return Err(Status::not_found(message));
         }
-        let node = self.node.clone();
-        let reply = blocking(move || block_reply(&node, height)).await;
+        let chain = self.chain.clone();
+        let reply = self
+            .chain
+            .process
+            .blocking(move || block_reply(&chain, height))
+            .await;
         let reply = reply.map_err(|error| internal(&error))?;
-        let reply = reply.map_err(|error| unsound(&self.node, error))?;
+        let reply = reply.map_err(|error| unsound(&self.integrity, error))?;
         reply
             .map(Response::new)
             .ok_or_else(|| Status::not_found(format!("block {height} is not here")))
@@ -334,18 +334,22 @@ impl Ledger for LedgerApi {
         &self,
         request: Request<GetReceiptRequest>,
     ) -> Result<Response<GetReceiptReply>, Status> {
-        authorize(&self.node, &request, Action::Read)?;
+        authorize(&self.chain, &request, Action::Read)?;
         self.finalized()?;
         let id = request.into_inner().transaction_id;
         let id = match <[u8; 32]>::try_from(id.as_ref()) {
             Ok(id) => Digest(id),
             Err(_) => self.only_transaction(id).await?,
         };
-        let node = self.node.clone();
-        let found = blocking(move || proofs::receipt(&node, &id)).await;
+        let integrity = self.integrity.clone();
+        let found = self
+            .chain
+            .process
+            .blocking(move || prove_receipt(&integrity, &id))
+            .await;
         let found = found.map_err(|error| internal(&error))?;
-        let found = found.map_err(|error| unsound(&self.node, error))?;
-        let receipt = found.ok_or_else(|| match self.node.agreement.is_halted() {
+        let found = found.map_err(|error| unsound(&self.integrity, error))?;
+        let receipt = found.ok_or_else(|| match self.chain.agreement.is_halted() {
             true => Status::unavailable("this peer has halted, and may lack that transaction: ask another"),
             false => Status::not_found(format!("it knows no final transaction of the id {id}")),
         })?;
@@ -358,7 +362,7 @@ impl Ledger for LedgerApi {
         &self,
         request: Request<GetLogPageRequest>,
     ) -> Result<Response<GetLogPageReply>, Status> {
-        authorize(&self.node, &request, Action::Read)?;
+        authorize(&self.chain, &request, Action::Read)?;
         let GetLogPageRequest {
             chaincode,
             log,
@@ -366,12 +370,12 @@ impl Ledger for LedgerApi {
             limit,
             more_logs,
         } = request.into_inner();
-        if self.node.config().chaincode(&chaincode).is_none() {
+        if self.chain.config().chaincode(&chaincode).is_none() {
             return Err(Status::not_found(format!("no chaincode `{chaincode}` is active")));
         }
         let logs = std::iter::once(log).chain(more_logs).map(Vec::from);
-        let pages = proofs::log_pages(&self.node, &self.chain, chaincode, logs, from, limit as usize).await;
-        let pages = pages.map_err(|error| unsound(&self.node, error.into()))?;
+        let pages = prove_log_pages(&self.reader, chaincode, logs, from, limit as usize).await;
+        let pages = pages.map_err(|error| unsound(&self.integrity, error.into()))?;
         let mut proofs = pages.iter().map(|page| Bytes::from(page.encode()));
         Ok(Response::new(GetLogPageReply {
             proof: proofs.next().unwrap_or_default(),
@@ -383,7 +387,7 @@ impl Ledger for LedgerApi {
         &self,
         request: Request<GetAncestryRequest>,
     ) -> Result<Response<GetAncestryReply>, Status> {
-        authorize(&self.node, &request, Action::Read)?;
+        authorize(&self.chain, &request, Action::Read)?;
         let asked = request.into_inner().ranges;
         if asked.len() > MAX_RANGES {
             return Err(Status::invalid_argument(format!(
@@ -395,10 +399,10 @@ impl Ledger for LedgerApi {
             let count = range.count.min(MAX_HEADERS);
             range.from..range.from.saturating_add(u64::from(count))
         });
-        let proof = proofs::ancestry(&self.node, &self.chain, ranges.collect()).await;
+        let proof = prove_ancestry(&self.reader, ranges.collect()).await;
         Ok(Response::new(GetAncestryReply {
             proof: proof
-                .map_err(|error| unsound(&self.node, error.into()))?
+                .map_err(|error| unsound(&self.integrity, error.into()))?
                 .encode()
                 .into(),
         }))
@@ -408,33 +412,45 @@ impl Ledger for LedgerApi {
         &self,
         request: Request<IncidentsRequest>,
     ) -> Result<Response<IncidentsReply>, Status> {
-        authorize(&self.node, &request, Action::Read)?;
-        let (node, request) = (self.node.clone(), request.into_inner());
-        let reply = blocking(move || kept::incidents(&node, &request)).await;
+        authorize(&self.chain, &request, Action::Read)?;
+        let (integrity, request) = (self.integrity.clone(), request.into_inner());
+        let reply = self
+            .chain
+            .process
+            .blocking(move || incidents(&integrity, &request))
+            .await;
         let reply = reply.map_err(|error| internal(&error))?;
         reply.map(Response::new).map_err(|error| internal(&error))
     }
 
     async fn evidence(&self, request: Request<EvidenceRequest>) -> Result<Response<EvidenceReply>, Status> {
-        authorize(&self.node, &request, Action::Read)?;
-        let node = self.node.clone();
-        let reply = blocking(move || kept::evidence(&node)).await;
+        authorize(&self.chain, &request, Action::Read)?;
+        let (evidence_pool, integrity) = (self.peers.evidence_pool.clone(), self.integrity.clone());
+        let reply = self
+            .chain
+            .process
+            .blocking(move || evidence(&evidence_pool, &integrity))
+            .await;
         let reply = reply.map_err(|error| internal(&error))?;
         reply.map(Response::new).map_err(|error| internal(&error))
     }
 
     async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {
-        authorize(&self.node, &request, Action::Ask)?;
-        Ok(Response::new(status::status(&self.node, &self.ordering)))
+        authorize(&self.chain, &request, Action::Ask)?;
+        Ok(Response::new(status(&self.monitor)))
     }
 
     async fn collectors(
         &self,
         request: Request<CollectorsRequest>,
     ) -> Result<Response<CollectorsReply>, Status> {
-        authorize(&self.node, &request, Action::Read)?;
-        let (node, at) = (self.node.clone(), self.finalized()?.at);
-        let reply = blocking(move || collectors::reply(&node, &at, &request.get_ref().actor)).await;
+        authorize(&self.chain, &request, Action::Read)?;
+        let (monitor, at) = (self.monitor.clone(), self.finalized()?.at);
+        let reply = self
+            .chain
+            .process
+            .blocking(move || collectors_reply(&monitor, &at, &request.get_ref().actor))
+            .await;
         let reply = reply.map_err(|error| internal(&error))?;
         reply.map(Response::new).map_err(|error| internal(&error))
     }
@@ -443,11 +459,15 @@ impl Ledger for LedgerApi {
         &self,
         request: Request<ConfigChangesRequest>,
     ) -> Result<Response<ConfigChangesReply>, Status> {
-        authorize(&self.node, &request, Action::Ask)?;
-        let (node, ConfigChangesRequest { after, epoch }) = (self.node.clone(), request.into_inner());
-        let found = blocking(move || config_changes(&node, after, epoch)).await;
+        authorize(&self.chain, &request, Action::Ask)?;
+        let (chain, ConfigChangesRequest { after, epoch }) = (self.chain.clone(), request.into_inner());
+        let found = self
+            .chain
+            .process
+            .blocking(move || config_changes(&chain, after, epoch))
+            .await;
         let found = found.map_err(|error| internal(&error))?;
-        let found = found.map_err(|error| unsound(&self.node, error.into()))?;
+        let found = found.map_err(|error| unsound(&self.integrity, error.into()))?;
         let changes = found.iter().map(|change| change.encode().into());
         Ok(Response::new(ConfigChangesReply {
             changes: changes.collect(),
@@ -461,13 +481,17 @@ impl Ledger for LedgerApi {
         // A collector may read its own quota, and nothing else.
         let is_own_quota = key == StateKey::quota(caller.member());
         permit(
-            &self.node,
+            &self.chain,
             &caller,
             if is_own_quota { Action::Ask } else { Action::Read },
         )?;
         if newest {
-            let read = self.chain.ask(move |chain| chain.value(&key)).await;
-            let (at, value) = read.map_err(|error| unsound(&self.node, error.into()))?;
+            let read = self
+                .reader
+                .executor
+                .ask(move |executor| executor.value(&key))
+                .await;
+            let (at, value) = read.map_err(|error| unsound(&self.integrity, error.into()))?;
             return Ok(Response::new(GetStateReply {
                 height: at.header.height,
                 value: value.map(Into::into),
@@ -475,8 +499,8 @@ impl Ledger for LedgerApi {
             }));
         }
         self.finalized()?;
-        let proof = proofs::state_value(&self.node, &self.chain, key).await;
-        let proof = proof.map_err(|error| unsound(&self.node, error.into()))?;
+        let proof = prove_value(&self.reader, key).await;
+        let proof = proof.map_err(|error| unsound(&self.integrity, error.into()))?;
         Ok(Response::new(GetStateReply {
             proof: proof.encode().into(),
             ..GetStateReply::default()
@@ -487,13 +511,15 @@ impl Ledger for LedgerApi {
         &self,
         request: Request<CollectorCodeRequest>,
     ) -> Result<Response<CollectorCodeReply>, Status> {
-        authorize(&self.node, &request, Action::Ask)?;
+        authorize(&self.chain, &request, Action::Ask)?;
         self.finalized()?;
         let known = request.into_inner().known;
-        let code = collector_code(&self.node, &self.chain).await;
-        let code = code.map_err(|error| unsound(&self.node, error))?;
+        let code = collector_code(&self.reader).await;
+        let code = code.map_err(|error| unsound(&self.integrity, error))?;
         let component = match code.definition {
-            Some(definition) if definition.digest.0 != *known => self.queries.component(definition).await?,
+            Some(definition) if definition.digest.0 != *known => {
+                self.reader.queries.component(definition).await?
+            }
             _ => Vec::new(),
         };
         Ok(Response::new(CollectorCodeReply {
@@ -509,12 +535,12 @@ impl Ledger for LedgerApi {
         &self,
         request: Request<ChaincodesRequest>,
     ) -> Result<Response<ChaincodesReply>, Status> {
-        authorize(&self.node, &request, Action::Read)?;
+        authorize(&self.chain, &request, Action::Read)?;
         let height = self.finalized()?.at.header.height;
         let mut chaincodes = Vec::new();
-        for definition in &self.node.config().chaincodes {
+        for definition in &self.chain.config().chaincodes {
             // A contract that cannot describe itself is listed without functions, so that the others stay usable.
-            let description = self.queries.describe(&definition.name).await?;
+            let description = self.reader.queries.describe(&definition.name).await?;
             chaincodes.push(Chaincode {
                 name: definition.name.clone(),
                 version: definition.version.clone(),
@@ -542,13 +568,13 @@ const MAX_VOTES: usize = 64;
 ///
 /// # Errors
 /// It is damaged, or cannot be proven.
-pub(crate) fn block_reply(node: &Node, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
-    let Some((block, finality)) = sound_block(node, height)? else {
+pub fn block_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
+    let Some((block, finality)) = sound_block(chain, height)? else {
         return Ok(None);
     };
-    let votes = node.store.votes(height)?.into_iter();
+    let votes = chain.store.votes(height)?.into_iter();
     // What does not hold is the background check's business.
-    let votes = votes.filter(|(actor, vote)| vote_holds(node, height, actor, vote));
+    let votes = votes.filter(|(actor, vote)| vote_holds(chain, height, actor, vote));
     let votes = votes.take(MAX_VOTES);
     let endorsements = votes.map(|(_, vote)| vote.encode().into()).collect();
     Ok(Some(GetBlockReply {

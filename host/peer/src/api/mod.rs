@@ -1,19 +1,22 @@
-//! The two gRPC services of a peer. Every call begins with who calls, and what that role may do.
+//! The two gRPC services of a peer. It owns no facts.
+//!
+//! ```text
+//!   call ─► who calls, and may that role do this ─► bounds of the request ─► the room that knows ─► answer, or status
+//! ```
+//!
+//! `Ledger` is for all members, and `Peering` for peers. The caller's certificate comes with the request: TLS has verified it.
 
 mod access;
 mod announcements;
 mod collectors;
 mod duplicate;
 mod events;
-pub(crate) mod kept;
+mod forwarded;
+mod kept;
 mod ledger;
 mod peering;
 mod query;
-pub(crate) mod status;
 mod submit;
 
-pub(crate) use events::stream as events_stream;
 pub use ledger::LedgerApi;
-pub(crate) use ledger::{block_reply, unsound};
 pub use peering::PeeringApi;
-pub(crate) use query::checked_query;

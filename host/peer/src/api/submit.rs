@@ -2,16 +2,14 @@
 
 use super::duplicate::on_ledger;
 use super::ledger::unsound;
-use crate::admission::{self, Brought};
-use crate::links::Links;
-use crate::node::Node;
-use crate::pool::{Pooled, Taken};
-use crate::soundness::sound_block;
-use crate::waiters::Answer;
+use crate::chain::sound_block;
+use crate::intake::{Answer, Intake, Pooled, RawEnvelope, Taken, add_to_pool, check_submission};
+use crate::integrity::Integrity;
+use crate::sync::Peers;
 use e2l_client::wire::refusal::Reason;
 use e2l_client::wire::submit_reply::Outcome;
 use e2l_client::wire::{Final, Refusal, SubmitReply, SubmitRequest};
-use e2l_client::{Reserved, blocking, make_room_for, refusal, reserve};
+use e2l_client::{Reserved, make_room_for, refusal, reserve};
 use e2l_ledger::proof::OutcomeProof;
 use e2l_ledger::{Canonical, Certificate};
 use futures::StreamExt;
@@ -34,181 +32,178 @@ type Waiting = (u64, oneshot::Receiver<Answer>, Reserved);
 /// The stream ends, and nothing more is answered.
 struct Ended;
 
-/// Reads envelopes in order, and answers each when it is settled.
-///
-/// Reading and answering run side by side. Both wait for the caller's threads, so neither may keep the other from being polled.
-pub(super) async fn submit(
-    node: Arc<Node>,
-    links: Arc<Links>,
-    certificate: Certificate,
-    requests: Streaming<SubmitRequest>,
-    replies: Replies,
-) {
-    if let Err(why) = links.check_staging(certificate.member()).await {
-        let _ = replies.send(Err(Status::failed_precondition(why))).await;
-        return;
-    }
-    let (pooled, waiting) = mpsc::channel(1);
-    let reading = read(&node, &certificate, requests, pooled, &replies);
-    tokio::select! {
-        _ = try_join(reading, answer_waiting(&node, waiting, &replies)) => {}
-        // A caller that has gone needs no answers, however long they would take.
-        () = replies.closed() => {}
-    }
-}
-
-/// Takes envelopes until the caller or this peer stops. Answers those that need no block.
-async fn read(
-    node: &Arc<Node>,
-    certificate: &Certificate,
-    mut requests: Streaming<SubmitRequest>,
-    pooled: mpsc::Sender<Waiting>,
-    replies: &Replies,
-) -> Result<(), Ended> {
-    let mut stopping = node.stopping.begun();
-    loop {
-        let request = tokio::select! {
-            request = requests.next() => request,
-            // What was taken is answered, if there is time. The caller brings the rest to another peer.
-            _ = stopping.wait_for(|stopping| *stopping) => None,
-        };
-        let SubmitRequest {
-            tag,
-            envelope,
-            packed,
-        } = match request {
-            Some(Ok(request)) => request,
-            Some(Err(status)) => {
-                tracing::debug!(status = %status.message(), "a submit stream broke");
-                // Tell the caller why the stream ends. Sending fails if the caller has hung up.
-                let _ = replies.send(Err(status)).await;
-                return Err(Ended);
-            }
-            None => return Ok(()),
-        };
-        match accept(node, certificate, Brought::of(envelope, packed)).await {
-            Ok((Settled::Later(answer), room)) => {
-                pooled.send((tag, answer, room)).await.map_err(|_| Ended)?
-            }
-            Ok((Settled::Now(answer), _)) => reply(node, replies, tag, *answer).await?,
-            Err(refused) => reply(node, replies, tag, Err(refused)).await?,
-        }
-    }
-}
-
-/// Answers the envelopes in the pool, each when its block is final.
-async fn answer_waiting(
-    node: &Arc<Node>,
-    waiting: mpsc::Receiver<Waiting>,
-    replies: &Replies,
-) -> Result<(), Ended> {
-    let stopping = |_| {
-        let message = "this peer is stopping: send the same bytes to another peer";
-        Err(refusal(Reason::Unavailable, message))
-    };
-    let mut answers = ReceiverStream::new(waiting)
-        .map(|(tag, answer, room)| async move { (tag, answer.await.unwrap_or_else(stopping), room) })
-        .buffer_unordered(MAX_WAITING);
-    while let Some((tag, answer, _room)) = answers.next().await {
-        reply(node, replies, tag, answer).await?;
-    }
-    Ok(())
-}
-
-/// Sends one answer. Its proof may have megabytes, so it is made only when the answer before has been taken.
-async fn reply(node: &Arc<Node>, replies: &Replies, tag: u64, answer: Answer) -> Result<(), Ended> {
-    let slot = replies.reserve().await.map_err(|_| Ended)?;
-    let outcome = Some(match proven(node, answer).await {
-        Ok(settled) => Outcome::Final(settled),
-        Err(refused) => Outcome::Refusal(refused),
-    });
-    let reply = SubmitReply { tag, outcome };
-    if let Err(busy) = make_room_for(&reply) {
-        slot.send(Err(busy));
-        return Err(Ended);
-    }
-    slot.send(Ok(reply));
-    Ok(())
-}
-
-/// Adds proof of the outcome where some of a batch was not executed: its sender brings that again, and must not depend on one
-/// peer's word.
-async fn proven(node: &Arc<Node>, answer: Answer) -> Answer {
-    let settled = match answer {
-        Ok(settled) if settled.transaction_ids.is_empty() && settled.has_failures() => settled,
-        answer => return answer,
-    };
-    let (height, first, node) = (settled.height, settled.first_index, Arc::clone(node));
-    let made = blocking(move || {
-        let found = sound_block(&node, height).map_err(|error| unsound(&node, error).message().to_owned())?;
-        let proof = found.and_then(|(block, finality)| OutcomeProof::new(&block, first, finality));
-        proof.ok_or_else(|| format!("block {height} does not hold it"))
-    });
-    let why = match made.await {
-        Ok(Ok(proof)) => {
-            let outcome = proof.encode().into();
-            return Ok(Final { outcome, ..settled });
-        }
-        Ok(Err(why)) => why,
-        Err(error) => error.to_string(),
-    };
-    Err(refusal(
-        Reason::Unavailable,
-        format!("this peer cannot prove what became of the batch: {why}: try another peer"),
-    ))
-}
-
 /// An answer that is known, or will be.
 pub(super) enum Settled {
     Now(Box<Answer>),
     Later(oneshot::Receiver<Answer>),
 }
 
-/// The answer to a batch that is on the ledger already. The lookup takes a thread of its caller's share, so repeating it
-/// delays nobody else.
-async fn look_up(node: Arc<Node>, pooled: Pooled) -> Settled {
-    // A few packed bytes can unpack to a megabyte, which waits here for a thread.
-    let _room = match reserve(pooled.held()) {
-        Ok(room) => room,
-        Err(busy) => return refuse(busy),
-    };
-    let found = blocking(move || {
-        on_ledger(&node, &pooled).unwrap_or_else(|error| {
-            tracing::error!(%error, "a batch that is on the ledger cannot be found");
-            let status = unsound(&node, error);
-            refuse(refusal(
-                Reason::Unavailable,
-                format!(
-                    "this peer cannot read its ledger: {}: try another peer",
-                    status.message()
-                ),
-            ))
-        })
-    });
-    let stopping = |_| refuse(refusal(Reason::Unavailable, "this peer is stopping: try another"));
-    found.await.unwrap_or_else(stopping)
-}
-
 pub(super) fn refuse(refused: Refusal) -> Settled {
     Settled::Now(Box::new(Err(refused)))
 }
 
-/// Checks an envelope and puts it into the pool. Also returns the room that waiting for its answer takes.
-async fn accept(
-    node: &Arc<Node>,
-    certificate: &Certificate,
-    brought: Brought,
-) -> Result<(Settled, Reserved), Refusal> {
-    let pooled = admission::check(node, &brought, certificate.clone())?;
-    let room = reserve(WAITER_BYTES + pooled.envelope.transactions())?;
-    // Registered before it can be ordered, or its block could pass unseen.
-    let receiver = node.waiters.register(&pooled.envelope);
-    let settled = match admission::take(node, pooled.clone())? {
-        Taken::Waiting => Settled::Later(receiver),
-        Taken::OnLedger => {
-            drop(receiver);
-            look_up(node.clone(), pooled).await
+/// One caller's stream.
+pub(super) struct Submission {
+    pub intake: Arc<Intake>,
+    pub integrity: Arc<Integrity>,
+    /// The caller's.
+    pub certificate: Certificate,
+    pub replies: Replies,
+}
+
+impl Submission {
+    /// Reads envelopes in order, and answers each when it is settled.
+    ///
+    /// Reading and answering run side by side. Both wait for the caller's threads, so neither may keep the other from being polled.
+    pub(super) async fn serve(self, peers: Arc<Peers>, requests: Streaming<SubmitRequest>) {
+        if let Err(why) = peers.links.check_staging(self.certificate.member()).await {
+            let _ = self.replies.send(Err(Status::failed_precondition(why))).await;
+            return;
         }
-    };
-    Ok((settled, room))
+        let (pooled, waiting) = mpsc::channel(1);
+        let reading = self.read(requests, pooled);
+        tokio::select! {
+            _ = try_join(reading, self.answer_waiting(waiting)) => {}
+            // A caller that has gone needs no answers, however long they would take.
+            () = self.replies.closed() => {}
+        }
+    }
+
+    /// Takes envelopes until the caller or this peer stops. Answers those that need no block.
+    async fn read(
+        &self,
+        mut requests: Streaming<SubmitRequest>,
+        pooled: mpsc::Sender<Waiting>,
+    ) -> Result<(), Ended> {
+        let mut stopping = self.intake.process.shutdown.begun();
+        loop {
+            let request = tokio::select! {
+                request = requests.next() => request,
+                // What was taken is answered, if there is time. The caller brings the rest to another peer.
+                _ = stopping.wait_for(|stopping| *stopping) => None,
+            };
+            let SubmitRequest {
+                tag,
+                envelope,
+                packed,
+            } = match request {
+                Some(Ok(request)) => request,
+                Some(Err(status)) => {
+                    tracing::debug!(status = %status.message(), "a submit stream broke");
+                    // Tell the caller why the stream ends. Sending fails if the caller has hung up.
+                    let _ = self.replies.send(Err(status)).await;
+                    return Err(Ended);
+                }
+                None => return Ok(()),
+            };
+            match self.accept(RawEnvelope::of(envelope, packed)).await {
+                Ok((Settled::Later(answer), room)) => {
+                    pooled.send((tag, answer, room)).await.map_err(|_| Ended)?
+                }
+                Ok((Settled::Now(answer), _)) => self.reply(tag, *answer).await?,
+                Err(refused) => self.reply(tag, Err(refused)).await?,
+            }
+        }
+    }
+
+    /// Answers the envelopes in the pool, each when its block is final.
+    async fn answer_waiting(&self, waiting: mpsc::Receiver<Waiting>) -> Result<(), Ended> {
+        let stopping = |_| {
+            let message = "this peer is stopping: send the same bytes to another peer";
+            Err(refusal(Reason::Unavailable, message))
+        };
+        let mut answers = ReceiverStream::new(waiting)
+            .map(|(tag, answer, room)| async move { (tag, answer.await.unwrap_or_else(stopping), room) })
+            .buffer_unordered(MAX_WAITING);
+        while let Some((tag, answer, _room)) = answers.next().await {
+            self.reply(tag, answer).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends one answer. Its proof may have megabytes, so it is made only when the answer before has been taken.
+    async fn reply(&self, tag: u64, answer: Answer) -> Result<(), Ended> {
+        let slot = self.replies.reserve().await.map_err(|_| Ended)?;
+        let outcome = Some(match self.proven(answer).await {
+            Ok(settled) => Outcome::Final(settled),
+            Err(refused) => Outcome::Refusal(refused),
+        });
+        let reply = SubmitReply { tag, outcome };
+        if let Err(busy) = make_room_for(&reply) {
+            slot.send(Err(busy));
+            return Err(Ended);
+        }
+        slot.send(Ok(reply));
+        Ok(())
+    }
+
+    /// Adds proof of the outcome where some of a batch was not executed: its sender brings that again, and must not depend on one
+    /// peer's word.
+    async fn proven(&self, answer: Answer) -> Answer {
+        let settled = match answer {
+            Ok(settled) if settled.transaction_ids.is_empty() && settled.has_failures() => settled,
+            answer => return answer,
+        };
+        let (height, first, integrity) = (settled.height, settled.first_index, self.integrity.clone());
+        let made = self.intake.process.blocking(move || {
+            let found = sound_block(&integrity.chain, height)
+                .map_err(|error| unsound(&integrity, error).message().to_owned())?;
+            let proof = found.and_then(|(block, finality)| OutcomeProof::new(&block, first, finality));
+            proof.ok_or_else(|| format!("block {height} does not hold it"))
+        });
+        let why = match made.await {
+            Ok(Ok(proof)) => {
+                let outcome = proof.encode().into();
+                return Ok(Final { outcome, ..settled });
+            }
+            Ok(Err(why)) => why,
+            Err(error) => error.to_string(),
+        };
+        Err(refusal(
+            Reason::Unavailable,
+            format!("this peer cannot prove what became of the batch: {why}: try another peer"),
+        ))
+    }
+
+    /// The answer to a batch that is on the ledger already. The lookup takes a thread of its caller's share, so repeating it
+    /// delays nobody else.
+    async fn look_up(&self, pooled: Pooled) -> Settled {
+        // A few packed bytes can unpack to a megabyte, which waits here for a thread.
+        let _room = match reserve(pooled.held()) {
+            Ok(room) => room,
+            Err(busy) => return refuse(busy),
+        };
+        let (intake, integrity) = (self.intake.clone(), self.integrity.clone());
+        let found = self.intake.process.blocking(move || {
+            on_ledger(&intake, &integrity, &pooled).unwrap_or_else(|error| {
+                tracing::error!(%error, "a batch that is on the ledger cannot be found");
+                let status = unsound(&integrity, error);
+                refuse(refusal(
+                    Reason::Unavailable,
+                    format!(
+                        "this peer cannot read its ledger: {}: try another peer",
+                        status.message()
+                    ),
+                ))
+            })
+        });
+        let stopping = |_| refuse(refusal(Reason::Unavailable, "this peer is stopping: try another"));
+        found.await.unwrap_or_else(stopping)
+    }
+
+    /// Checks an envelope and puts it into the pool. Also returns the room that waiting for its answer takes.
+    async fn accept(&self, raw: RawEnvelope) -> Result<(Settled, Reserved), Refusal> {
+        let pooled = check_submission(&self.intake.chain, &raw, self.certificate.clone())?;
+        let room = reserve(WAITER_BYTES + pooled.envelope.transactions())?;
+        // Registered before it can be ordered, or its block could pass unseen.
+        let receiver = self.intake.waiters.register(&pooled.envelope);
+        let settled = match add_to_pool(&self.intake, pooled.clone())? {
+            Taken::Waiting => Settled::Later(receiver),
+            Taken::OnLedger => {
+                drop(receiver);
+                self.look_up(pooled).await
+            }
+        };
+        Ok((settled, room))
+    }
 }

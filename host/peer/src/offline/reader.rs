@@ -1,15 +1,14 @@
 //! Reads a stopped peer's ledger, record by record.
 
 use super::read_genesis;
-use crate::config_changes::change_of;
-use crate::node::know_configs;
-use crate::proofs::stored_proof;
+use crate::chain::{change_of, know_configs, stored_proof};
 use e2l_client::pipe::{Frame, write_frame};
 use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof};
 use e2l_ledger::{Canonical, Domain, StateMap};
 use e2l_store::{LedgerStore, StoreError, StoreOptions, View, copy_for_reading};
-use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::io;
+use std::io::Write;
+use std::path::Path;
 
 /// Why nothing can be said about a ledger.
 #[derive(Debug, thiserror::Error)]
@@ -36,13 +35,8 @@ pub enum OfflineError {
         engine: String,
     },
     /// The genesis.
-    #[error("the genesis {path} cannot be used: {why}")]
-    Genesis {
-        /// The file.
-        path: PathBuf,
-        /// Why.
-        why: String,
-    },
+    #[error("the genesis cannot be used: {0}")]
+    Genesis(String),
     /// The files.
     #[error(transparent)]
     Store(#[from] StoreError),

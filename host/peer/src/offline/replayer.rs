@@ -1,8 +1,7 @@
 //! Executes blocks again, in a ledger of its own that is thrown away.
 
 use super::{OfflineError, read_genesis};
-use crate::components::ComponentDirectory;
-use crate::engine::Engine;
+use crate::base::{ComponentDirectory, Engine};
 use e2l_client::pipe::{Frame, read_frame, write_frame};
 use e2l_execution::{ExecutionError, Executor, is_preparing};
 use e2l_ledger::{Block, Canonical, Genesis, Header, InForce, InspectedProposal};

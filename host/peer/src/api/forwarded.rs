@@ -1,0 +1,102 @@
+//! Envelopes that another peer forwards to the leader.
+
+use crate::evidence::check_ledger_batch;
+use crate::intake::{Intake, Pooled, RawEnvelope, Taken, add_to_pool, check_submission};
+use e2l_client::refusal;
+use e2l_client::wire::refusal::Reason;
+use e2l_client::wire::{ForwardedEnvelope, Refusal};
+use e2l_ledger::{Certificate, Envelope, SignedBatch};
+use e2l_store::StoreError;
+use std::sync::Arc;
+
+/// Bytes of calls in one message at which no more of it is taken: several times what a peer sends.
+const MAX_FORWARDED_BYTES: usize = 16 << 20;
+
+/// Takes the envelopes of one message that another peer forwards to the leader.
+pub struct Taker {
+    intake: Arc<Intake>,
+    /// Unpacked bytes that may still be checked. Refused envelopes count too.
+    room: usize,
+    /// Evidence of a conflict needs a whole block from the disk, so only the message's first conflict is kept.
+    has_read_block: bool,
+}
+
+impl Taker {
+    pub fn new(intake: Arc<Intake>) -> Self {
+        Self {
+            intake,
+            room: MAX_FORWARDED_BYTES,
+            has_read_block: false,
+        }
+    }
+
+    /// Returns the default refusal for an envelope that is taken.
+    pub fn take(&mut self, forwarded: ForwardedEnvelope) -> Refusal {
+        if self.room == 0 {
+            return refusal(Reason::Busy, "too much in one message: send the rest again");
+        }
+        let certificate = match Certificate::parse(&forwarded.certificate) {
+            Ok(certificate) => certificate,
+            Err(error) => return refusal(Reason::Unauthentic, error.to_string()),
+        };
+        let raw = RawEnvelope::of(forwarded.envelope, forwarded.packed);
+        let pooled = match check_submission(&self.intake.chain, &raw, certificate) {
+            Ok(pooled) => pooled,
+            Err(refused) => {
+                self.room = self.room.saturating_sub(raw.unpacked_len());
+                return refused;
+            }
+        };
+        self.room = self.room.saturating_sub(pooled.envelope.size());
+        let taken = add_to_pool(&self.intake, pooled.clone());
+        match taken {
+            Ok(Taken::Waiting) => Refusal::default(),
+            Ok(Taken::OnLedger) => self.compare_with_ledger(&pooled),
+            Err(refused) => refused,
+        }
+    }
+
+    /// The height at which the ledger has another batch with this one's number, if it has one.
+    fn conflict(
+        &mut self,
+        batch: &SignedBatch,
+        certificate: &Certificate,
+    ) -> Result<Option<u64>, StoreError> {
+        let (view, header) = (self.intake.chain.newest().view, &batch.header);
+        let place = view.batch(&header.sender, header.incarnation, header.sequence)?;
+        let Some(place) = place.filter(|place| place.digest != header.digest()) else {
+            return Ok(None);
+        };
+        if !std::mem::replace(&mut self.has_read_block, true)
+            && let Some(block) = view.block(place.height)?
+        {
+            check_ledger_batch(&self.intake.evidence_pool, &block, batch, certificate)?;
+        }
+        Ok(Some(place.height))
+    }
+
+    /// A batch whose number is on the ledger is the same one, or its collector has numbered two alike.
+    fn compare_with_ledger(&mut self, pooled: &Pooled) -> Refusal {
+        let Envelope::Batch(batch) = &*pooled.envelope else {
+            return Refusal::default();
+        };
+        match self.conflict(batch, &pooled.certificate) {
+            Ok(None) => Refusal::default(),
+            Ok(Some(height)) => refusal(
+                Reason::Conflict,
+                format!(
+                    "batch {} of incarnation {} is on the ledger at height {height} with another content: two batches \
+                     may never have one number",
+                    batch.header.sequence, batch.header.incarnation
+                ),
+            ),
+            Err(error) => {
+                tracing::error!(%error, "a forwarded batch cannot be compared with the ledger");
+                refusal(
+                    Reason::Unavailable,
+                    "this peer cannot read its ledger: try another peer",
+                )
+            }
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! What every room needs of the process that it runs in: settings, alarms, shutdown and the [`Platform`].
+//!
+//! Rooms read the wall clock, block a thread and connect to a peer only through the platform. Timers and tasks are tokio's. So
+//! the same rooms run on the operating system and in the simulator.
+
+mod alarms;
+mod components;
+mod engine;
+mod off_workers;
+mod options;
+mod platform;
+mod shutdown;
+
+pub use alarms::{Cause, Kind};
+pub use components::ComponentDirectory;
+pub use engine::Engine;
+pub use off_workers::off_workers;
+pub use options::{
+    ConnectionOptions, MovedPeer, PeerOptions, PoolOptions, RaftSettings, ScrubOptions, read_genesis,
+};
+pub use platform::{Connection, JobQueue, Platform};
+
+use alarms::Alarms;
+use e2l_client::Thread;
+use e2l_consensus::{Stopped, run_blocking};
+use shutdown::Shutdown;
+use std::sync::Arc;
+use tokio::task::JoinHandle;
+
+/// The running peer, as its rooms see it.
+pub struct Process {
+    /// The conditions that need an operator.
+    pub alarms: Alarms,
+    /// Why and when this peer stops.
+    pub shutdown: Shutdown,
+    /// Clock, threads and network.
+    pub platform: Arc<dyn Platform>,
+}
+
+impl Process {
+    /// Begins without an alarm.
+    pub fn new(platform: Arc<dyn Platform>) -> Arc<Self> {
+        Arc::new(Self {
+            alarms: Alarms::default(),
+            shutdown: Shutdown::default(),
+            platform,
+        })
+    }
+
+    /// The wall clock, in nanoseconds since the Unix epoch.
+    pub fn now_nano(&self) -> i64 {
+        self.platform.now_nano()
+    }
+
+    /// Starts a task that the peer cannot be without. If it panics, the peer stops.
+    pub fn spawn(self: &Arc<Self>, task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
+        let process = self.clone();
+        tokio::spawn(async move { process.shutdown.unless_panicked(task).await })
+    }
+
+    /// Runs work that waits for the disk, or takes long. Within a call it first waits for one of the caller's threads.
+    ///
+    /// # Errors
+    /// The work has panicked, or the process ends.
+    pub async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        let thread = Thread::for_call().await;
+        let work = move || {
+            let _occupied = thread;
+            work()
+        };
+        run_blocking(&*self.platform, work).await
+    }
+}

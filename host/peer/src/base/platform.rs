@@ -1,0 +1,69 @@
+//! Clock, threads and network.
+
+use e2l_client::{Target, connect, connect_lazy};
+use e2l_consensus::{Job, Scheduler, System};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use std::io;
+use std::sync::mpsc;
+use std::time::{SystemTime, UNIX_EPOCH};
+use tonic::Status;
+use tonic::body::Body;
+use tonic::codegen::http::{Request, Response};
+use tower::ServiceExt;
+use tower::util::BoxCloneSyncService;
+
+/// Carries gRPC calls to one peer.
+pub type Connection = BoxCloneSyncService<Request<Body>, Response<Body>, Status>;
+
+/// Takes jobs, which run one after the other.
+pub type JobQueue = Box<dyn Fn(Job) + Send + Sync>;
+
+/// What a peer runs on. [`System`] is the operating system.
+pub trait Platform: Scheduler {
+    /// The wall clock, in nanoseconds since the Unix epoch.
+    fn now_nano(&self) -> i64;
+
+    /// Starts the thread that executes blocks. It ends when the queue is dropped.
+    ///
+    /// # Errors
+    /// The system gives no thread.
+    fn start_executor(&self) -> io::Result<JobQueue>;
+
+    /// A connection that opens at its first call, and again when it is lost.
+    fn connect(&self, target: &Target) -> Connection;
+
+    /// Checks that a peer can be reached. The error is a sentence for people.
+    fn probe(&self, target: Target) -> BoxFuture<'static, Result<(), String>>;
+}
+
+impl Platform for System {
+    fn now_nano(&self) -> i64 {
+        let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        i64::try_from(since.as_nanos()).unwrap_or(i64::MAX)
+    }
+
+    fn start_executor(&self) -> io::Result<JobQueue> {
+        let (jobs, queue) = mpsc::channel::<Job>();
+        std::thread::Builder::new()
+            .name("execute".to_owned())
+            .stack_size(e2l_runtime::REQUIRED_STACK_BYTES)
+            .spawn(move || queue.into_iter().for_each(|job| job()))?;
+        // A failed send drops the job, which tells its caller that the thread is gone.
+        Ok(Box::new(move |job| drop(jobs.send(job))))
+    }
+
+    fn connect(&self, target: &Target) -> Connection {
+        Connection::new(connect_lazy(target).map_response(|answer| answer.map(Body::new)))
+    }
+
+    fn probe(&self, target: Target) -> BoxFuture<'static, Result<(), String>> {
+        async move {
+            connect(&target)
+                .await
+                .map(drop)
+                .map_err(|error| error.to_string())
+        }
+        .boxed()
+    }
+}

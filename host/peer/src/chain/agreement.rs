@@ -1,0 +1,451 @@
+//! Owns what this peer has signed, and which blocks are final and sealed. It runs the rules of [`e2l_core`] on real keys and files.
+//!
+//! ```text
+//!   executed block ──► on_executed ─┐              ┌─► sync the signer file      only in `sign`
+//!   verified vote ───► on_vote ─────┼─► Replica ───┼─► sign, store the vote ──► announcers
+//!   verified proof ──► on_proof ────┘              └─► save the final height ─► the next configuration comes into force
+//! ```
+//!
+//! Callers verify and store each signature before they pass it in. So whoever learns that a block is final finds its quorum certificate
+//! in the store. A vote that comes before its block waits there, and is counted when the block is executed.
+
+use super::configs::Configs;
+use super::executed_chain::ExecutedChain;
+use super::outbox::Outbox;
+use e2l_core::{Action, BlockId, Chain, Group, Halt, Key, Refusal, Replica, Source, Stored, Verdict};
+use e2l_ledger::proof::{ConfigVersion, FinalHeaderProof};
+use e2l_ledger::{Digest, Header, InForce, PublicKey, SignedVote, SigningKey, Vote};
+use e2l_store::{LedgerStore, RaftLog, SignerStore, StoreError};
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tokio::sync::watch;
+
+/// This peer's part in the agreement.
+pub struct Agreement {
+    key: SigningKey,
+    store: LedgerStore,
+    configs: Arc<Configs>,
+    /// Locked before `state`, which stays free while the file is synced.
+    signer_store: Mutex<SignerStore>,
+    state: Mutex<State>,
+    outbox: Outbox,
+    /// Changes with the final height, and when this peer halts or is released.
+    progress: watch::Sender<(u64, bool)>,
+}
+
+struct State {
+    replica: Replica,
+    chain: ExecutedChain,
+    /// For each key, the highest block of this peer's chain that it has signed.
+    reached: BTreeMap<PublicKey, u64>,
+    /// For each actor, the lowest height at which its peer has another block, unless it has signed this chain there or above.
+    conflicts: BTreeMap<String, u64>,
+}
+
+impl Agreement {
+    /// Goes on from what the stores hold. `versions` are all configurations that the ledger has executed, and `configs` knows the final ones.
+    /// `group` is that of the Raft log. The key signs nothing new, and joins no group, until it is [released](Self::release).
+    ///
+    /// # Errors
+    /// The headers from the final block on cannot be read, or are no chain.
+    pub fn load(
+        (key, signer_store, group): (SigningKey, SignerStore, Option<Group>),
+        store: LedgerStore,
+        versions: &[ConfigVersion],
+        configs: Arc<Configs>,
+    ) -> Result<Self, StoreError> {
+        let (chain, last_final) = ExecutedChain::load(store.clone(), versions)?;
+        // A crash may have lost the final height, and kept a later sealed one.
+        let sealed_height = Some(store.sealed_height()).filter(|sealed| *sealed <= last_final.id.height);
+        let sealed_height = sealed_height.unwrap_or(0);
+        let voters = chain.signers_at(sealed_height).voters();
+        let reached = voters
+            .map(|(_, peer)| (peer.signing_key, sealed_height))
+            .collect();
+        let stored = Stored {
+            signer_file: signer_store.content(),
+            last_final,
+            sealed_height,
+            group,
+        };
+        let mut state = State {
+            replica: Replica::start(core_key(key.public_key()), stored),
+            chain,
+            reached,
+            conflicts: BTreeMap::new(),
+        };
+        state.replica.hold(true);
+        for (_, vote) in store.newest_votes() {
+            state.count(&vote, key.public_key());
+        }
+        for height in state.final_height()..=state.chain.height() {
+            state.count_stored(&store, height, key.public_key());
+        }
+        Ok(Self {
+            key,
+            store,
+            configs,
+            signer_store: Mutex::new(signer_store),
+            state: Mutex::new(state),
+            outbox: Outbox::default(),
+            progress: watch::Sender::default(),
+        })
+    }
+
+    /// This peer's signing key. Votes are signed only in this module.
+    pub fn key(&self) -> &SigningKey {
+        &self.key
+    }
+
+    /// This peer's newest votes.
+    pub fn outbox(&self) -> &Outbox {
+        &self.outbox
+    }
+
+    /// Follows the final height, and whether this peer has halted.
+    pub fn watch(&self) -> watch::Receiver<(u64, bool)> {
+        self.progress.subscribe()
+    }
+
+    /// Waits for a condition on the final height, the halt or the group.
+    pub async fn until(&self, holds: impl Fn(&Self) -> bool) {
+        let mut progress = self.watch();
+        while !holds(self) {
+            // The sender is a part of `self`, so the channel stays open.
+            let _ = progress.changed().await;
+        }
+    }
+
+    /// Other peers have shown what this key has signed. Call [`sign`](Self::sign) afterwards.
+    pub fn release(&self) {
+        self.state.lock().replica.hold(false);
+        self.progress.send_modify(|_| {});
+    }
+
+    /// The Raft group in which this peer may vote now.
+    pub fn group(&self) -> Option<Group> {
+        self.state.lock().replica.group()
+    }
+
+    /// The Raft group that orders the block after the newest executed one.
+    pub fn next_group(&self) -> Group {
+        self.state.lock().chain.tip().next_group()
+    }
+
+    /// Whether an executed block with this header digest has opened a group.
+    pub fn knows_group(&self, opener: &[u8]) -> bool {
+        self.state.lock().chain.has_opener(opener)
+    }
+
+    /// Whether [`join_group`](Self::join_group) has something to do.
+    pub fn can_join(&self) -> bool {
+        self.state.lock().replica.join_group().is_some()
+    }
+
+    /// Gives the log to the current group, and notes that in the signer file. No Raft node may be running.
+    ///
+    /// # Errors
+    /// The log or the signer file cannot be written. The peer must stop.
+    pub fn join_group(&self, log: &RaftLog) -> Result<(), StoreError> {
+        let mut signer_store = self.signer_store.lock();
+        loop {
+            let Some(action) = self.state.lock().replica.join_group() else {
+                return Ok(());
+            };
+            match &action {
+                Action::CreateGroup(group) => log.begin_group(*group)?,
+                Action::SyncSignerFile(file) => signer_store.save(*file)?,
+                Action::Sign(_) | Action::StoreCertificate(_) => return Ok(()),
+            }
+            self.complete(action);
+        }
+    }
+
+    /// Height of the newest final block.
+    pub fn final_height(&self) -> u64 {
+        self.state.lock().final_height()
+    }
+
+    /// Height of the newest block that every voter has signed.
+    pub fn sealed_height(&self) -> u64 {
+        self.state.lock().replica.sealed_height()
+    }
+
+    /// Whether this peer executes and signs nothing more until the process ends.
+    pub fn is_halted(&self) -> bool {
+        self.halt().is_some()
+    }
+
+    /// Why this peer has halted, if it has.
+    pub fn halt(&self) -> Option<Halt> {
+        self.state.lock().replica.halt()
+    }
+
+    /// The configuration after the newest executed block. It is in force when that block is final.
+    pub fn executed_config(&self) -> Arc<InForce> {
+        self.state.lock().chain.config_at(u64::MAX).clone()
+    }
+
+    /// The newest epoch that this peer has executed, or has voted in.
+    pub fn newest_epoch(&self) -> u64 {
+        let state = self.state.lock();
+        let joined = state.replica.signer_file().group.map_or(0, |group| group.epoch);
+        joined.max(state.chain.config_at(u64::MAX).epoch)
+    }
+
+    /// First height of the [executed configuration](Self::executed_config).
+    pub fn executed_config_from(&self) -> u64 {
+        self.state.lock().chain.newest_from()
+    }
+
+    /// The voters that have signed the block of this height or a descendant, sorted, and the number of all its voters.
+    pub fn endorsers(&self, height: u64) -> (Vec<String>, usize) {
+        let state = self.state.lock();
+        let config = state.chain.signers_at(height);
+        let signed = config
+            .voters()
+            .filter(|(_, peer)| state.reached(&peer.signing_key) >= height);
+        let actors = signed.map(|(actor, _)| actor.name.clone());
+        (actors.collect(), config.voters().count())
+    }
+
+    /// The voters that have not signed the first unfinal block; none if every block is final.
+    pub fn awaited(&self) -> BTreeSet<String> {
+        let state = self.state.lock();
+        let next = state.final_height() + 1;
+        let voters = state.chain.signers_at(next).voters();
+        let missing = voters
+            .filter(|(_, peer)| state.reached(&peer.signing_key) < next && next <= state.chain.height());
+        missing.map(|(actor, _)| actor.name.clone()).collect()
+    }
+
+    /// The highest block of this peer's chain that a key has signed; 0 for none.
+    pub fn reached(&self, key: &PublicKey) -> u64 {
+        self.state.lock().reached(key)
+    }
+
+    /// The lowest height at which an actor's peer has another block than this peer.
+    pub fn conflict(&self, actor: &str) -> Option<u64> {
+        self.state.lock().conflicts.get(actor).copied()
+    }
+
+    /// The highest block that this peer's key may have signed, and whether the ledger has it. The key signs only while the ledger has it.
+    pub fn signed(&self) -> Option<(BlockId, bool)> {
+        let state = self.state.lock();
+        let signed = state.replica.signer_file().signed?;
+        Some((signed, state.chain.contains(signed)))
+    }
+
+    /// Checks that the next block may be executed. A fetched block is [admitted](Self::admit) instead.
+    ///
+    /// # Errors
+    /// Why it may not.
+    pub fn may_execute(&self, source: Source) -> Result<(), Refusal> {
+        let State { replica, chain, .. } = &*self.state.lock();
+        replica.may_execute(chain, source)
+    }
+
+    /// Checks that the next block may be executed under this verified proof. Call [`settle`](Self::settle) afterwards.
+    ///
+    /// # Errors
+    /// Why it may not.
+    pub fn admit(&self, proof: &FinalHeaderProof) -> Result<(), Refusal> {
+        self.on_proof(proof);
+        self.may_execute(match self.is_of_resume(proof) {
+            true => Source::Base,
+            false => Source::Fetched(proof.header.digest()),
+        })
+    }
+
+    /// The signatures on a resume are counted as votes when its block is executed.
+    fn is_of_resume(&self, proof: &FinalHeaderProof) -> bool {
+        self.configs.anchor().resumes_at(proof.certified_header().height)
+    }
+
+    /// A block is executed and durable. `next` is the configuration that it brings, if any. Call [`sign`](Self::sign) afterwards.
+    pub fn on_executed(&self, header: &Header, next: Option<InForce>) {
+        let state = &mut *self.state.lock();
+        state.chain.push(header, next);
+        state.replica.on_executed(&state.chain);
+        let brought = state.chain.config_at(header.height + 1);
+        // The voters of a resume must find each other before its block can become final.
+        if brought.epoch > state.chain.config_at(header.height).epoch {
+            for (from, config) in state.chain.changes(state.final_height() + 1..=header.height) {
+                self.configs.enter(from, config);
+            }
+        }
+        state.count_stored(&self.store, header.height, self.key.public_key());
+    }
+
+    /// Counts a vote that is verified, and stored if it fits this peer's chain. Call [`settle`](Self::settle) afterwards.
+    pub fn on_vote(&self, vote: &SignedVote) {
+        self.state.lock().count(vote, self.key.public_key());
+    }
+
+    /// Compares a verified and stored proof with this peer's chain. Call [`settle`](Self::settle) afterwards.
+    pub fn on_proof(&self, proof: &FinalHeaderProof) -> Verdict {
+        match self.is_of_resume(proof) {
+            true => Verdict::Ahead,
+            false => self.state.lock().judge(proof),
+        }
+    }
+
+    /// An actor's peer has sent a final block whose parent is not this peer's block at `height`.
+    pub fn on_conflict(&self, actor: &str, height: u64) {
+        self.state.lock().note_conflict(actor, height);
+    }
+
+    /// Syncs the signer file for the executed blocks that the key is to sign. Returns whether there is something to
+    /// [`settle`](Self::settle). Call this again after that.
+    ///
+    /// # Errors
+    /// The signer file cannot be written. The peer must stop.
+    pub fn sign(&self) -> Result<bool, StoreError> {
+        let mut signer_store = self.signer_store.lock();
+        let action = {
+            let state = self.state.lock();
+            state.replica.next_action(&state.chain)
+        };
+        if let Some(Action::SyncSignerFile(file)) = action {
+            signer_store.save(file)?;
+            self.complete(Action::SyncSignerFile(file));
+        }
+        Ok(!matches!(action, None | Some(Action::CreateGroup(_))))
+    }
+
+    fn complete(&self, action: Action) {
+        let State { replica, chain, .. } = &mut *self.state.lock();
+        replica.complete(chain, action);
+    }
+
+    /// Signs what the signer file covers, and makes final what has a quorum. It syncs only for a change of the configuration.
+    ///
+    /// # Errors
+    /// The first write that has failed. The other work is done all the same.
+    pub fn settle(&self) -> Result<(), StoreError> {
+        let (state, mut written) = (&mut *self.state.lock(), Ok(()));
+        while let Some(action) = state.replica.next_action(&state.chain) {
+            let done = match &action {
+                Action::Sign(block) => self.vote(state, *block),
+                Action::StoreCertificate(certificate) => self.finalize(state, certificate.header.id.height),
+                // `sign` and `join_group` wait for the disk.
+                Action::SyncSignerFile(_) | Action::CreateGroup(_) => break,
+            };
+            written = written.and(done);
+            state.replica.complete(&state.chain, action);
+        }
+        let now = (state.final_height(), state.replica.halt().is_some());
+        self.progress
+            .send_if_modified(|known| std::mem::replace(known, now) != now);
+        let sealed = state.replica.sealed_height();
+        if self.store.sealed_height() != sealed {
+            written = written.and(self.store.save_sealed_height(sealed));
+        }
+        written
+    }
+
+    fn vote(&self, state: &mut State, block: BlockId) -> Result<(), StoreError> {
+        let vote = Vote {
+            network: *self.configs.anchor().network(),
+            height: block.height,
+            header: block.digest,
+        };
+        let vote = SignedVote::sign(vote, &self.key);
+        self.outbox.push(&vote);
+        state.note_reached(vote.key, block.height);
+        let actor = state.chain.signers_at(block.height).voter_with(&vote.key);
+        let own = actor.map(|actor| (actor.name.clone(), vote));
+        self.store.save_votes(own.as_slice())
+    }
+
+    /// The certificate's signatures are in the store already.
+    fn finalize(&self, state: &State, height: u64) -> Result<(), StoreError> {
+        let mut written = self.store.save_final_height(height);
+        for (from, config) in state.chain.changes(state.final_height() + 1..=height) {
+            // A signer may leave with this change, and would not send its signature again.
+            written = written.and_then(|()| self.store.sync());
+            self.configs.enter(from, config);
+        }
+        written
+    }
+}
+
+impl State {
+    fn final_height(&self) -> u64 {
+        self.replica.last_final().id.height
+    }
+
+    fn reached(&self, key: &PublicKey) -> u64 {
+        self.reached.get(key).copied().unwrap_or(0)
+    }
+
+    fn note_reached(&mut self, key: PublicKey, height: u64) {
+        let reached = self.reached.entry(key).or_default();
+        *reached = height.max(*reached);
+    }
+
+    fn note_conflict(&mut self, actor: &str, height: u64) {
+        let known = self.conflicts.entry(actor.to_owned()).or_insert(height);
+        *known = height.min(*known);
+    }
+
+    /// Votes that cannot be read are damage. The scrubber finds it, and other peers have the quorum certificate.
+    fn count_stored(&mut self, store: &LedgerStore, height: u64, own_key: PublicKey) {
+        for (_, vote) in store.votes(height).unwrap_or_default() {
+            self.count(&vote, own_key);
+        }
+    }
+
+    /// Counts a voter's signature on an executed block. This peer's own counts when it signs, and shows an old copy if it is unknown.
+    fn count(&mut self, vote: &SignedVote, own_key: PublicKey) {
+        let Vote { height, header, .. } = vote.vote;
+        let signed = self
+            .replica
+            .signer_file()
+            .signed
+            .map_or(0, |signed| signed.height);
+        // A stored vote may have been altered, and this one halts the peer.
+        if vote.key == own_key && height > signed && vote.is_authentic() {
+            let block = BlockId {
+                height,
+                digest: header,
+            };
+            self.replica.on_signature(&self.chain, core_key(own_key), block);
+            return;
+        }
+        let voter = self.chain.signers_at(height).voter_with(&vote.key);
+        let Some(actor) = voter.map(|actor| actor.name.clone()) else {
+            return;
+        };
+        let Some(own) = self.chain.header(height) else {
+            return;
+        };
+        if own.id.digest != header {
+            if height > self.reached(&vote.key) && vote.key != own_key {
+                self.note_conflict(&actor, height);
+            }
+            return;
+        }
+        self.note_reached(vote.key, height);
+        self.conflicts
+            .retain(|other, conflict| *other != actor || *conflict > height);
+        if vote.key != own_key {
+            self.replica.on_signature(&self.chain, core_key(vote.key), own.id);
+        }
+    }
+
+    fn judge(&mut self, proof: &FinalHeaderProof) -> Verdict {
+        let Some(proof) = self.chain.translate(proof) else {
+            return Verdict::Ahead;
+        };
+        self.replica
+            .on_proof(&self.chain, proof)
+            .unwrap_or(Verdict::Ahead)
+    }
+}
+
+/// A signing key in the core's terms.
+pub(super) fn core_key(key: PublicKey) -> Key {
+    Key(Digest(key.0))
+}

@@ -1,0 +1,116 @@
+//! The configurations that a peer goes by now.
+
+use e2l_identity::Trust;
+use e2l_ledger::proof::Anchor;
+use e2l_ledger::{Canonical, Digest, InForce, NetworkConfig, StateKey};
+use e2l_store::{StoreError, View};
+use std::sync::Arc;
+use tokio::sync::watch;
+
+/// A change can be proven to a peer before it has executed it. So it orders by one configuration, and may trust by a later one.
+pub struct Configs {
+    anchor: Arc<Anchor>,
+    next: watch::Sender<Arc<InForce>>,
+    trusted: watch::Sender<Arc<InForce>>,
+}
+
+impl Configs {
+    /// Begins with the newest configuration of an anchor, which knows all changes up to the final block.
+    pub(super) fn new(anchor: Arc<Anchor>) -> Self {
+        Self {
+            trusted: watch::Sender::new(anchor.newest()),
+            next: watch::Sender::new(anchor.newest()),
+            anchor,
+        }
+    }
+
+    /// The genesis, and every change that is known to be final.
+    pub fn anchor(&self) -> &Anchor {
+        &self.anchor
+    }
+
+    /// The configuration of the height after the final one.
+    pub(super) fn next(&self) -> Arc<InForce> {
+        self.next.borrow().clone()
+    }
+
+    /// Follows it.
+    pub fn watch_next(&self) -> watch::Receiver<Arc<InForce>> {
+        self.next.subscribe()
+    }
+
+    /// This configuration comes into force: its block has become final here, or is a resume. `from` is the height after that block.
+    pub fn enter(&self, from: u64, config: &Arc<InForce>) {
+        // A resume's base may bring a configuration that becomes final only with the resume.
+        if config.epoch < self.next().epoch {
+            return;
+        }
+        tracing::info!(from, root = %config.root(), "the network's configuration changes");
+        self.anchor.know(from, InForce::clone(config));
+        self.next.send_replace(config.clone());
+        self.on_proven();
+    }
+
+    /// The newest configuration that is known to be final: it says who is trusted now.
+    pub fn trusted(&self) -> Arc<InForce> {
+        self.trusted.borrow().clone()
+    }
+
+    /// Follows it.
+    pub fn watch_trusted(&self) -> watch::Receiver<Arc<InForce>> {
+        self.trusted.subscribe()
+    }
+
+    /// The anchor may have learned a change.
+    pub fn on_proven(&self) {
+        self.trusted.send_if_modified(|known| {
+            let newest = self.anchor.newest();
+            let news = !Arc::ptr_eq(known, &newest);
+            *known = newest;
+            news
+        });
+    }
+}
+
+/// A peer that lags trusts the newest proven configuration. Otherwise it could not reach the others to catch up.
+impl Trust for Configs {
+    fn config(&self) -> Arc<InForce> {
+        self.trusted()
+    }
+}
+
+/// Learns the configurations that a ledger has had. They are read as they are: whether the state is the one that was
+/// executed is checked right after, as a whole.
+pub fn know_configs(anchor: &Anchor, view: &View) -> Result<(), StoreError> {
+    let revoked = revoked_keys(view)?;
+    let mut known = (*anchor.newest()).clone();
+    // Read one value at a time, because all of them together can be large.
+    for key in view.keys(&StateKey::config_from(0), &StateKey::configs_end())? {
+        let bytes = view.get(&key)?.unwrap_or_default();
+        let corrupt = |why: String| StoreError::corrupt_state(&key, why);
+        let from = key
+            .local()
+            .try_into()
+            .map_err(|_| corrupt("its key names no height".to_owned()))?;
+        let config = NetworkConfig::decode(&bytes).map_err(|error| corrupt(error.to_string()))?;
+        let place = |count: u64| usize::try_from(count).unwrap_or(usize::MAX);
+        let since = place(known.revocations.count)..place(config.revocations.count);
+        let followed = known.followed_by(config, revoked.get(since).unwrap_or_default());
+        known = followed.ok_or_else(|| corrupt("the revoked keys are not those that it names".to_owned()))?;
+        anchor.know(u64::from_be_bytes(from), known.clone());
+    }
+    Ok(())
+}
+
+/// All keys that were revoked, in order.
+fn revoked_keys(view: &View) -> Result<Vec<Digest>, StoreError> {
+    let mut found = Vec::new();
+    for (key, number) in view.scan(&StateKey::all_revoked(), &StateKey::revoked_end(), usize::MAX)? {
+        let corrupt = |what: &str| StoreError::corrupt_state(&key, format!("it has no {what}"));
+        let digest = key.local().try_into().map_err(|_| corrupt("digest of a key"))?;
+        let number = number.try_into().map_err(|_| corrupt("number"))?;
+        found.push((u64::from_be_bytes(number), Digest(digest)));
+    }
+    found.sort_unstable();
+    Ok(found.into_iter().map(|(_, key)| key).collect())
+}

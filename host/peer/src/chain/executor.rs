@@ -1,0 +1,325 @@
+//! Turns proposals and fetched blocks into executed, durable blocks.
+
+use super::heights::Executed;
+use super::proposals::leader_certificate;
+use super::proposals::ordered_at;
+use super::tip_receipt::sign_receipt;
+use super::{Chain, HeadError};
+use crate::base::Cause;
+use e2l_core::{Refusal, Source};
+use e2l_execution::{
+    ChainTip, Execution, ExecutionError, Executor, VoidProposal, check_chain, check_proposal, is_preparing,
+};
+use e2l_ledger::governance::Resume;
+use e2l_ledger::proof::{FinalHeaderProof, MapProof};
+use e2l_ledger::{Block, Digest, Domain, Header, InForce, InspectedProposal, SignedProposal, StateKey};
+use e2l_store::{BlockWrite, StoreError, View};
+use std::sync::Arc;
+
+/// Why the chain cannot go on. All but [`ChainError::Foreign`] stop the peer.
+#[derive(Debug, thiserror::Error)]
+pub enum ChainError {
+    /// Execution failed.
+    #[error(transparent)]
+    Execution(#[from] ExecutionError),
+    /// The store failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// A block that another peer sent is not acceptable.
+    #[error("block {height} that another peer sent is not acceptable: {why}")]
+    Foreign {
+        /// Its height.
+        height: u64,
+        /// What is wrong.
+        why: String,
+    },
+    /// The thread is gone.
+    #[error("the execution thread has stopped: see the peer's log for the reason")]
+    Stopped,
+}
+
+impl ChainError {
+    /// Whether the ledger on disk is proven not to be what was written.
+    pub fn is_damage(&self) -> bool {
+        match self {
+            Self::Execution(error) => error.is_damage(),
+            Self::Store(error) => error.is_damage(),
+            Self::Foreign { .. } | Self::Stopped => false,
+        }
+    }
+}
+
+impl From<HeadError> for ChainError {
+    fn from(error: HeadError) -> Self {
+        match error {
+            HeadError::Store(error) => error.into(),
+            HeadError::Record(error) => ExecutionError::from(error).into(),
+        }
+    }
+}
+
+/// Is told of each block when it is durable, and before it can become final.
+pub trait BlockListener: Send + Sync {
+    /// Runs on the executor's thread.
+    fn on_executed(&self, block: &Block);
+}
+
+/// Appends blocks to the chain. It lives on the [`ExecutorThread`](super::ExecutorThread).
+pub struct BlockExecutor {
+    chain: Arc<Chain>,
+    listener: Arc<dyn BlockListener>,
+    executor: Executor,
+    tip: Header,
+    /// Of the next height.
+    config: Arc<InForce>,
+    /// Whether the executor is ahead of the store. Nothing is executed any more.
+    is_spoiled: bool,
+}
+
+impl BlockExecutor {
+    /// Goes on from the newest executed height, which a crash may have left unsigned.
+    ///
+    /// # Errors
+    /// The store cannot be read, or the signer file cannot be written.
+    pub fn new(
+        chain: Arc<Chain>,
+        executor: Executor,
+        listener: Arc<dyn BlockListener>,
+    ) -> Result<Self, StoreError> {
+        chain.sign()?;
+        let tip = chain.store.tip()?;
+        Ok(Self {
+            config: chain.agreement.executed_config(),
+            chain,
+            listener,
+            executor,
+            tip: tip.header,
+            is_spoiled: false,
+        })
+    }
+
+    /// The configuration of the next block.
+    pub fn config(&self) -> &InForce {
+        &self.config
+    }
+
+    /// Checks that the next block can come of a proposal. The inner error is the rule that it breaks.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn check(&self, proposal: &SignedProposal) -> Result<Result<(), VoidProposal>, ChainError> {
+        let chain = &self.chain;
+        let Some(certificate) = leader_certificate(chain, proposal)? else {
+            return Ok(Err(VoidProposal::UnknownCertificate(
+                proposal.signature.certificate,
+            )));
+        };
+        let tip = ChainTip {
+            height: self.tip.height,
+            proposal: self.tip.proposal,
+            time_nano: self.tip.time_nano,
+            preparing: proposal.envelopes.is_empty() && is_preparing(&chain.newest().view)?,
+            leader: chain.quota_use(&proposal.header.leader)?,
+        };
+        let checked = check_proposal(
+            proposal,
+            &certificate,
+            &chain.network,
+            &self.config,
+            &chain.signatures,
+        );
+        Ok(checked.and_then(|()| check_chain(proposal, &tip, &self.config)))
+    }
+
+    fn check_can_execute(&self) -> Result<(), ChainError> {
+        if self.is_spoiled {
+            return Err(ChainError::Stopped);
+        }
+        let checked = self.chain.engine.check(&self.config);
+        // The release with the demanded engine takes over only when this peer stops.
+        Ok(checked.inspect_err(|error| self.chain.process.shutdown.demand(error.to_string()))?)
+    }
+
+    /// Executes a proposal that was [checked](Self::check).
+    ///
+    /// # Errors
+    /// The store or the engine failed. The peer must stop.
+    pub fn execute(&mut self, inspected: InspectedProposal) -> Result<(), ChainError> {
+        self.check_can_execute()?;
+        let base = self.chain.newest().view;
+        let execution = self.executor.execute(inspected, &self.tip, &self.config, base)?;
+        self.write(execution)
+    }
+
+    /// Makes a block durable, and then signs it.
+    fn write(&mut self, execution: Execution) -> Result<(), ChainError> {
+        let Execution {
+            block,
+            writes,
+            packed,
+            next_config,
+        } = execution;
+        sign_receipt(&self.chain.store, self.chain.agreement.key(), &block.header)?;
+        self.chain.store.write_block(&BlockWrite {
+            block: &block,
+            state: writes.state,
+            logs: writes.logs,
+            packed,
+        })?;
+        self.tip = block.header.clone();
+        let executed = Executed {
+            header: block.header.clone(),
+            view: Arc::new(self.chain.store.view()),
+            ordered: ordered_at(&self.chain.anchor, &block.proposal.header),
+            transactions: self.chain.newest().transactions + u64::from(block.header.transactions),
+        };
+        self.chain.heights.on_executed(executed);
+        self.listener.on_executed(&block);
+        self.chain.agreement.on_executed(&block.header, next_config);
+        if block.header.next_config_root != block.header.config_root {
+            self.config = self.chain.agreement.executed_config();
+            self.chain.engine.on_config(&self.config);
+        }
+        Ok(self.chain.sign()?)
+    }
+
+    /// Executes a resume whose base is the newest block.
+    ///
+    /// # Errors
+    /// It does not hold, or has another base; this peer has halted; store and engine failures.
+    pub fn resume(&mut self, proposal: SignedProposal) -> Result<(), ChainError> {
+        self.check_foreign(&proposal, self.chain.agreement.may_execute(Source::Resume))?;
+        let (inspected, base) = (InspectedProposal::of(proposal), self.chain.newest().view);
+        let execution = self.executor.execute(inspected, &self.tip, &self.config, base)?;
+        self.write(execution)
+    }
+
+    /// Checks a proposal that Raft has not brought. `admitted` is what the agreement says of it.
+    fn check_foreign(
+        &self,
+        proposal: &SignedProposal,
+        admitted: Result<(), Refusal>,
+    ) -> Result<(), ChainError> {
+        let height = proposal.header.height;
+        let foreign = |why: String| ChainError::Foreign { height, why };
+        admitted.map_err(|refusal| foreign(format!("it may not be executed now ({refusal:?})")))?;
+        self.check_can_execute()?;
+        if proposal.is_resume() {
+            let (resume, _) =
+                Resume::verify(proposal, &self.config).map_err(|error| foreign(error.to_string()))?;
+            return (resume.base == self.tip)
+                .then_some(())
+                .ok_or_else(|| foreign("it resumes another chain".to_owned()));
+        }
+        self.check(proposal)?.map_err(|rule| foreign(rule.to_string()))
+    }
+
+    /// Executes a block that another peer has sent. The caller has verified and stored its proof. A block without one must be the
+    /// base of a resume, or an ancestor of that.
+    ///
+    /// # Errors
+    /// It does not follow, or execution gives another header; store and engine failures.
+    pub fn import(&mut self, block: Block, proof: Option<&FinalHeaderProof>) -> Result<(), ChainError> {
+        let (height, agreement) = (block.header.height, &self.chain.agreement);
+        if height <= self.tip.height {
+            return Ok(());
+        }
+        let admitted = match proof {
+            // The administrators' signatures admit it.
+            _ if block.proposal.is_resume() => agreement.may_execute(Source::Resume),
+            Some(proof) => agreement.admit(proof),
+            None => agreement.may_execute(Source::Base),
+        };
+        self.chain.advance();
+        self.check_foreign(&block.proposal, admitted)?;
+        let base = self.chain.newest().view;
+        let execution = self.executor.execute(
+            InspectedProposal::of(block.proposal),
+            &self.tip,
+            &self.config,
+            base,
+        )?;
+        if execution.block.header != block.header {
+            let why = format!(
+                "executing it here gives header {}, the sender's is {}",
+                execution.block.header.digest(),
+                block.header.digest()
+            );
+            self.chain
+                .process
+                .alarms
+                .raise(Cause::Halted, format!("height {height}: {why}"));
+            // The executor has gone on with its own result, and cannot go back.
+            self.chain.process.shutdown.demand(format!(
+                "height {height}: {why}; compare releases and engine profiles, and see docs/how-to/recovery.md"
+            ));
+            self.is_spoiled = true;
+            return Err(ChainError::Stopped);
+        }
+        self.write(execution)
+    }
+
+    /// Proof of what the state holds under a key, and the height as of which.
+    ///
+    /// # Errors
+    /// What is on the disk is not what was executed; the store failed.
+    pub fn prove(&self, key: &StateKey) -> Result<(Executed, MapProof), ChainError> {
+        let (at, _) = self.value(key)?;
+        Ok((at, self.executor.prove(key)))
+    }
+
+    /// What the state holds under a key, and the height as of which.
+    ///
+    /// # Errors
+    /// As [`Self::prove`].
+    pub fn value(&self, key: &StateKey) -> Result<(Executed, Option<Vec<u8>>), ChainError> {
+        let at = self.chain.newest();
+        let value = at.view.get(key)?;
+        let seen = value.as_deref().map(|value| Domain::Value.hash(value));
+        self.executor.check_values(at.header.height, [(key, &seen)])?;
+        Ok((at, value))
+    }
+
+    /// Compares what was read as of a height with what was executed: see [`Executor::check_values`].
+    ///
+    /// # Errors
+    /// A value is another one; the height is not remembered.
+    pub fn check_values(&self, height: u64, values: &[(StateKey, Option<Digest>)]) -> Result<(), ChainError> {
+        let values = values.iter().map(|(key, seen)| (key, seen));
+        Ok(self.executor.check_values(height, values)?)
+    }
+
+    /// Checks that keys were there as of a height: see [`Executor::check_keys`].
+    ///
+    /// # Errors
+    /// One was not; the height is not remembered.
+    pub fn check_keys(&self, height: u64, keys: &[StateKey]) -> Result<(), ChainError> {
+        Ok(self.executor.check_keys(height, keys)?)
+    }
+
+    /// How many keys there were as of a height.
+    ///
+    /// # Errors
+    /// The height is not remembered.
+    pub fn keys_at(&self, height: u64) -> Result<usize, ChainError> {
+        Ok(self.executor.keys_at(height)?)
+    }
+
+    /// Compares a part of the state with what was executed: see [`Executor::check_state`].
+    ///
+    /// # Errors
+    /// A value was altered; the store failed.
+    pub fn check_state(
+        &self,
+        after: Option<&StateKey>,
+        limit: usize,
+    ) -> Result<Option<StateKey>, ChainError> {
+        let view = self.chain.newest().view;
+        Ok(self.executor.check_state(&view, after, limit)?)
+    }
+
+    /// The newest state, and the number of keys that it must have.
+    pub fn state(&self) -> (Arc<View>, usize) {
+        (self.chain.newest().view, self.executor.state_keys())
+    }
+}

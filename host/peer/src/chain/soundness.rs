@@ -1,0 +1,167 @@
+//! Blocks are checked against their endorsements before they are served.
+
+use super::Chain;
+use super::executor::ChainError;
+use super::finality_proofs::{NoProof, final_header};
+use super::proposals::leader_certificate;
+use e2l_execution::check_proposal;
+use e2l_ledger::governance::Resume;
+use e2l_ledger::proof::FinalHeaderProof;
+use e2l_ledger::{Block, NetworkConfig, SignedVote};
+use e2l_store::StoreError;
+
+/// Why a block is not served.
+#[derive(Debug, thiserror::Error)]
+pub enum Unsound {
+    /// Its records are not what its endorsers signed.
+    #[error("block {height} in this peer's database is damaged: {why}")]
+    Damaged {
+        /// Its height.
+        height: u64,
+        /// What does not hold.
+        why: String,
+    },
+    /// It cannot be proven now.
+    #[error(transparent)]
+    Unproven(NoProof),
+}
+
+impl From<NoProof> for Unsound {
+    fn from(error: NoProof) -> Self {
+        match error {
+            NoProof::Store(error) => error.into(),
+            NoProof::Inconsistent { height, .. } => Self::Damaged {
+                height,
+                why: error.to_string(),
+            },
+            other => Self::Unproven(other),
+        }
+    }
+}
+
+impl From<ChainError> for Unsound {
+    fn from(error: ChainError) -> Self {
+        NoProof::from(error).into()
+    }
+}
+
+impl From<StoreError> for Unsound {
+    fn from(error: StoreError) -> Self {
+        match (error.damaged_height(), &error) {
+            (
+                Some(height),
+                StoreError::Corrupt {
+                    column, record, why, ..
+                },
+            ) => Self::Damaged {
+                height,
+                why: format!("{column} record `{record}`: {why}"),
+            },
+            _ => Self::Unproven(NoProof::Store(error)),
+        }
+    }
+}
+
+/// A final block as its endorsers signed it, with the proof; `None` above the newest height.
+///
+/// # Errors
+/// See [`Unsound`].
+pub fn sound_block(chain: &Chain, height: u64) -> Result<Option<(Block, FinalHeaderProof)>, Unsound> {
+    let damaged = |why: String| Unsound::Damaged { height, why };
+    // The newest view: one that is held longer would not see a repair.
+    let view = chain.store.view();
+    let block = match view.block(height) {
+        Ok(Some(block)) => block,
+        Ok(None) => return Ok(None),
+        Err(error @ StoreError::Read { .. }) if error.is_damage() => return Err(damaged(error.to_string())),
+        Err(error) => return Err(error.into()),
+    };
+    let proof = verified_proof(chain, height)?;
+    if proof.header != block.header {
+        return Err(damaged("its header is not the one that was endorsed".to_owned()));
+    }
+    if !block.is_complete() {
+        return Err(damaged(
+            "its content is not what its header commits to".to_owned(),
+        ));
+    }
+    match leader_fault(chain, &block)? {
+        Some(why) => Err(damaged(why)),
+        None => Ok(Some((block, proof))),
+    }
+}
+
+/// The proof that a height is final, verified.
+///
+/// # Errors
+/// See [`Unsound`].
+pub fn verified_proof(chain: &Chain, height: u64) -> Result<FinalHeaderProof, Unsound> {
+    let damaged = |why: String| Unsound::Damaged { height, why };
+    // Read first: a block may become final after the search for its proof.
+    let is_final = height <= chain.agreement.final_height();
+    final_header(chain, height).map_err(|error| match error {
+        NoProof::NotEndorsed(_) if is_final => {
+            damaged("endorsements that made it final are missing".to_owned())
+        }
+        NoProof::NotProven { why, .. } => damaged(why),
+        NoProof::Store(error @ StoreError::Read { .. }) if error.is_damage() => damaged(error.to_string()),
+        error => error.into(),
+    })
+}
+
+/// Checks a block like [`sound_block`], and every stored vote about its height. This peer stores no vote that does not hold.
+///
+/// # Errors
+/// See [`Unsound`].
+pub fn check_block(chain: &Chain, height: u64) -> Result<Option<Block>, Unsound> {
+    let Some((block, _)) = sound_block(chain, height)? else {
+        return Ok(None);
+    };
+    for (actor, vote) in chain.store.votes(height)? {
+        if !vote_holds(chain, height, &actor, &vote) {
+            let why = format!("a vote in the name of {actor} does not hold");
+            return Err(Unsound::Damaged { height, why });
+        }
+    }
+    Ok(Some(block))
+}
+
+/// Whether a vote that is kept about a height is what a peer of the actor has signed.
+pub fn vote_holds(chain: &Chain, height: u64, actor: &str, vote: &SignedVote) -> bool {
+    let has_key = |config: &NetworkConfig| {
+        config
+            .voter_with(&vote.key)
+            .is_some_and(|voter| voter.name == actor)
+    };
+    // A vote that comes before its block is judged by an earlier configuration.
+    let is_actors = has_key(&chain.anchor.signers_at(height))
+        || chain
+            .anchor
+            .versions()
+            .iter()
+            .any(|version| has_key(&version.config));
+    (vote.vote.network, vote.vote.height) == (chain.network, height) && is_actors && vote.is_authentic()
+}
+
+/// What does not hold of the leader's signature, which no root covers. Its certificate is on the ledger since its first
+/// proposal at the latest.
+///
+/// # Errors
+/// The store cannot be read.
+pub fn leader_fault(chain: &Chain, block: &Block) -> Result<Option<String>, StoreError> {
+    let proposal = &block.proposal;
+    if proposal.is_resume() {
+        return Ok(Resume::of(proposal)
+            .err()
+            .map(|error| format!("its resume: {error}")));
+    }
+    let Some(certificate) = leader_certificate(chain, proposal)? else {
+        let why = "the certificate that its leader signed with is not on the ledger";
+        return Ok(Some(why.to_owned()));
+    };
+    let config = chain.anchor.config_at(block.header.height);
+    let checked = check_proposal(proposal, &certificate, &chain.network, &config, &chain.signatures);
+    Ok(checked
+        .err()
+        .map(|error| format!("the leader's signature: {error}")))
+}

@@ -1,0 +1,53 @@
+//! Checks at a start that the newest header is signed. An intruder who edits a ledger can compute all its hashes anew, but no signature.
+
+use super::Chain;
+use super::finality_proofs::{NoProof, final_header};
+use e2l_ledger::{Digest, Domain, Header, SigningKey};
+use e2l_store::{LedgerStore, StoreError};
+
+/// Notes that this peer has executed the block that it writes next.
+///
+/// A vote would not do, because it follows the block's write, and not every peer votes. This receipt is never sent to anybody.
+///
+/// # Errors
+/// The store cannot be written.
+pub fn sign_receipt(store: &LedgerStore, key: &SigningKey, header: &Header) -> Result<(), StoreError> {
+    store.save_tip_receipt(header.height, &key.sign(&receipt_digest(header)))
+}
+
+/// No statement of the protocol is signed in this domain.
+fn receipt_digest(header: &Header) -> Digest {
+    Domain::Value.hash(&[b"tip receipt 1".as_slice(), header.digest().as_bytes()].concat())
+}
+
+/// Says why the newest header cannot be trusted; `None` if it can.
+///
+/// # Errors
+/// The store cannot be read.
+pub fn unendorsed(chain: &Chain) -> Result<Option<String>, StoreError> {
+    let header = chain.newest().header;
+    if header.height == 0 || has_receipt(chain, &header)? || is_proven(chain, &header)? {
+        return Ok(None);
+    }
+    Ok(Some(format!(
+        "the newest header, of height {}, is neither endorsed by this peer nor proven by the others",
+        header.height
+    )))
+}
+
+fn has_receipt(chain: &Chain, header: &Header) -> Result<bool, StoreError> {
+    let receipt = match chain.store.tip_receipt(header.height) {
+        Err(error) if error.is_damage() => None,
+        read => read?,
+    };
+    let key = chain.agreement.key().public_key();
+    Ok(receipt.is_some_and(|receipt| key.verifies(&receipt_digest(header), &receipt)))
+}
+
+fn is_proven(chain: &Chain, header: &Header) -> Result<bool, StoreError> {
+    match final_header(chain, header.height) {
+        Ok(proof) => Ok(proof.header == *header),
+        Err(NoProof::Store(error)) if !error.is_damage() => Err(error),
+        Err(_) => Ok(false),
+    }
+}

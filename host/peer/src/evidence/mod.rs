@@ -1,0 +1,258 @@
+//! Owns the evidence against other members: two signed statements that contradict each other.
+//!
+//! ```text
+//!   two votes, two proposals, two batches ─┐
+//!   evidence that a peer passes on ────────┴─► verify as a third party would ─► store ─► alarm ─► announce to all peers
+//! ```
+//!
+//! Evidence never halts a peer or removes a member: the actors decide that. The [`EvidenceBook`] bounds how much is kept.
+
+mod book;
+
+use crate::base::{Cause, Process};
+use crate::chain::{Chain, leader_certificate};
+use book::{EvidenceBook, Piece};
+use bytes::Bytes;
+use e2l_ledger::proof::{Evidence, Signed};
+use e2l_ledger::{
+    BatchHeader, Block, Canonical, Certificate, Envelope, Member, ProposalHeader, SignedBatch,
+    SignedProposal, Vote,
+};
+use e2l_store::{ActorVote, StoreError};
+use std::sync::Arc;
+
+/// Different statements of one actor about one height that are kept: two are the evidence.
+const MAX_STATEMENTS: usize = 2;
+/// Most pieces that are taken from one message.
+pub const MAX_PASSED_ON: usize = 16;
+
+/// The evidence that this peer has.
+pub struct EvidencePool {
+    process: Arc<Process>,
+    chain: Arc<Chain>,
+    /// The verified pieces.
+    pub book: EvidenceBook,
+}
+
+impl EvidencePool {
+    /// Goes on from what the store holds.
+    ///
+    /// # Errors
+    /// It cannot be read.
+    pub fn load(chain: Arc<Chain>) -> Result<Arc<Self>, StoreError> {
+        let book = EvidenceBook::load(&chain.store, &chain.anchor)?;
+        Ok(Arc::new(Self {
+            process: chain.process.clone(),
+            chain,
+            book,
+        }))
+    }
+}
+
+/// Compares a vote with its signer's earlier ones, stored or in `heard`, and keeps a contradiction as evidence. Returns whether the
+/// vote is to be stored: it is new, and it fits this peer's chain, or is among the first two.
+/// No other vote may be stored before this one is.
+///
+/// # Errors
+/// The store cannot be read or written.
+pub fn check_vote(
+    evidence_pool: &EvidencePool,
+    (actor, vote): &ActorVote,
+    heard: &[ActorVote],
+) -> Result<bool, StoreError> {
+    let chain = &evidence_pool.chain;
+    let Vote { height, header, .. } = vote.vote;
+    // Honest peers vote upwards: there is nothing to read for what is above all that is kept.
+    let stored = match chain.store.newest_vote_height(actor) {
+        Some(newest) if newest >= height => chain.store.votes(height)?,
+        _ => Vec::new(),
+    };
+    let known = stored.iter().chain(heard).map(|(_, other)| other);
+    let rivals = Vec::from_iter(known.filter(|other| other.key == vote.key && other.vote.height == height));
+    if rivals.iter().any(|other| other.vote == vote.vote) {
+        return Ok(false);
+    }
+    // The others may come from a thief of the key. They must not take the place of the true vote.
+    if rivals.len() >= MAX_STATEMENTS {
+        return Ok(chain.header_at(height) == Some(header));
+    }
+    // Verifying evidence is costly, so it is skipped where the evidence would not be kept.
+    let config = chain.anchor.signers_at(height);
+    let peer = config.actor(actor).and_then(|known| known.peer.as_ref());
+    if let Some(rival) = rivals.first()
+        && peer.is_some_and(|peer| evidence_pool.book.has_room(&Member::peer(actor, &peer.name)))
+    {
+        let evidence = Evidence::Votes {
+            lower: (*rival).clone(),
+            upper: vote.clone(),
+            headers: Vec::new(),
+        };
+        convict(evidence_pool, &evidence)?;
+    }
+    Ok(true)
+}
+
+/// Two batches of one collector with one number: keeps both as evidence.
+///
+/// # Errors
+/// The store cannot be written.
+pub fn check_batches(
+    evidence_pool: &EvidencePool,
+    one: (&SignedBatch, &Certificate),
+    other: (&SignedBatch, &Certificate),
+) -> Result<(), StoreError> {
+    convict(
+        evidence_pool,
+        &Evidence::Batches(signed_batch(one), signed_batch(other)),
+    )
+}
+
+/// A batch's header, for whoever is to check who has signed it.
+pub fn signed_batch((batch, certificate): (&SignedBatch, &Certificate)) -> Signed<BatchHeader> {
+    Signed {
+        statement: batch.header.clone(),
+        signature: batch.signature.clone(),
+        certificate: certificate.der().to_vec(),
+    }
+}
+
+/// A batch contradicts one that this block has executed: keeps both as evidence.
+///
+/// # Errors
+/// The store cannot be read or written.
+pub fn check_ledger_batch(
+    evidence_pool: &EvidencePool,
+    block: &Block,
+    batch: &SignedBatch,
+    certificate: &Certificate,
+) -> Result<(), StoreError> {
+    if evidence_pool.book.has_room(certificate.member())
+        && let Some(stored) = executed_batch(block, &batch.header)
+        && let Some(known) = evidence_pool.chain.certificate(&stored.signature.certificate)?
+    {
+        check_batches(evidence_pool, (stored, &known), (batch, certificate))?;
+    }
+    Ok(())
+}
+
+/// The batch with the sender and number of `header` that a block has executed.
+pub fn executed_batch<'a>(block: &'a Block, header: &BatchHeader) -> Option<&'a SignedBatch> {
+    block
+        .outcomes()
+        .filter(|outcome| !outcome.refused)
+        .find_map(|outcome| {
+            let Envelope::Batch(batch) = outcome.envelope else {
+                return None;
+            };
+            let found = &batch.header;
+            let alike = (&found.sender, found.incarnation, found.sequence)
+                == (&header.sender, header.incarnation, header.sequence);
+            alike.then_some(batch)
+        })
+}
+
+/// A proposal with its leader's certificate, as proof of what that leader said; `None` if the certificate is not
+/// known here.
+///
+/// # Errors
+/// The store cannot be read.
+fn signed_proposal(
+    chain: &Chain,
+    proposal: &SignedProposal,
+) -> Result<Option<Signed<ProposalHeader>>, StoreError> {
+    let certificate = leader_certificate(chain, proposal)?;
+    Ok(certificate.map(|certificate| Signed {
+        statement: proposal.header.clone(),
+        signature: proposal.signature.clone(),
+        certificate: certificate.der().to_vec(),
+    }))
+}
+
+/// Keeps two proposals as evidence, if one leader signed both for one term and height.
+///
+/// # Errors
+/// The store cannot be read or written.
+pub fn check_proposals(
+    evidence_pool: &EvidencePool,
+    one: &SignedProposal,
+    other: &SignedProposal,
+) -> Result<(), StoreError> {
+    match (
+        signed_proposal(&evidence_pool.chain, one)?,
+        signed_proposal(&evidence_pool.chain, other)?,
+    ) {
+        (Some(one), Some(other)) => convict(evidence_pool, &Evidence::Proposals(one, other)),
+        _ => Ok(()),
+    }
+}
+
+/// Keeps evidence that another peer passes on, if it holds.
+///
+/// # Errors
+/// The store cannot be written.
+pub fn receive(evidence_pool: &EvidencePool, pieces: &[Bytes]) -> Result<(), StoreError> {
+    let pieces = pieces.iter().take(MAX_PASSED_ON);
+    // Peers repeat all their evidence after each start.
+    let new = pieces.filter(|piece| !evidence_pool.book.has(piece));
+    let mut decoded = new.filter_map(|piece| Evidence::decode(piece).ok());
+    decoded.try_for_each(|evidence| convict(evidence_pool, &evidence))
+}
+
+/// Whether a key of this evidence against a peer was out of use at the newest sealed block. Nobody guards such a key any
+/// more, so it must not convict its former holder.
+fn has_retired_key(chain: &Chain, evidence: &Evidence, guilty: &Member) -> bool {
+    let settled = chain.agreement.sealed_height();
+    let mut configs = chain.anchor.versions();
+    configs.drain(..configs.partition_point(|version| version.from <= settled + 1) - 1);
+    // An actor cannot take back what it has signed by leaving.
+    if configs
+        .first()
+        .is_some_and(|first| first.config.actor(&guilty.actor).is_none())
+    {
+        return false;
+    }
+    match evidence {
+        Evidence::Votes { lower, .. } => configs.iter().all(|version| {
+            let peer = version.config.peer_of(guilty);
+            peer.is_none_or(|(_, peer)| peer.signing_key != lower.key)
+        }),
+        Evidence::Proposals(one, other) => {
+            // Expiry is judged by a block's time, so that a wrong clock hides nothing.
+            let header = chain.newest().view.header(settled).ok().flatten();
+            let time_nano = header.map_or(i64::MIN, |header| header.time_nano);
+            let mut signers = [one, other]
+                .into_iter()
+                .flat_map(|signed| Certificate::parse(&signed.certificate));
+            signers.any(|signer| {
+                configs
+                    .iter()
+                    .all(|version| signer.check_since(&version.config, time_nano).is_err())
+            })
+        }
+        Evidence::Batches(..) => false,
+    }
+}
+
+/// Keeps evidence that anybody can verify with the genesis, unless a peer's retired key has signed it.
+///
+/// # Errors
+/// The store cannot be written.
+pub fn convict(evidence_pool: &EvidencePool, evidence: &Evidence) -> Result<(), StoreError> {
+    let chain = &evidence_pool.chain;
+    let Some(piece) = Piece::of(evidence, &chain.anchor) else {
+        return Ok(());
+    };
+    if has_retired_key(chain, evidence, &piece.guilty) {
+        return Ok(());
+    }
+    let actor = piece.guilty.actor.clone();
+    let keep = |piece: &Piece| chain.store.save_evidence(&piece.name, &piece.bytes);
+    if evidence_pool.book.admit(piece, keep)? {
+        let what = evidence_pool.book.against(&actor);
+        evidence_pool.process.alarms.raise(
+            Cause::Evidence(actor),
+            format!("{what}: `e2l evidence` shows the proof"),
+        );
+    }
+    Ok(())
+}

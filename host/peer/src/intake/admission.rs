@@ -1,0 +1,279 @@
+//! What is checked before an envelope enters the pool.
+
+use super::Intake;
+use super::pool::{Pooled, Taken};
+use super::waiters::reason_of;
+use crate::chain::{Chain, HeadError};
+use crate::evidence::check_batches;
+use bytes::Bytes;
+use e2l_client::refusal;
+use e2l_client::wire::Refusal;
+use e2l_client::wire::refusal::Reason;
+use e2l_ledger::governance::{decided_by, function};
+use e2l_ledger::{
+    BatchHeader, Canonical, Certificate, Envelope, InspectedProposal, Inspection, Limits, NetworkConfig,
+    PackedEnvelope, PackedProposal, PackedProposalError, Role, SignatureError, StateKey, check_code,
+    check_envelope, over_quota,
+};
+use e2l_store::StoreError;
+use std::sync::Arc;
+use tokio::time::Instant;
+
+/// When a sender whose actor has written too much may ask again, milliseconds.
+pub const QUOTA_RETRY_MS: u64 = 10_000;
+
+/// An envelope as it came.
+pub enum RawEnvelope {
+    /// Its canonical bytes.
+    Plain(Bytes),
+    /// Canonical bytes of the packed one.
+    Packed(Bytes),
+}
+
+impl RawEnvelope {
+    /// What a message has in its two fields.
+    pub fn of(plain: Bytes, packed: Bytes) -> Self {
+        if packed.is_empty() {
+            Self::Plain(plain)
+        } else {
+            Self::Packed(packed)
+        }
+    }
+
+    fn len(&self) -> usize {
+        match self {
+            Self::Plain(bytes) | Self::Packed(bytes) => bytes.len(),
+        }
+    }
+
+    /// Most bytes that checking it can unpack and hash.
+    pub fn unpacked_len(&self) -> usize {
+        let Self::Packed(bytes) = self else {
+            return self.len();
+        };
+        let claimed = PackedEnvelope::decode(bytes).map_or(0, |packed| packed.unpacked_size());
+        usize::try_from(claimed).unwrap_or(usize::MAX).max(bytes.len())
+    }
+
+    /// Bytes that it may have. What cannot be compressed is a little longer when it is packed.
+    fn limit(&self, limits: &Limits, sender: Role) -> u64 {
+        let limit = match sender {
+            // A proposal to change the network brings components.
+            Role::Admin => limits.request_bytes(),
+            _ => limits.batch_max_bytes.max(limits.argument_max_bytes),
+        } + 4096;
+        match self {
+            Self::Plain(_) => limit,
+            Self::Packed(_) => limit + limit / 64,
+        }
+    }
+
+    /// Reads and inspects it.
+    fn read(&self, limits: &Limits) -> Result<(Envelope, Inspection), String> {
+        match self {
+            Self::Plain(bytes) => {
+                let envelope = Envelope::decode(bytes).map_err(|error| error.to_string())?;
+                let inspection = Inspection::of(&envelope);
+                Ok((envelope, inspection))
+            }
+            Self::Packed(bytes) => {
+                let packed = PackedEnvelope::decode(bytes).map_err(|error| error.to_string())?;
+                let envelope = packed
+                    .unpack(limits)
+                    .map_err(|why| format!("packed envelope: {why}"))?;
+                let inspection = Inspection::with_groups(&envelope, packed.groups);
+                Ok((envelope, inspection))
+            }
+        }
+    }
+}
+
+/// Checks an envelope that its own sender, or another peer for it, brings with a certificate.
+///
+/// # Errors
+/// Why it is refused.
+pub fn check_submission(
+    chain: &Chain,
+    raw: &RawEnvelope,
+    certificate: Certificate,
+) -> Result<Pooled, Refusal> {
+    if chain.agreement.is_halted() {
+        return Err(refusal(
+            Reason::Unavailable,
+            "this peer has halted: try another peer",
+        ));
+    }
+    let config = chain.config();
+    let limits = &config.limits;
+    let limit = raw.limit(limits, certificate.member().role);
+    if raw.len() as u64 > limit {
+        let message = format!(
+            "the envelope has {} bytes, at most {limit} are accepted",
+            raw.len()
+        );
+        return Err(refusal(Reason::Malformed, message));
+    }
+    let read = raw.read(limits);
+    let (envelope, inspection) = read.map_err(|why| refusal(Reason::Malformed, why))?;
+    let network = &chain.network;
+    check_envelope(
+        &envelope,
+        &inspection,
+        &certificate,
+        network,
+        &config,
+        chain.process.now_nano(),
+    )
+    .map_err(|refused| refusal(reason_of(refused.code), refused.reason))?;
+    chain
+        .signatures
+        .verify(&envelope.signed_digest(), envelope.signature(), &certificate)
+        .map_err(|error: SignatureError| refusal(Reason::Unauthentic, error.to_string()))?;
+    if let Envelope::Batch(batch) = &envelope {
+        check_code_unless_recorded(chain, &batch.header, &config)?;
+    }
+    if let Envelope::Request(request) = &envelope {
+        let height = chain.newest().header.height;
+        let latest = height + limits.request_lifetime_blocks;
+        if request.header.expires_at <= height || request.header.expires_at > latest {
+            let message = format!(
+                "its last height is {}; the ledger stands at {height}, and a request may reach to {latest}",
+                request.header.expires_at
+            );
+            return Err(refusal(Reason::Malformed, message));
+        }
+    }
+    Ok(Pooled {
+        envelope: envelope.into(),
+        inspection: Arc::new(inspection),
+        certificate,
+    })
+}
+
+/// What is on the ledger was judged when it came there, and is answered whatever is in force now.
+fn check_code_unless_recorded(
+    chain: &Chain,
+    header: &BatchHeader,
+    config: &NetworkConfig,
+) -> Result<(), Refusal> {
+    // The leader judges by the block's time, which can be ahead of the clocks.
+    let time_nano = chain.process.now_nano().max(chain.newest().header.time_nano);
+    let Err(refused) = check_code(header, config, time_nano) else {
+        return Ok(());
+    };
+    match chain.ledger_head(&header.sender) {
+        Ok(head) if head.covers(header) => Ok(()),
+        Ok(_) => Err(refusal(reason_of(refused.code), refused.reason)),
+        Err(error) => Err(unreadable(&error)),
+    }
+}
+
+/// Unpacks and inspects a proposal; what waits in the pool was inspected when it came.
+///
+/// # Errors
+/// The bytes are no packed proposal.
+pub fn inspect(
+    intake: &Intake,
+    bytes: &[u8],
+    limits: &Limits,
+) -> Result<InspectedProposal, PackedProposalError> {
+    PackedProposal::inspect(bytes, limits, |packed| intake.pool.known(packed))
+}
+
+/// Puts a checked envelope into the pool.
+///
+/// # Errors
+/// Why it is refused.
+pub fn add_to_pool(intake: &Intake, pooled: Pooled) -> Result<Taken, Refusal> {
+    check_quota(intake, &pooled)?;
+    let taken = intake.pool.take(
+        pooled.clone(),
+        |sender| intake.chain.ledger_head(sender),
+        |request| is_request_on_ledger(&intake.chain, request),
+    );
+    if let Ok(Err(refused)) = &taken
+        && refused.reason() == Reason::Conflict
+        && let Err(error) = report_rival(intake, &pooled)
+    {
+        tracing::error!(%error, "evidence cannot be kept");
+    }
+    taken.unwrap_or_else(|error: HeadError| Err(unreadable(&error)))
+}
+
+/// Whether a request was ordered before. Whoever brings it again would fill the ledger in its sender's name.
+pub fn is_request_on_ledger(chain: &Chain, envelope: &Envelope) -> bool {
+    let Envelope::Request(request) = envelope else {
+        return false;
+    };
+    let key = StateKey::request(&request.header.transaction_id());
+    matches!(chain.newest().view.get(&key), Ok(Some(_)))
+}
+
+/// Whether the sender's actor may write more today. What is on the ledger already is answered all the same.
+fn check_quota(intake: &Intake, pooled: &Pooled) -> Result<(), Refusal> {
+    let chain = &intake.chain;
+    let envelope = &*pooled.envelope;
+    let (sender, quota) = (envelope.sender(), chain.config().limits.actor_daily_bytes);
+    let used = chain.quota_use(sender).map_err(|error| unreadable(&error))?;
+    if used.has_room(envelope, quota, intake.process.now_nano()) || is_request_on_ledger(chain, envelope) {
+        return Ok(());
+    }
+    if let Envelope::Batch(batch) = envelope
+        && chain
+            .ledger_head(sender)
+            .is_ok_and(|head| head.covers(&batch.header))
+    {
+        return Ok(());
+    }
+    if is_decision(envelope)
+        && used.may_be_executed(envelope, quota, intake.process.now_nano())
+        && intake
+            .decision_pace
+            .admits(pooled.certificate.key_digest(), envelope.digest(), Instant::now())
+    {
+        return Ok(());
+    }
+    let refused = over_quota(sender, quota);
+    let why = format!(
+        "{}. That quota refills evenly over a day, and the actors can raise `actor_daily_bytes`",
+        refused.reason
+    );
+    Err(Refusal {
+        retry_after_ms: QUOTA_RETRY_MS,
+        ..refusal(reason_of(refused.code), why)
+    })
+}
+
+/// Whether an envelope approves or rejects a proposal, and has no padding.
+fn is_decision(envelope: &Envelope) -> bool {
+    let Envelope::Request(request) = envelope else {
+        return false;
+    };
+    request.call.function != function::PROPOSE && decided_by(&request.call).is_some()
+}
+
+fn unreadable(error: &HeadError) -> Refusal {
+    tracing::error!(%error, "a sender's head cannot be read");
+    refusal(
+        Reason::Unavailable,
+        "this peer cannot read its ledger: try another peer",
+    )
+}
+
+/// A batch contradicts one that waits: both are evidence.
+fn report_rival(intake: &Intake, pooled: &Pooled) -> Result<(), StoreError> {
+    let Envelope::Batch(batch) = &*pooled.envelope else {
+        return Ok(());
+    };
+    let Some(rival) = intake.pool.rival(batch) else {
+        return Ok(());
+    };
+    match &*rival.envelope {
+        Envelope::Batch(other) => check_batches(
+            &intake.evidence_pool,
+            (other, &rival.certificate),
+            (batch, &pooled.certificate),
+        ),
+        Envelope::Request(_) => Ok(()),
+    }
+}

@@ -1,0 +1,41 @@
+//! Lets an actor approve and reject proposals after a stolen admin key has used up its quota and its reserve.
+//!
+//! Blocks accept one more quota than a peer usually admits. A peer spends that margin slowly, and separately for each key, so the thief cannot use it up.
+
+use e2l_ledger::Digest;
+use parking_lot::Mutex;
+use std::collections::HashMap;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Each key gets one decision in this time. The smallest quota regains several decisions meanwhile.
+const INTERVAL: Duration = Duration::from_secs(10);
+
+/// The digest and the time of each key's decision within the last [`INTERVAL`].
+#[derive(Default)]
+pub struct DecisionPace(Mutex<HashMap<Digest, (Digest, Instant)>>);
+
+impl DecisionPace {
+    /// Whether a key may submit this request now. The same request may be repeated.
+    pub fn admits(&self, key: Digest, request: Digest, now: Instant) -> bool {
+        let mut recent = self.0.lock();
+        recent.retain(|_, (_, at)| now.duration_since(*at) < INTERVAL);
+        recent.entry(key).or_insert((request, now)).0 == request
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_key_gets_one_decision_in_an_interval() {
+        let [thief, owner, first, second] = [1, 2, 3, 4].map(|byte| Digest([byte; 32]));
+        let (pace, now) = (DecisionPace::default(), Instant::now());
+        assert!(pace.admits(thief, first, now));
+        assert!(!pace.admits(thief, second, now));
+        assert!(pace.admits(thief, first, now));
+        assert!(pace.admits(owner, second, now));
+        assert!(pace.admits(thief, second, now + INTERVAL));
+    }
+}

@@ -1,0 +1,148 @@
+//! What the pool's lock guards: the waiting envelopes, and the sums that are kept of them.
+
+use super::entry::{Entry, Load, Pooled, Room};
+use super::queue::{Gone, Queue};
+use super::requests::{CutRequests, Requests};
+use super::turns::Turns;
+use e2l_ledger::{Digest, Member};
+use std::collections::{BTreeMap, HashMap};
+
+/// See the module.
+#[derive(Default)]
+pub struct Inner {
+    pub queues: BTreeMap<Member, Queue>,
+    pub requests: Requests,
+    /// Counts the senders that enter the round.
+    pub clock: u64,
+    /// Bytes of all waiting envelopes.
+    pub held: usize,
+    /// The term for which the `proposed` marks hold.
+    proposing: u64,
+    /// What is not proposed.
+    pub unproposed: Load,
+    /// Bytes of each actor's batches.
+    pub held_by: HashMap<String, usize>,
+    /// Senders with something to propose, each with a ticket. An entry is stale, and is skipped, if the sender's queue has another ticket.
+    pub round: Turns<(Member, u64)>,
+    /// Number of the lead for which the `forwarded` marks hold.
+    forwarding: u64,
+    /// The actor whose envelope began the last message to the leader.
+    pub began_forwarding: String,
+    /// Whether batches go before requests into the next block.
+    pub batches_first: bool,
+}
+
+impl Inner {
+    /// What an earlier term proposed counts as not proposed.
+    pub fn propose_in(&mut self, term: u64) {
+        if self.proposing != term {
+            self.proposing = term;
+            self.unpropose();
+        }
+    }
+
+    pub fn unpropose(&mut self) {
+        self.unproposed = Load::default();
+        self.round = Turns::default();
+        for request in self.requests.values_mut() {
+            request.proposed = false;
+            self.unproposed += request.entry.load;
+        }
+        for (member, queue) in &mut self.queues {
+            queue.unpropose();
+            self.unproposed += queue.unproposed();
+            self.clock += 1;
+            queue.ticket = Some(self.clock);
+            self.round.push(&member.actor, (member.clone(), self.clock));
+        }
+    }
+
+    /// What another leader was sent counts as not forwarded.
+    pub fn forward_in(&mut self, lead: u64) {
+        if self.forwarding != lead {
+            self.forwarding = lead;
+            self.requests
+                .values_mut()
+                .for_each(|request| request.forwarded = false);
+            self.queues.values_mut().for_each(Queue::unforward);
+        }
+    }
+
+    /// See [`Requests::cut`].
+    pub fn cut_requests(&mut self, room: &mut Room) -> CutRequests {
+        let cut = self.requests.cut(room);
+        self.unproposed -= cut.load;
+        cut
+    }
+
+    /// Takes a batch of each sender in turn that is not proposed, as long as there is room, and marks them proposed.
+    pub fn cut_batches(&mut self, room: &mut Room) -> Vec<Pooled> {
+        let mut cut = Vec::new();
+        let Inner {
+            queues,
+            round,
+            unproposed,
+            ..
+        } = self;
+        while let Some((member, ticket)) = round.current() {
+            let Some(queue) = queues
+                .get_mut(&*member)
+                .filter(|queue| queue.ticket == Some(*ticket))
+            else {
+                round.pop();
+                continue;
+            };
+            let Some(next) = queue.next_to_propose() else {
+                queue.ticket = None;
+                round.pop();
+                continue;
+            };
+            if !room.take(next.load) {
+                break;
+            }
+            *unproposed -= next.load;
+            cut.push(next.pooled.clone());
+            round.serve(next.cost());
+            queue.proposed_one();
+        }
+        cut
+    }
+
+    pub fn remove_request(&mut self, id: &Digest) -> Option<Entry> {
+        let request = self.requests.remove(id)?;
+        self.held -= request.entry.held();
+        if !request.proposed {
+            self.unproposed -= request.entry.load;
+        }
+        Some(request.entry)
+    }
+
+    /// Drops a sender's queue if nothing waits in it. An actor can make up any number of senders.
+    pub fn forget_if_empty(&mut self, sender: &Member) {
+        if self.queues.get(sender).is_none_or(|queue| queue.len() > 0) {
+            return;
+        }
+        self.queues.remove(sender);
+        // Searching the round for each sender would take quadratic time.
+        if self.round.len() > 2 * self.queues.len() {
+            let Self { queues, round, .. } = self;
+            round.retain(|(member, ticket)| {
+                queues
+                    .get(member)
+                    .is_some_and(|queue| queue.ticket == Some(*ticket))
+            });
+        }
+    }
+
+    pub fn account(&mut self, gone: &Gone) {
+        self.held -= gone.held();
+        if let Some(held) = gone
+            .entries
+            .first()
+            .and_then(|entry| self.held_by.get_mut(entry.actor()))
+        {
+            *held -= gone.held();
+        }
+        self.unproposed -= gone.unproposed;
+    }
+}

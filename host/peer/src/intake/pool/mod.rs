@@ -1,0 +1,456 @@
+//! Envelopes that this peer has taken and that are not on the ledger yet. Bounded; a full pool pushes back and
+//! drops nothing. Order within a sender is that of its sequence; actors take turns, and so do the senders of each.
+
+mod entry;
+mod inner;
+mod queue;
+mod requests;
+#[cfg(test)]
+mod tests;
+mod turns;
+
+pub use entry::{Load, Pooled};
+
+use crate::base::PoolOptions;
+use e2l_client::refusal;
+use e2l_client::wire::Refusal;
+use e2l_client::wire::refusal::Reason;
+use e2l_ledger::{
+    Block, Digest, Envelope, EnvelopeSource, Inspection, Member, PackedEnvelope, SenderHead, SignedBatch,
+};
+use entry::{Entry, Room};
+use inner::Inner;
+use parking_lot::Mutex;
+use queue::Queue;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use tokio::sync::watch;
+use turns::Turns;
+
+/// Most envelopes in one message to the leader.
+pub const MAX_FORWARDED: usize = 4096;
+
+/// Requests up to this size, in bytes, are exempt from an actor's limit on large requests. Approvals and removals are smaller.
+const SMALL_REQUEST: usize = 4096;
+
+/// What became of an envelope at the door.
+#[derive(Debug)]
+pub enum Taken {
+    /// In the pool; it was not, or was already.
+    Waiting,
+    /// At or below the sender's head: on the ledger, in a block this peer has executed.
+    OnLedger,
+}
+
+/// The batches that have left the pool because of a block.
+pub struct Left {
+    /// All of them, whether the block holds them or not.
+    pub batches: Vec<EnvelopeSource>,
+    /// Those whose number the block gives to another batch: their sender has numbered two alike.
+    pub rivals: Vec<Pooled>,
+}
+
+/// The pool.
+pub struct Pool {
+    options: PoolOptions,
+    inner: Mutex<Inner>,
+    changed: watch::Sender<u64>,
+}
+
+impl Pool {
+    /// An empty pool.
+    pub fn new(options: PoolOptions) -> Self {
+        Self {
+            options,
+            inner: Mutex::default(),
+            changed: watch::Sender::new(0),
+        }
+    }
+
+    /// Changes when an envelope comes in or may be proposed again.
+    pub fn changes(&self) -> watch::Receiver<u64> {
+        self.changed.subscribe()
+    }
+
+    /// Takes an envelope. `ledger_head` reads where its sender stands on the ledger, for a sender that this pool does not know yet.
+    /// `is_on_ledger` is asked about a request. Both run under the pool's lock, so no block can clean the pool in between.
+    ///
+    /// # Errors
+    /// Sequence gap, contradiction, a request that is on the ledger, or a full pool.
+    pub fn take<E>(
+        &self,
+        pooled: Pooled,
+        ledger_head: impl FnOnce(&Member) -> Result<SenderHead, E>,
+        is_on_ledger: impl FnOnce(&Envelope) -> bool,
+    ) -> Result<Result<Taken, Refusal>, E> {
+        let mut inner = self.inner.lock();
+        let taken = match &*pooled.envelope.clone() {
+            Envelope::Batch(batch) => {
+                let sender = &batch.header.sender;
+                if !inner.queues.contains_key(sender) {
+                    let head = ledger_head(sender)?;
+                    inner.queues.insert(sender.clone(), Queue::new(head));
+                }
+                let taken = self.take_batch(&mut inner, batch, pooled);
+                inner.forget_if_empty(sender);
+                taken
+            }
+            request @ Envelope::Request(_) if is_on_ledger(request) => Err(refusal(
+                Reason::Duplicate,
+                "this request is already on the ledger",
+            )),
+            Envelope::Request(request) => {
+                let id = request.header.transaction_id();
+                self.take_request(&mut inner, id, pooled)
+            }
+        };
+        drop(inner);
+        if matches!(taken, Ok(Taken::Waiting)) {
+            self.changed.send_modify(|version| *version += 1);
+        }
+        Ok(taken)
+    }
+
+    fn take_batch(&self, inner: &mut Inner, batch: &SignedBatch, pooled: Pooled) -> Result<Taken, Refusal> {
+        // Requests have room of their own. If they counted here, one actor could fill the pool with both kinds.
+        let free = self
+            .options
+            .max_bytes
+            .saturating_sub(inner.held_by.values().sum());
+        let header = &batch.header;
+        let Some(queue) = inner.queues.get_mut(&header.sender) else {
+            return Err(refusal(
+                Reason::Unavailable,
+                "the sender is not known yet: send it again",
+            ));
+        };
+        if queue.head().covers(header) {
+            return Ok(Taken::OnLedger);
+        }
+        if let Some(waiting) = queue.get((header.incarnation, header.sequence)) {
+            if waiting.digest == pooled.envelope.signed_digest() {
+                return Ok(Taken::Waiting);
+            }
+            return Err(refusal(
+                Reason::Conflict,
+                format!(
+                    "batch {} of incarnation {} was sent before with another content: two batches may never \
+                     have one number",
+                    header.sequence, header.incarnation
+                ),
+            ));
+        }
+        let expected = queue.expected();
+        if let Err(refused) = expected.check_next(header) {
+            let expected_sequence = expected.sequence + 1;
+            return Err(Refusal {
+                expected_sequence,
+                ..refusal(Reason::SequenceGap, refused.reason)
+            });
+        }
+        let (size, of_actor) = (
+            pooled.held(),
+            inner.held_by.entry(header.sender.actor.clone()).or_default(),
+        );
+        if queue.held() + size > free
+            || *of_actor + size > free.saturating_mul(3)
+            || queue.len() >= self.options.max_batches_per_sender
+        {
+            return Err(busy());
+        }
+        let entry = Entry::new(pooled);
+        *of_actor += entry.held();
+        inner.held += entry.held();
+        inner.unproposed += entry.load;
+        queue.push(entry);
+        if queue.ticket.is_none() {
+            inner.clock += 1;
+            queue.ticket = Some(inner.clock);
+            inner
+                .round
+                .push(&header.sender.actor, (header.sender.clone(), inner.clock));
+        }
+        Ok(Taken::Waiting)
+    }
+
+    fn take_request(&self, inner: &mut Inner, id: Digest, pooled: Pooled) -> Result<Taken, Refusal> {
+        if inner.requests.get(&id).is_some() {
+            return Ok(Taken::Waiting);
+        }
+        // An actor's requests count twice, so that it takes at most half of what the others leave free.
+        let entries = inner.requests.values().map(|request| &request.entry);
+        // Batches do not count: they pile up while nothing is final, and only a request can end that.
+        let held: usize = entries.clone().map(Entry::held).sum();
+        let own =
+            entries.filter(|entry| entry.pooled.envelope.sender().actor == pooled.envelope.sender().actor);
+        let (count, bytes) = own.fold((0, 0), |(count, bytes), entry| (count + 1, bytes + entry.held()));
+        let full = held + bytes + pooled.held() > self.options.max_bytes;
+        // A component takes seconds to check, so an actor that goes must leave only a few behind.
+        let is_surplus = count > 0
+            && pooled.envelope.size() > SMALL_REQUEST
+            && bytes + pooled.held() > self.options.max_bytes / 8;
+        // A key's requests count a third time, so that a stolen key leaves places for its actor's other admins.
+        let of_key = inner.requests.count_of_key(&pooled.certificate.key_digest());
+        if full || is_surplus || inner.requests.len() + count + of_key >= self.options.max_requests {
+            return Err(busy());
+        }
+        let entry = Entry::new(pooled);
+        inner.held += entry.held();
+        inner.unproposed += entry.load;
+        inner.requests.insert(id, entry);
+        Ok(Taken::Waiting)
+    }
+
+    /// Envelopes that this leader has not proposed in `term` yet: requests and a batch of each sender in turn, until the next one does
+    /// not fit (one always does); marks them proposed.
+    pub fn cut(&self, term: u64, limit: Load) -> Vec<Pooled> {
+        let mut inner = self.inner.lock();
+        inner.propose_in(term);
+        let mut room = Room::new(limit);
+        // In turns: whoever floods the peers with one kind holds up the other by a block at most.
+        inner.batches_first = !inner.batches_first;
+        if inner.batches_first {
+            let mut cut = inner.cut_batches(&mut room);
+            cut.extend(inner.cut_requests(&mut room).requests);
+            return cut;
+        }
+        let mut cut = inner.cut_requests(&mut room);
+        if !cut.is_full {
+            cut.requests.extend(inner.cut_batches(&mut room));
+        }
+        cut.requests
+    }
+
+    /// What could be proposed in `term`.
+    pub fn unproposed(&self, term: u64) -> Load {
+        let mut inner = self.inner.lock();
+        inner.propose_in(term);
+        inner.unproposed
+    }
+
+    /// Whether requests wait that are not proposed.
+    pub fn has_requests(&self) -> bool {
+        let inner = self.inner.lock();
+        inner.requests.values().any(|request| !request.proposed)
+    }
+
+    /// What was proposed did not become a block: it may be proposed again.
+    pub fn unpropose(&self) {
+        self.inner.lock().unpropose();
+        self.changed.send_modify(|version| *version += 1);
+    }
+
+    /// Envelopes that the leader of this lead was not sent yet, in turns, up to `max_bytes` and [`MAX_FORWARDED`]; one always fits.
+    pub fn to_forward(&self, lead: u64, max_bytes: usize) -> Vec<Pooled> {
+        let mut inner = self.inner.lock();
+        inner.forward_in(lead);
+        let mut turns: Turns<Box<dyn Iterator<Item = &Entry>>> = Turns::default();
+        for request in inner.requests.values().filter(|request| !request.forwarded) {
+            turns.push(request.entry.actor(), Box::new(std::iter::once(&request.entry)));
+        }
+        for (sender, queue) in inner
+            .queues
+            .iter()
+            .filter(|(_, queue)| queue.to_forward().next().is_some())
+        {
+            turns.push(&sender.actor, Box::new(queue.to_forward()));
+        }
+        // Actors take turns to go first. Otherwise one large envelope that the leader refuses could fill every message.
+        turns.begin_after(&inner.began_forwarding);
+        let mut room = Room::new(Load {
+            transactions: MAX_FORWARDED as u64,
+            bytes: max_bytes as u64,
+        });
+        let mut found = Vec::new();
+        while let Some(entries) = turns.current() {
+            let Some(entry) = entries.next() else {
+                turns.pop();
+                continue;
+            };
+            // Here the room counts envelopes, not their calls.
+            if !room.take(Load {
+                transactions: 1,
+                ..entry.load
+            }) {
+                turns.pop();
+                continue;
+            }
+            found.push(entry.pooled.clone());
+            turns.serve(entry.cost());
+        }
+        drop(turns);
+        if let Some(first) = found.first() {
+            inner.began_forwarding.clone_from(&first.envelope.sender().actor);
+        }
+        found
+    }
+
+    /// The leader of this lead has taken this envelope.
+    pub fn forwarded(&self, source: &EnvelopeSource, lead: u64) {
+        let mut inner = self.inner.lock();
+        inner.forward_in(lead);
+        match source {
+            EnvelopeSource::Batch(sender, incarnation, sequence) => {
+                if let Some(queue) = inner.queues.get_mut(sender) {
+                    queue.forwarded((*incarnation, *sequence));
+                }
+            }
+            EnvelopeSource::Request(id) => {
+                if let Some(request) = inner.requests.get_mut(id) {
+                    request.forwarded = true;
+                }
+            }
+        }
+    }
+
+    /// Drops an envelope that was refused for good, and what its sender chained to it: none of that can
+    /// follow any more. Returns everything dropped.
+    ///
+    /// Another envelope under the same name stays: a leader may order a forgery, and its refusal must not
+    /// cost the genuine one its place.
+    pub fn drop_envelope(&self, refused: &Envelope) -> Vec<EnvelopeSource> {
+        let source = &refused.source();
+        let mut inner = self.inner.lock();
+        let held = match source {
+            EnvelopeSource::Batch(sender, incarnation, sequence) => inner
+                .queues
+                .get(sender)
+                .and_then(|queue| queue.get((*incarnation, *sequence))),
+            EnvelopeSource::Request(id) => inner.requests.get(id).map(|request| &request.entry),
+        };
+        if held.is_none_or(|entry| entry.pooled.envelope.digest() != refused.digest()) {
+            return Vec::new();
+        }
+        let dropped = match source {
+            EnvelopeSource::Batch(sender, incarnation, sequence) => {
+                let queue = inner.queues.get_mut(sender);
+                let gone = queue.map(|queue| queue.drop_from((*incarnation, *sequence)));
+                let gone = gone.unwrap_or_default();
+                inner.account(&gone);
+                inner.forget_if_empty(sender);
+                gone.entries
+            }
+            EnvelopeSource::Request(id) => inner.remove_request(id).into_iter().collect(),
+        };
+        dropped
+            .iter()
+            .map(|entry| entry.pooled.envelope.source())
+            .collect()
+    }
+
+    /// A block was executed: senders' heads advance. What the block holds leaves the pool, and so does what can no longer follow it.
+    pub fn executed(&self, block: &Block, heads: impl IntoIterator<Item = (Member, SenderHead)>) -> Left {
+        let mut gone_from_queues = Vec::new();
+        let mut inner = self.inner.lock();
+        for outcome in block.outcomes().filter(|outcome| !outcome.refused) {
+            if let Envelope::Request(request) = outcome.envelope {
+                inner.remove_request(&request.header.transaction_id());
+            }
+        }
+        for (member, head) in heads {
+            let Some(queue) = inner.queues.get_mut(&member) else {
+                continue;
+            };
+            for gone in [queue.advance(head), queue.drop_orphans()] {
+                inner.account(&gone);
+                gone_from_queues.extend(gone.entries);
+            }
+            inner.forget_if_empty(&member);
+        }
+        drop(inner);
+        Left {
+            batches: gone_from_queues
+                .iter()
+                .map(|entry| entry.pooled.envelope.source())
+                .collect(),
+            rivals: rivals_in(block, gone_from_queues),
+        }
+    }
+
+    /// An envelope that waits here and is packed in exactly the same bytes: it need not be unpacked and hashed again.
+    pub fn known(&self, packed: &PackedEnvelope) -> Option<(Arc<Envelope>, Arc<Inspection>)> {
+        let inner = self.inner.lock();
+        let entry = match packed.source() {
+            EnvelopeSource::Batch(sender, incarnation, sequence) => {
+                inner.queues.get(&sender)?.get((incarnation, sequence))?
+            }
+            EnvelopeSource::Request(id) => &inner.requests.get(&id)?.entry,
+        };
+        let Pooled {
+            envelope, inspection, ..
+        } = &entry.pooled;
+        packed
+            .is_of(envelope, &inspection.groups)
+            .then(|| (envelope.clone(), inspection.clone()))
+    }
+
+    /// The batch that waits under the same number as another one.
+    pub fn rival(&self, batch: &SignedBatch) -> Option<Pooled> {
+        let header = &batch.header;
+        let inner = self.inner.lock();
+        let queue = inner.queues.get(&header.sender)?;
+        Some(queue.get((header.incarnation, header.sequence))?.pooled.clone())
+    }
+
+    /// The last batch of a sender that waits.
+    pub fn last_of(&self, sender: &Member) -> Option<Pooled> {
+        let inner = self.inner.lock();
+        Some(inner.queues.get(sender)?.last()?.pooled.clone())
+    }
+
+    /// The waiting envelopes that are `wanted`.
+    pub fn waiting(&self, wanted: impl Fn(&Pooled) -> bool) -> Vec<Pooled> {
+        let inner = self.inner.lock();
+        let requests = inner.requests.values().map(|request| &request.entry);
+        let entries = inner.queues.values().flat_map(Queue::entries).chain(requests);
+        entries
+            .map(|entry| &entry.pooled)
+            .filter(|pooled| wanted(pooled))
+            .cloned()
+            .collect()
+    }
+
+    /// Envelopes and bytes held.
+    pub fn load(&self) -> (u64, u64) {
+        let inner = self.inner.lock();
+        let batches: usize = inner.queues.values().map(Queue::len).sum();
+        ((batches + inner.requests.len()) as u64, inner.held as u64)
+    }
+}
+
+/// Those entries whose place a block gives to another statement.
+fn rivals_in(block: &Block, entries: Vec<Entry>) -> Vec<Pooled> {
+    if entries.is_empty() {
+        return Vec::new();
+    }
+    let executed = block.outcomes().filter(|outcome| !outcome.refused);
+    let executed: HashMap<EnvelopeSource, Digest> = executed
+        .map(|outcome| (outcome.envelope.source(), outcome.envelope.signed_digest()))
+        .collect();
+    let rivals = entries.into_iter().filter(|entry| {
+        let placed = executed.get(&entry.pooled.envelope.source());
+        placed.is_some_and(|placed| *placed != entry.digest)
+    });
+    rivals.map(|entry| entry.pooled).collect()
+}
+
+fn busy() -> Refusal {
+    Refusal {
+        retry_after_ms: 50,
+        ..refusal(
+            Reason::Busy,
+            "this peer's queue is full: send the same bytes again later",
+        )
+    }
+}
+
+/// Heads that a block's good batches leave behind, last one per sender.
+pub fn heads_after(block: &Block) -> Vec<(Member, SenderHead)> {
+    let mut heads = BTreeMap::new();
+    for outcome in block.outcomes().filter(|outcome| !outcome.refused) {
+        if let Envelope::Batch(batch) = outcome.envelope {
+            heads.insert(batch.header.sender.clone(), SenderHead::after(&batch.header));
+        }
+    }
+    heads.into_iter().collect()
+}

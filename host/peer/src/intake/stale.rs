@@ -1,0 +1,150 @@
+//! Drops envelopes that have become invalid while they waited in the pool, and forgets callers that have gone.
+//!
+//! A block would refuse them, and charge their bytes to the leader's quota. An actor could use up that quota, for example with certificates
+//! that expire soon.
+
+use super::Intake;
+use super::forwarder::refuse;
+use super::pool::Pooled;
+use crate::chain::Chain;
+use e2l_client::refusal;
+use e2l_client::wire::refusal::Reason;
+use e2l_consensus::Leadership;
+use e2l_ledger::{Certificate, Digest, Envelope, InForce, QuotaUse, StateKey, check_code, over_quota};
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
+
+/// How often the pool is searched.
+const TICK: Duration = Duration::from_secs(1);
+
+/// A leader stops proposing an actor's batches when its quota is exceeded by 1/96, which refills in 15 minutes. Unexecuted blocks are not counted.
+/// Execution allows twice the quota. With only that limit, one collector could lock out its actor's other collectors for a day.
+const OVERDRAFT_DIVISOR: u64 = 96;
+
+/// Runs until the process ends. Every peer forgets callers that have gone. Followers also drop envelopes whose certificate has ended,
+/// because no block tells them what the leader has dropped.
+///
+/// A leader checks envelopes when it cuts them. It must not drop what it has proposed: the sender could then bring other batches
+/// with the same numbers, and the leader would pay for their refusal.
+pub async fn drop_expired(intake: Arc<Intake>, leadership: watch::Receiver<Leadership>) {
+    loop {
+        tokio::time::sleep(TICK).await;
+        intake.waiters.forget_gone();
+
+        if leadership.borrow().is_leader() {
+            continue;
+        }
+        let (owned, leadership) = (intake.clone(), leadership.clone());
+        let swept = intake.process.blocking(move || {
+            let time_nano = owned
+                .process
+                .now_nano()
+                .max(owned.chain.newest().header.time_nano);
+            let config = owned.chain.config();
+            let ended = owned
+                .pool
+                .waiting(|pooled| has_ended(&pooled.certificate, &config, time_nano));
+            for pooled in ended.iter().take_while(|_| !leadership.borrow().is_leader()) {
+                send_back(
+                    &owned,
+                    pooled,
+                    "its certificate has expired, or is no longer trusted",
+                );
+            }
+        });
+        // It is cut off only when the process ends.
+        let _ = swept.await;
+    }
+}
+
+/// Drops the envelopes that a block of this time would refuse. The same collector's later batches are dropped too.
+pub fn without_stale(intake: &Intake, mut cut: Vec<Pooled>, time_nano: i64) -> Vec<Pooled> {
+    let (mut interrupted, mut quotas) = (HashSet::new(), Quotas::default());
+    cut.retain(|pooled| {
+        let sender = pooled.envelope.sender();
+        let checked = check_again(&intake.chain, pooled, time_nano)
+            .and_then(|()| quotas.charge(&intake.chain, pooled, time_nano));
+        let Err(why) = checked else {
+            return !interrupted.contains(sender);
+        };
+        if matches!(*pooled.envelope, Envelope::Batch(_)) {
+            interrupted.insert(sender.clone());
+        }
+        send_back(intake, pooled, &why);
+        false
+    });
+    cut
+}
+
+/// Checks what may have changed since the envelope came: trust in its certificate, and the approved code.
+fn check_again(chain: &Chain, pooled: &Pooled, time_nano: i64) -> Result<(), String> {
+    let config = chain.config();
+    pooled
+        .certificate
+        .check(&config, time_nano)
+        .map_err(|error| error.to_string())?;
+    if let Envelope::Batch(batch) = &*pooled.envelope {
+        check_code(&batch.header, &config, time_nano).map_err(|refused| refused.reason)?;
+    }
+    Ok(())
+}
+
+/// What the envelopes of one cut will use of their senders' quotas. Fuel and writes are not known yet, and decisions are not charged for them.
+#[derive(Default)]
+struct Quotas {
+    used: HashMap<StateKey, QuotaUse>,
+    /// Digests of the certificates that are counted already.
+    certificates: HashSet<Digest>,
+}
+
+impl Quotas {
+    /// Counts the next envelope, unless the block would refuse it or it overdraws the quota too far.
+    fn charge(&mut self, chain: &Chain, pooled: &Pooled, time_nano: i64) -> Result<(), String> {
+        let (sender, quota) = (pooled.envelope.sender(), chain.config().limits.actor_daily_bytes);
+        let key = StateKey::quota(sender);
+        // If the quota cannot be read, the block decides.
+        let Some(mut used) = self
+            .used
+            .get(&key)
+            .copied()
+            .or_else(|| chain.quota_use(sender).ok())
+        else {
+            return Ok(());
+        };
+        let certificate = pooled.certificate.digest();
+        // A block charges for a new certificate before it judges the envelope.
+        if !self.certificates.contains(&certificate) && matches!(chain.certificate(&certificate), Ok(None)) {
+            used = used.after_certificate(pooled.certificate.der().len() as u64, quota, time_nano);
+        }
+        let fits = match &*pooled.envelope {
+            batch @ Envelope::Batch(_) => {
+                used.has_room(batch, quota.saturating_add(quota / OVERDRAFT_DIVISOR), time_nano)
+            }
+            request @ Envelope::Request(_) => used.may_be_executed(request, quota, time_nano),
+        };
+        if !fits {
+            return Err(over_quota(sender, quota).reason);
+        }
+        self.certificates.insert(certificate);
+        self.used.insert(
+            key,
+            used.after_envelope(&pooled.envelope, (0, 0), quota, time_nano),
+        );
+        Ok(())
+    }
+}
+
+/// Whether a certificate has expired, is revoked, or belongs to a removed actor. This runs under the pool's lock, so it checks no signature.
+fn has_ended(certificate: &Certificate, config: &InForce, time_nano: i64) -> bool {
+    time_nano.div_euclid(1_000_000_000) > certificate.not_after()
+        || config.revokes(certificate)
+        || config.actor(&certificate.member().actor).is_none()
+}
+
+/// The sender learns what to do when it sends the envelope again.
+fn send_back(intake: &Intake, pooled: &Pooled, why: &str) {
+    let why = format!("it has become invalid while it waited: {why}");
+    refuse(intake, pooled, &refusal(Reason::Unavailable, why));
+}

@@ -1,0 +1,217 @@
+//! Opens a peer's ledger and compares its state with the last header. A damaged one is set aside, whole, and a new
+//! one is begun, to be restored from the other peers. Any other error ends the start and leaves the files as they are.
+
+use super::restore::reaches_log;
+use super::resume::ABANDONED;
+use crate::base::{PeerOptions, Platform, Process};
+use crate::chain::{Chain, unendorsed};
+use crate::evidence::EvidencePool;
+use anyhow::{Context, Result, anyhow, bail};
+use e2l_execution::{Components, ExecutionError, Executor};
+use e2l_identity::CurrentIdentity;
+use e2l_ledger::{Genesis, SigningKey};
+use e2l_runtime::Runtime;
+use e2l_store::{
+    LedgerStore, RaftLog, SignerStore, StoreError, condemned, is_database, set_aside, wait_until_closed,
+    what_is_aside,
+};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long a database may take to close before it is set aside.
+pub const CLOSING: Duration = Duration::from_secs(10);
+
+/// End of the names of ledgers that were set aside.
+const LEDGER_ASIDE: &str = "-ledger";
+
+/// What the ledger is opened with.
+pub struct Opening<'a> {
+    /// The peer's settings.
+    pub options: &'a PeerOptions,
+    /// The network's genesis.
+    pub genesis: &'a Genesis,
+    /// Who this peer is.
+    pub identity: Arc<CurrentIdentity>,
+    /// The key with which it signs blocks.
+    pub signing_key: SigningKey,
+    /// What the peer runs on.
+    pub platform: Arc<dyn Platform>,
+    /// The engine.
+    pub runtime: Arc<Runtime>,
+    /// The chaincodes' components.
+    pub components: Arc<dyn Components>,
+}
+
+/// An open ledger whose state is the endorsed one.
+pub struct OpenLedger {
+    /// Its chain.
+    pub chain: Arc<Chain>,
+    /// Its evidence.
+    pub evidence_pool: Arc<EvidencePool>,
+    /// Ready to execute the next block.
+    pub executor: Executor,
+    /// The Raft log.
+    pub log: RaftLog,
+    /// Why it must be restored before it is used.
+    pub restoring: Option<String>,
+}
+
+/// Where damaged databases go.
+fn aside(options: &PeerOptions) -> PathBuf {
+    options.data_dir.join("damaged")
+}
+
+/// Why the ledger must be restored, as far as that is known before it is opened.
+fn lost(dir: &Path, log: &RaftLog) -> Result<Option<String>, StoreError> {
+    if let Some(why) = condemned(dir)? {
+        return Ok(Some(why));
+    }
+    let gone = !is_database(dir)? && log.group()?.is_some();
+    Ok(gone.then(|| "it is gone, and the Raft log is here".to_owned()))
+}
+
+impl Opening<'_> {
+    /// Opens the ledger, or begins a new one if it is damaged.
+    ///
+    /// # Errors
+    /// Whatever no restore mends: another network's ledger, another process that has it open, too few files that may be
+    /// open, a full disk, a missing component, a damaged Raft log or signer file.
+    pub fn open(&self) -> Result<OpenLedger> {
+        let [dir, raft] = ["ledger", "raft"].map(|name| self.options.data_dir.join(name));
+        let log = open_log(&raft)?;
+        let why = match lost(&dir, &log)? {
+            Some(why) => why,
+            None => match self.try_open(&log) {
+                Err(error) if error.is_damage() => error.to_string(),
+                Err(error) => return Err(error.into()),
+                Ok(open) => match unendorsed(&open.chain)? {
+                    None => return open.prepared(),
+                    Some(why) => why,
+                },
+            },
+        };
+        drop(log);
+        if !wait_until_closed(CLOSING) {
+            bail!("the damaged ledger in {} cannot be closed: {why}", dir.display());
+        }
+        let why = self.set_aside(&dir, why)?;
+        tracing::error!(%why, "the ledger is damaged: a new one is begun");
+        let store = LedgerStore::open(&dir, &self.options.store.options())?;
+        store.set_restoring(Some(&why))?;
+        drop(store);
+        self.try_open(&open_log(&raft)?)?.prepared()
+    }
+
+    /// Moves what is there of the ledger aside; returns `why` and where it is.
+    fn set_aside(&self, dir: &Path, why: String) -> Result<String, StoreError> {
+        if !dir.exists() {
+            return Ok(why);
+        }
+        let kept = set_aside(
+            dir,
+            &aside(self.options),
+            &format!("{:020}{LEDGER_ASIDE}", self.platform.now_nano()),
+        )?;
+        Ok(format!("{why} (set aside in {})", kept.display()))
+    }
+
+    /// A ledger that was begun anew takes over what this peer has found before.
+    fn carry_over(&self, store: &LedgerStore) -> Result<(), StoreError> {
+        let abandoned = what_is_aside(&self.options.data_dir.join(ABANDONED))?;
+        for dir in what_is_aside(&aside(self.options))?.into_iter().chain(abandoned) {
+            if dir.to_string_lossy().ends_with(LEDGER_ASIDE) {
+                let records = store.carry_over(&dir)?;
+                tracing::info!(from = %dir.display(), records, "what was found before is taken over");
+            }
+        }
+        Ok(())
+    }
+
+    fn try_open(&self, log: &RaftLog) -> Result<OpenLedger, ExecutionError> {
+        let dir = self.options.data_dir.join("ledger");
+        let store = LedgerStore::open(&dir, &self.options.store.options())?;
+        // A crash or a full disk may have ended the last start between creating the ledger and marking it.
+        let has_run_before = log.group()?.is_some() || !what_is_aside(&aside(self.options))?.is_empty();
+        if store.genesis().is_err() && store.restoring()?.is_none() && has_run_before {
+            store.set_restoring(Some("it is empty, and this peer has run before"))?;
+        }
+        store.initialize(self.genesis)?;
+        let restoring = store.restoring()?;
+        if restoring.is_some() || store.tip()?.height == 0 {
+            self.carry_over(&store)?;
+        }
+        let signer_store = SignerStore::open(&self.options.data_dir, self.signing_key.public_key())?;
+        let chain = Chain::load(
+            Process::new(self.platform.clone()),
+            self.genesis,
+            self.identity.clone(),
+            (self.signing_key.clone(), signer_store, log.group()?),
+            store,
+            self.options.engine.clone(),
+        )?;
+        let executor = Executor::new(
+            &chain.store,
+            self.runtime.clone(),
+            self.components.clone(),
+            chain.signatures.clone(),
+        )?;
+        Ok(OpenLedger {
+            evidence_pool: EvidencePool::load(chain.clone())?,
+            chain,
+            executor,
+            log: log.clone(),
+            restoring,
+        })
+    }
+}
+
+impl OpenLedger {
+    /// With everything ready that the chaincodes in force need. The state is the endorsed one by now: whatever fails here
+    /// is no damage.
+    fn prepared(mut self) -> Result<Self> {
+        self.restore_if_older()?;
+        // Another release is about to take over. This one may be unable to compile the contracts.
+        let config = self.chain.agreement.executed_config();
+        if config.engine != *self.chain.engine.profile() {
+            return Ok(self);
+        }
+        self.executor.prepare(&config, &self.chain.newest().view)?;
+        Ok(self)
+    }
+
+    /// Demands a restore if the signer file or the Raft log knows of blocks that the ledger lacks.
+    fn restore_if_older(&mut self) -> Result<(), StoreError> {
+        let (chain, height) = (&self.chain, self.chain.newest().header.height);
+        let sign = match chain.agreement.signed() {
+            _ if self.restoring.is_some() => return Ok(()),
+            Some((signed, _)) if signed.height > height => {
+                format!("this peer has executed block {}", signed.height)
+            }
+            _ if !reaches_log(chain, &self.log) => "this peer's Raft log begins above it".to_owned(),
+            _ => return Ok(()),
+        };
+        let why = format!("it ends at height {height}, but {sign}: it was replaced by an older one");
+        chain.store.set_restoring(Some(&why))?;
+        self.restoring = Some(why);
+        Ok(())
+    }
+}
+
+/// Opens the Raft log, or creates an empty one.
+fn open_log(dir: &Path) -> Result<RaftLog> {
+    let damaged = "this peer's Raft log is damaged, so it does not know its votes: replace the peer with `e2l peer replace` \
+                   (docs/how-to/recovery.md)";
+    if let Some(why) = condemned(dir)? {
+        return Err(anyhow!(why).context(damaged));
+    }
+    match RaftLog::open(dir) {
+        Err(error) if error.is_damage() => Err(anyhow!(error).context(damaged)),
+        // No entry is appended without a vote.
+        Ok(log) if log.last_index().is_some() && log.vote()?.is_none() => {
+            Err(anyhow!("its vote is missing").context(damaged))
+        }
+        opened => opened
+            .context("this peer's Raft log, which holds its votes, cannot be read now; it stays as it is"),
+    }
+}

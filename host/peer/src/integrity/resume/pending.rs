@@ -1,0 +1,265 @@
+//! Brings the ledger to the base of an installed resume, and executes the resume.
+
+use crate::base::{MovedPeer, PeerOptions};
+use crate::chain::{Chain, ChainError};
+use crate::sync::{
+    Fetch, Link, Peers, checked_proof, endorsed_block, fetch_one, fetch_proof, fetch_up_to, learn_changes,
+    take_certificate,
+};
+use anyhow::{Context, Result, ensure};
+use e2l_ledger::governance::{ApprovedResume, Resume};
+use e2l_ledger::proof::FinalHeaderProof;
+use e2l_ledger::{Canonical, Digest, Header};
+use e2l_store::{LedgerStore, View, is_database};
+use std::io::ErrorKind;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The file in the data directory that holds the newest [`ApprovedResume`].
+pub(super) const FILE: &str = "resume";
+/// The directory in the data directory that holds the ledgers with abandoned blocks.
+pub const ABANDONED: &str = "abandoned";
+/// Pause before the other signers are asked again.
+const PAUSE: Duration = Duration::from_millis(500);
+/// After so many pauses the log says again that this peer waits.
+const PAUSES_BETWEEN_NOTES: u64 = 20;
+
+/// A resume that this peer's administrator has installed.
+pub struct Pending {
+    pub(super) approved: ApprovedResume,
+    pub(super) resume: Resume,
+}
+
+impl Pending {
+    /// Reads the one in a data directory, if there is one. It may be executed already.
+    ///
+    /// # Errors
+    /// The file cannot be read, or is damaged.
+    pub fn read(data_dir: &Path) -> Result<Option<Self>> {
+        let path = data_dir.join(FILE);
+        let read = match std::fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            read => read
+                .map_err(anyhow::Error::from)
+                .and_then(|bytes| Self::decode(&bytes)),
+        };
+        read.map(Some).with_context(|| {
+            format!(
+                "cannot read {}: run `e2l network resume finish` again",
+                path.display()
+            )
+        })
+    }
+
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self> {
+        let approved = ApprovedResume::decode(bytes)?;
+        let resume = approved.resume()?;
+        Ok(Self { approved, resume })
+    }
+
+    /// Where the signers' peers are. The ledger says so only from the resume on.
+    pub fn peers(&self) -> impl Iterator<Item = MovedPeer> {
+        self.resume.signers.iter().map(|(actor, signer)| MovedPeer {
+            actor: actor.clone(),
+            name: signer.peer.name.clone(),
+            address: signer.peer.address.clone(),
+            until_height: self.resume.height(),
+        })
+    }
+
+    /// Whether this peer has executed it, or a later resume. The signer file still says so after the ledger is lost.
+    pub fn is_done(&self, chain: &Chain) -> bool {
+        chain.agreement.newest_epoch() >= self.resume.epoch
+    }
+
+    /// Checks that `ledger` has the blocks of the base's chain that were set aside. Otherwise another resume could drop them.
+    pub(super) fn check_replayed(&self, ledger: Option<&LedgerStore>, options: &PeerOptions) -> Result<()> {
+        let (Some(former), height) = (
+            self.former_ledger(options)?,
+            ledger.map_or(0, |store| store.view().height()),
+        ) else {
+            return Ok(());
+        };
+        ensure!(
+            height >= self.shared_height(&former.view()),
+            "this peer has not replayed its ledger since the last resume: start it, and stop it when it waits for the others"
+        );
+        Ok(())
+    }
+
+    /// The ledger that was set aside for this resume, if one was.
+    fn former_ledger(&self, options: &PeerOptions) -> Result<Option<LedgerStore>> {
+        let dir = options.data_dir.join(ABANDONED).join(self.abandoned_name());
+        let open = || LedgerStore::open(&dir, &options.store.options());
+        Ok(is_database(&dir)?.then(open).transpose()?)
+    }
+
+    /// The header of the base's chain at a height, if the resume came with it.
+    pub(super) fn header(&self, height: u64) -> Option<&Header> {
+        self.approved
+            .headers
+            .iter()
+            .find(|header| header.height == height)
+    }
+
+    /// The name under which a ledger with abandoned blocks is set aside.
+    pub(super) fn abandoned_name(&self) -> String {
+        format!("before-epoch-{}-ledger", self.resume.epoch)
+    }
+
+    /// Executes the blocks up to the base, and then the resume. It waits for the other signers' peers as long as that takes.
+    /// Nothing else may execute blocks or judge other peers' proofs meanwhile: those may be of the abandoned chain.
+    ///
+    /// # Errors
+    /// The ledger is on another chain, or the resume does not hold. This peer's store or engine fails.
+    pub async fn carry_out(self, peers: &Arc<Peers>, options: &PeerOptions) -> Result<()> {
+        if let Err(error) = self.replay(peers, options).await {
+            tracing::warn!(%error, "the former ledger cannot be replayed: the other signers are asked for the rest");
+        }
+        let mut pauses = 0_u64;
+        while peers.chain.newest().header.height < self.resume.base.height {
+            let height = peers.chain.newest().header.height;
+            peers.links.follow_configuration();
+            for link in self
+                .resume
+                .signers
+                .keys()
+                .filter_map(|actor| peers.links.of_actor(actor))
+            {
+                if let Err(why) = self.fetch(peers, &link).await? {
+                    tracing::debug!(peer = %link.actor, why, "no more blocks from this peer");
+                }
+            }
+            if peers.chain.newest().header.height == height {
+                if pauses.is_multiple_of(PAUSES_BETWEEN_NOTES) {
+                    let base = self.resume.base.height;
+                    tracing::warn!(
+                        height,
+                        base,
+                        "waiting for the blocks up to the base of the resume: start the other signers' peers"
+                    );
+                }
+                pauses += 1;
+                tokio::time::sleep(PAUSE).await;
+            }
+        }
+        peers.chain.store.set_restoring(None)?;
+        let (epoch, proposal) = (self.resume.epoch, self.approved.proposal);
+        let executed = peers
+            .executor
+            .run(move |executor| executor.resume(proposal))
+            .await;
+        executed.map_err(|_| ChainError::Stopped)??;
+        tracing::warn!(
+            epoch,
+            height = peers.chain.newest().header.height,
+            "the resume is executed"
+        );
+        peers.links.follow_configuration();
+        Ok(())
+    }
+
+    /// Executes again the blocks that the former ledger shares with the base's chain.
+    async fn replay(&self, peers: &Peers, options: &PeerOptions) -> Result<()> {
+        let Some(former) = self.former_ledger(options)? else {
+            return Ok(());
+        };
+        let view = former.view();
+        for height in peers.chain.newest().header.height + 1..=self.shared_height(&view) {
+            let block = view
+                .block(height)?
+                .with_context(|| format!("block {height} is missing"))?;
+            let mut votes = former.votes(height)?;
+            votes.retain(|(_, vote)| vote.is_authentic());
+            peers.chain.store.save_votes(&votes)?;
+            peers.executor.import(block, None).await?;
+        }
+        Ok(())
+    }
+
+    /// The highest height at which a ledger is known to be on the base's chain.
+    fn shared_height(&self, view: &View) -> u64 {
+        let is_shared = |header: &&Header| {
+            view.header(header.height)
+                .is_ok_and(|own| own.as_ref() == Some(header))
+        };
+        self.approved
+            .headers
+            .iter()
+            .rfind(is_shared)
+            .map_or(0, |header| header.height)
+    }
+
+    /// Executes one signer's blocks up to the base. The inner error is that peer's fault.
+    async fn fetch(&self, peers: &Arc<Peers>, link: &Arc<Link>) -> Result<Result<(), String>> {
+        // The base may lie above an earlier resume.
+        learn_changes(&peers.chain, link).await;
+        let certified = self
+            .approved
+            .headers
+            .first()
+            .map_or(0, |first| first.height.saturating_sub(1));
+        if let Err(why) = fetch_up_to(peers, link, Some(certified)).await? {
+            return Ok(Err(why));
+        }
+        // The window or the barrier may hold this peer back.
+        for height in peers.chain.agreement.final_height() + 1..=peers.chain.newest().header.height {
+            let Ok(proof) = fetch_proof(&peers.chain, link, height).await else {
+                break;
+            };
+            self.take_proof(peers, &proof)?;
+        }
+        while let Some(header) = self.header(peers.chain.newest().header.height + 1) {
+            ensure!(
+                header.previous == peers.chain.newest().header.digest(),
+                "this peer's ledger is not on the chain that the actors resume: move `ledger` out of the data directory, and start again"
+            );
+            if let Err(why) = self
+                .fetch_known(peers, link, (header.height, header.digest()))
+                .await?
+            {
+                return Ok(Err(why));
+            }
+        }
+        Ok(Ok(()))
+    }
+
+    /// Takes a verified proof, unless it is of an abandoned block.
+    fn take_proof(&self, peers: &Peers, proof: &FinalHeaderProof) -> Result<()> {
+        let header = proof.certified_header();
+        if self.approved.headers.contains(header)
+            || peers.chain.header_at(header.height) == Some(header.digest())
+        {
+            take_certificate(peers, proof)?;
+        }
+        Ok(())
+    }
+
+    /// Executes a block whose header is known, with or without a proof.
+    async fn fetch_known(
+        &self,
+        peers: &Peers,
+        link: &Link,
+        (height, digest): (u64, Digest),
+    ) -> Result<Result<(), String>> {
+        let fetched = async {
+            let reply = fetch_one(link, Fetch::Executed, height).await?;
+            Ok((
+                endorsed_block(&reply.block, digest)?,
+                checked_proof(&peers.chain, &reply).await,
+            ))
+        };
+        let (block, proof) = match fetched.await {
+            Ok(fetched) => fetched,
+            Err(why) => return Ok(Err(why)),
+        };
+        if let Ok(proof) = proof {
+            self.take_proof(peers, &proof)?;
+        }
+        match peers.executor.import(block, None).await {
+            Err(ChainError::Foreign { why, .. }) => Ok(Err(why)),
+            imported => Ok(Ok(imported?)),
+        }
+    }
+}

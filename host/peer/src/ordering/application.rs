@@ -1,0 +1,315 @@
+//! What Raft drives: validates what a leader wants to append, applies what is committed.
+
+use super::Ordering;
+use super::backdating::check_not_backdated;
+use super::block_time::{TimeError, check_time, slowest_clock_nano};
+use super::committed::{check_calls, execute_committed};
+use super::lookahead::check_lookahead;
+use super::proposal_budget::{Charge, Progress, ProposalBudgets, charged_bytes};
+use super::proposal_cache::CachedProposal;
+use crate::chain::{Chain, Executed, leader_certificate, ordered_at};
+use crate::evidence::check_proposals;
+use crate::intake::inspect;
+use crate::sync::catch_up;
+use e2l_consensus::{
+    Application, ApplicationError, Committed, Incoming, OrderedAt, Refusal, Retry, SnapshotPoint,
+};
+use e2l_core::Group;
+use e2l_execution::{VoidProposal, check_proposal, is_preparing};
+use e2l_ledger::{Canonical, Certificate, Digest, InForce, PackedProposal, ProposalHeader, SignedProposal};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use std::sync::Arc;
+use tokio::time::Instant;
+
+/// Why a proposal must not be appended.
+struct Objection {
+    why: String,
+    retry: Retry,
+}
+
+impl From<String> for Objection {
+    fn from(why: String) -> Self {
+        let retry = Retry::Never;
+        Self { why, retry }
+    }
+}
+
+impl From<TimeError> for Objection {
+    fn from(error: TimeError) -> Self {
+        let retry = match error {
+            TimeError::Refused(_) => Retry::Later,
+            TimeError::ClocksUnknown => Retry::Soon,
+            TimeError::SignerUnknown(_) => Retry::WhenApplied,
+        };
+        let why = error.to_string();
+        Self { why, retry }
+    }
+}
+
+/// An objection that the blocks below the proposal may remove.
+fn early(why: String) -> Objection {
+    let retry = Retry::WhenApplied;
+    Objection { why, retry }
+}
+
+/// Whether a proposal is for the height after the newest block. Only then can the rules be checked that depend on the state.
+fn comes_next(chain: &Chain, header: &ProposalHeader, newest: u64) -> bool {
+    header.height == newest.saturating_add(1) && !chain.is_at_barrier()
+}
+
+/// The ledger, as one Raft group sees it.
+pub struct LedgerApplication {
+    ordering: Arc<Ordering>,
+    group: Group,
+    /// The configuration of all blocks that the group orders.
+    config: Arc<InForce>,
+    /// The latest time of a proposal that this peer has accepted. It stays acceptable if the clock is put back.
+    latest_nano: Mutex<i64>,
+    budgets: ProposalBudgets,
+}
+
+impl LedgerApplication {
+    /// Connects a group to the chain.
+    pub fn new(ordering: Arc<Ordering>, group: Group, config: Arc<InForce>) -> Self {
+        Self {
+            ordering,
+            group,
+            config,
+            latest_nano: Mutex::new(i64::MIN),
+            budgets: ProposalBudgets::default(),
+        }
+    }
+
+    /// One proposal that a leader wants to append.
+    fn judge(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
+        // This comes first, because it is cheap. A follower that lags is sent many proposals that must wait.
+        let packed = PackedProposal::decode(entry.payload).map_err(|error| error.to_string())?;
+        check_lookahead(&packed, self.ordering.chain.newest().header.height).map_err(early)?;
+        check_not_backdated(&self.ordering.peers, leader, &packed)?;
+        match self.check_content(leader, entry) {
+            // The leader may have taken it before it could judge it, and cannot drop it. Refusing would end every term of that leader.
+            // The chain checks all rules again, except for the time.
+            Err(_) if entry.is_inherited => self.check_time(leader, &packed.header)?,
+            checked => checked?,
+        }
+        self.check_room(leader, entry, &packed)
+    }
+
+    /// Checks that the leader's budget has room for an entry, and counts it.
+    fn check_room(
+        &self,
+        leader: u64,
+        entry: &Incoming<'_>,
+        packed: &PackedProposal,
+    ) -> Result<(), Objection> {
+        let charge = Charge {
+            index: entry.index,
+            bytes: charged_bytes(
+                entry.payload.len(),
+                packed.envelopes.iter().map(|envelope| envelope.unpacked_size()),
+            ),
+            is_inherited: entry.is_inherited,
+        };
+        let progress = Progress {
+            block: self.ordering.chain.newest().ordered.index,
+            applied: entry.applied,
+        };
+        if self.budgets.has_room(leader, charge, progress, Instant::now()) {
+            return Ok(());
+        }
+        Err(early(
+            "its leader has sent much, and no block came of it yet".to_owned(),
+        ))
+    }
+
+    fn check_content(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
+        let config = &self.config;
+        let inspected = inspect(&self.ordering.intake, entry.payload, &config.limits)
+            .map_err(|error| error.to_string())?;
+        let proposal = &inspected.proposal;
+        let header = &proposal.header;
+        if header.term > entry.term {
+            return Err(format!(
+                "it is signed for term {}, its log entry has term {}",
+                header.term, entry.term
+            )
+            .into());
+        }
+        let certificate =
+            leader_certificate(&self.ordering.chain, proposal).map_err(|error| error.to_string())?;
+        // A peer that has still to execute the blocks below may not know the leader's certificate yet. The chain checks it again, with the
+        // ledger's state, before the proposal becomes a block.
+        let certificate =
+            certificate.ok_or_else(|| early("its signer's certificate is not known here".to_owned()))?;
+        let ordering = &self.ordering;
+        check_proposal(
+            proposal,
+            &certificate,
+            &ordering.chain.network,
+            config,
+            &ordering.chain.signatures,
+        )
+        .map_err(|error| error.to_string())?;
+        check_calls(&inspected).map_err(|void| void.to_string())?;
+        self.check_not_idle(proposal)?;
+        self.check_quota(proposal)?;
+        self.check_time(leader, header)?;
+        self.verify_envelopes(proposal);
+        let limits = config.limits.clone();
+        let kept = CachedProposal { inspected, limits };
+        self.ordering.proposals.keep(entry.payload.clone(), kept);
+        Ok(())
+    }
+
+    /// No leader may date a block far ahead of this peer's clock.
+    fn check_time(&self, leader: u64, header: &ProposalHeader) -> Result<(), Objection> {
+        let reached_nano = self
+            .ordering
+            .chain
+            .newest()
+            .header
+            .time_nano
+            .max(*self.latest_nano.lock());
+        check_time(&self.ordering.peers, leader, header.time_nano, reached_nano)?;
+        let mut latest = self.latest_nano.lock();
+        *latest = header.time_nano.max(*latest);
+        Ok(())
+    }
+
+    /// A proposal with nothing in it is refused if it comes next and no preparation needs a block. Of one that comes later
+    /// only the state of blocks that this peer has still to execute says whether it is needed: the chain asks that.
+    fn check_not_idle(&self, proposal: &SignedProposal) -> Result<(), String> {
+        let newest = self.ordering.chain.newest();
+        if !proposal.envelopes.is_empty()
+            || !comes_next(&self.ordering.chain, &proposal.header, newest.header.height)
+            || is_preparing(&newest.view).map_err(|error| error.to_string())?
+        {
+            return Ok(());
+        }
+        Err(VoidProposal::Empty.to_string())
+    }
+
+    /// A leader whose proposals were refused too often is not heard: no block would come of what it sends, and the log would grow. What comes
+    /// later the chain judges.
+    fn check_quota(&self, proposal: &SignedProposal) -> Result<(), String> {
+        let chain = &self.ordering.chain;
+        let header = &proposal.header;
+        let used = chain.quota_use(&header.leader);
+        let used = used.map_err(|error| error.to_string())?;
+        if !comes_next(chain, header, chain.newest().header.height)
+            || used.may_propose(self.config.limits.actor_daily_bytes, header.time_nano)
+        {
+            return Ok(());
+        }
+        Err(VoidProposal::LeaderOverQuota(header.leader.to_string()).to_string())
+    }
+
+    /// Checks the senders' signatures now, off the execution thread, so that execution finds them checked. A
+    /// bad one does not make the proposal bad: its envelope gets its code when it is executed.
+    fn verify_envelopes(&self, proposal: &SignedProposal) {
+        let brought: Vec<Certificate> = proposal
+            .certificates
+            .iter()
+            .filter_map(|der| Certificate::parse(der).ok())
+            .collect();
+        for envelope in &proposal.envelopes {
+            let digest = envelope.signature().certificate;
+            let certificate = brought
+                .iter()
+                .find(|certificate| certificate.digest() == digest)
+                .cloned();
+            let certificate = certificate.or_else(|| self.ordering.chain.certificate(&digest).ok().flatten());
+            if let Some(certificate) = certificate {
+                let (signed, signature) = (envelope.signed_digest(), envelope.signature());
+                if let Err(error) = self
+                    .ordering
+                    .chain
+                    .signatures
+                    .verify(&signed, signature, &certificate)
+                {
+                    tracing::warn!(sender = %envelope.sender(), %error, "a proposed envelope will be refused");
+                }
+            }
+        }
+    }
+}
+
+impl Application for LedgerApplication {
+    fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>> {
+        async {
+            execute_committed(&self.ordering, self.group, entries)
+                .await
+                .map_err(|error| ApplicationError::new(&error))
+        }
+        .boxed()
+    }
+
+    fn snapshot_point(&self) -> Option<SnapshotPoint> {
+        let chain = &self.ordering.chain;
+        if let Some(finalized) = chain.finalized() {
+            return Some(point_of(&finalized.at)).filter(|point| point.height > 0);
+        }
+        // After a start no final state is known until the newest block is final. A follower may have to endorse that block, and may need this pointer first.
+        let height = chain.agreement.final_height();
+        let proposal = chain.newest().view.proposal_statement(height).ok()??;
+        Some(SnapshotPoint {
+            height,
+            header: chain.header_at(height)?.0,
+            ordered: ordered_at(&chain.anchor, &proposal.header),
+        })
+    }
+
+    fn newest_block(&self) -> SnapshotPoint {
+        point_of(&self.ordering.chain.newest())
+    }
+
+    fn validate(&self, leader: u64, entries: &[Incoming<'_>]) -> Result<(), Refusal> {
+        if let Some(first) = entries.first() {
+            self.budgets.release_above(first.last);
+        }
+        for entry in entries {
+            self.judge(leader, entry).map_err(|objection| Refusal {
+                index: entry.index,
+                why: objection.why,
+                retry: objection.retry,
+            })?;
+        }
+        Ok(())
+    }
+
+    fn contradiction(&self, held: &[u8], sent: &[u8]) {
+        // Only what was signed counts: it need not unpack.
+        let signed = |bytes| PackedProposal::decode(bytes).map(PackedProposal::into_statement);
+        let (Ok(held), Ok(sent)) = (signed(held), signed(sent)) else {
+            return;
+        };
+        if let Err(error) = check_proposals(&self.ordering.evidence_pool, &held, &sent) {
+            tracing::error!(%error, "evidence cannot be kept");
+        }
+    }
+
+    fn catch_up(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>> {
+        catch_up(&self.ordering.peers, height, Digest(header)).boxed()
+    }
+
+    fn slowest_clock_nano(&self) -> i64 {
+        slowest_clock_nano(&self.ordering.peers)
+    }
+
+    fn executed_index(&self, node: u64) -> Option<u64> {
+        let (link, newest) = (self.ordering.peers.links.get(node)?, self.ordering.chain.newest());
+        let claimed = self.ordering.peers.heard.heights(&link.actor).0;
+        let proposal = newest.view.proposal_statement(claimed.min(newest.header.height));
+        Some(proposal.ok()??.header.raft_index)
+    }
+}
+
+fn point_of(block: &Executed) -> SnapshotPoint {
+    SnapshotPoint {
+        height: block.header.height,
+        header: block.header.digest().0,
+        ordered: block.ordered,
+    }
+}

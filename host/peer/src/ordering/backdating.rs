@@ -1,0 +1,133 @@
+//! Notices a leader that puts new batches into a block with an old time. Readers select blocks by time, and would miss those events.
+//!
+//! An old time alone proves nothing, because a follower that lags is sent old blocks. A newer batch alone proves nothing either, because
+//! its collector's clock may be ahead. An honest proposal can even have both, and refusing it can stop ordering. So a small
+//! difference only raises an alarm. This check depends on clocks. It is not a rule of the ledger, and proven blocks skip it.
+
+use super::block_time::TimeError;
+use crate::base::Cause;
+use crate::chain::{Chain, check_signed};
+use crate::intake::Pooled;
+use crate::sync::Peers;
+use e2l_client::UNNOTICED_BACKDATING_NANO;
+use e2l_ledger::{Certificate, Envelope, PackedProposal, ProposalHeader, SignedProposal, StatementHeader};
+use e2l_reader::rfc3339;
+use tokio::time::Instant;
+
+const SECOND: i64 = 1_000_000_000;
+/// A proposal that is dated back further is refused. It must be less than a day, or events are filed under the wrong day.
+const REFUSED_NANO: i64 = 12 * 3600 * SECOND;
+
+/// Checks a proposal that comes from the peer with this Raft id.
+///
+/// # Errors
+/// It is dated back too far, or this peer cannot tell yet.
+pub fn check_not_backdated(peers: &Peers, sender: u64, proposal: &PackedProposal) -> Result<(), TimeError> {
+    let chain = &peers.chain;
+    let (config, header) = (chain.config(), &proposal.header);
+    let batches = || {
+        proposal
+            .envelopes
+            .iter()
+            .filter_map(|envelope| match &envelope.statement {
+                StatementHeader::Batch(batch) => Some(batch.created_nano),
+                StatementHeader::Request(_) => None,
+            })
+    };
+    if behind_nano(header.time_nano, batches(), i64::MAX) <= REFUSED_NANO {
+        return Ok(());
+    }
+    // Check the signature before the clock. Otherwise this peer could accept a forged header that names it as the signer.
+    // The other peers would blame it when it passes that header on.
+    let certificate =
+        check_signed(chain, &proposal.clone().into_statement()).map_err(TimeError::SignerUnknown)?;
+    let (behind, signer) = (
+        behind_nano(header.time_nano, batches(), peers.process.now_nano()),
+        &header.leader.actor,
+    );
+    if behind <= REFUSED_NANO
+        || is_void_for_good(chain, header, &certificate)
+        || header.time_nano <= peers.clocks.accepted_nano()
+        // If another actor passes it on, one of the two is honest and has checked it.
+        || config.actor_of_raft_id(sender).is_some_and(|(actor, _)| actor.name != *signer)
+        || is_executed_elsewhere(peers, header)
+    {
+        return Ok(());
+    }
+    let is_heard = |actor: &str| actor == signer || peers.heard.is_linked(actor);
+    if peers.clocks.has_just_started(Instant::now()) && !chain.other_voters(&config).all(is_heard) {
+        return Err(TimeError::ClocksUnknown);
+    }
+    Err(TimeError::Refused(describe(header, behind)))
+}
+
+/// Raises the alarm if a proposal that becomes a block looks backdated. A leader's first such block has the earliest time, so its alarm stays.
+pub fn report_backdated(peers: &Peers, proposal: &SignedProposal) {
+    let batches = proposal
+        .envelopes
+        .iter()
+        .filter_map(|envelope| created_nano(envelope));
+    let behind = behind_nano(proposal.header.time_nano, batches, peers.process.now_nano());
+    if behind > UNNOTICED_BACKDATING_NANO && !is_executed_elsewhere(peers, &proposal.header) {
+        peers.process.alarms.raise_once(
+            Cause::Backdated(proposal.header.leader.actor.clone()),
+            describe(&proposal.header, behind),
+        );
+    }
+}
+
+/// Whether this peer's clock is so slow that all followers would soon refuse a proposal with this time and these envelopes.
+pub fn would_be_backdated(peers: &Peers, time_nano: i64, cut: &[Pooled]) -> bool {
+    let batches = cut.iter().filter_map(|pooled| created_nano(&pooled.envelope));
+    let config = peers.chain.config();
+    let clocks = peers
+        .chain
+        .other_voters(&config)
+        .filter_map(|actor| peers.clocks.of(actor, Instant::now()));
+    let slowest = clocks.map(|clock| clock.earliest_nano).min();
+    slowest.is_some_and(|clock| behind_nano(time_nano, batches, clock) > REFUSED_NANO / 2)
+}
+
+/// Whether no new block can ever come of this proposal. A liar can sign such a proposal with an honest peer's old key, so refusing it could blame that peer.
+fn is_void_for_good(chain: &Chain, header: &ProposalHeader, signer: &Certificate) -> bool {
+    let newest = &chain.newest().header;
+    header.height <= newest.height
+        || header.time_nano < newest.time_nano
+        || !(signer.not_before()..=signer.not_after()).contains(&header.time_nano.div_euclid(SECOND))
+        || chain.config().revokes(signer)
+}
+
+/// Whether a voter other than the signer has executed this height.
+fn is_executed_elsewhere(peers: &Peers, header: &ProposalHeader) -> bool {
+    let config = peers.chain.config();
+    let mut others = peers
+        .chain
+        .other_voters(&config)
+        .filter(|actor| *actor != header.leader.actor);
+    others.any(|actor| peers.heard.heights(actor).0 >= header.height)
+}
+
+fn describe(header: &ProposalHeader, behind_nano: i64) -> String {
+    format!(
+        "{} has dated block {} at {}, which is {} s before one of its batches and this peer's clock; that can hide events from \
+         readings by time: see \"A block is backdated\" in docs/how-to/alarms.md",
+        header.leader.actor,
+        header.height,
+        rfc3339(header.time_nano),
+        behind_nano / SECOND,
+    )
+}
+
+fn created_nano(envelope: &Envelope) -> Option<i64> {
+    match envelope {
+        Envelope::Batch(batch) => Some(batch.header.created_nano),
+        Envelope::Request(_) => None,
+    }
+}
+
+/// How far a time is behind both the newest of these batches and a clock; 0 without batches.
+fn behind_nano(time_nano: i64, batches: impl Iterator<Item = i64>, clock_nano: i64) -> i64 {
+    batches
+        .max()
+        .map_or(0, |newest| newest.min(clock_nano).saturating_sub(time_nano))
+}

@@ -1,0 +1,140 @@
+//! Executes committed entries. Raft has ordered them, but a leader may lie: an entry that breaks a rule is void on every peer.
+
+use super::Ordering;
+use super::backdating::report_backdated;
+use crate::chain::{BlockExecutor, Chain, ChainError, ordered_at};
+use crate::intake::inspect;
+use e2l_consensus::{Committed, OrderedAt};
+use e2l_core::{Group, Refusal, Source};
+use e2l_execution::VoidProposal;
+use e2l_ledger::{Canonical, InspectedProposal, PackedProposal, PackedProposalError};
+use std::sync::Arc;
+
+/// Why a committed proposal is void.
+#[derive(Debug, thiserror::Error)]
+pub enum Void {
+    #[error(transparent)]
+    Encoding(#[from] PackedProposalError),
+    #[error(transparent)]
+    Rule(#[from] VoidProposal),
+    #[error("it was signed for {signed}, and appended as {appended}")]
+    Entry { signed: OrderedAt, appended: OrderedAt },
+    #[error("it was signed for {signed}, which does not come after that of the newest block, {newest}")]
+    Behind { signed: OrderedAt, newest: OrderedAt },
+    #[error("an envelope has other calls than its sender has signed")]
+    Calls,
+}
+
+/// Checks that each envelope has the calls that its header names. No signature covers other calls. With them a leader could give each peer
+/// another block, or have an honest sender's batch refused.
+pub fn check_calls(inspected: &InspectedProposal) -> Result<(), Void> {
+    match inspected.inspections.iter().all(|envelope| envelope.described) {
+        true => Ok(()),
+        false => Err(Void::Calls),
+    }
+}
+
+/// Executes a group's committed entries, each when the window allows it. It never returns if the peer halts or stops before.
+///
+/// # Errors
+/// The store or the engine failed. The peer must stop.
+pub async fn execute_committed(
+    ordering: &Arc<Ordering>,
+    group: Group,
+    mut entries: Vec<Committed>,
+) -> Result<(), ChainError> {
+    loop {
+        let (mut progress, owned) = (ordering.chain.agreement.watch(), ordering.clone());
+        let executed = ordering
+            .peers
+            .executor
+            .run(move |executor| apply(&owned, executor, group, entries));
+        entries = executed.await.map_err(|_| ChainError::Stopped)??;
+        if entries.is_empty() {
+            return Ok(());
+        }
+        // The chain has the sender, so the channel stays open.
+        let _ = progress.changed().await;
+    }
+}
+
+/// Returns the entries from the first proposal on that must wait, for finality or for the next start.
+fn apply(
+    ordering: &Ordering,
+    executor: &mut BlockExecutor,
+    group: Group,
+    entries: Vec<Committed>,
+) -> Result<Vec<Committed>, ChainError> {
+    let chain = &ordering.chain;
+    let mut entries = entries.into_iter();
+    while let Some(entry) = entries.next() {
+        let is_open = match chain.agreement.may_execute(Source::Raft(group)) {
+            // A block has closed the group, so its later entries are void.
+            Err(Refusal::OtherGroup) => break,
+            allowed => allowed.is_ok() && !ordering.process.shutdown.has_begun(),
+        };
+        let (ordered, Some(bytes)) = (entry.ordered, &entry.proposal) else {
+            continue;
+        };
+        if !is_open && !is_executed(chain, bytes) {
+            return Ok([entry].into_iter().chain(entries).collect());
+        }
+        match judge(ordering, executor, bytes, ordered)? {
+            Ok(inspected) => {
+                report_backdated(&ordering.peers, &inspected.proposal);
+                executor.execute(inspected)?;
+                continue;
+            }
+            // A restored ledger is ahead of Raft, which offers its proposals again.
+            Err(_) if is_executed(chain, bytes) => {
+                tracing::debug!(%ordered, "a committed proposal is executed already")
+            }
+            Err(why) => tracing::warn!(%ordered, %why, "a committed proposal is void: no block comes of it"),
+        }
+        ordering.intake.pool.unpropose();
+    }
+    Ok(Vec::new())
+}
+
+/// Whether a proposal is of a height that this peer has executed before Raft came to it.
+fn is_executed(chain: &Chain, bytes: &[u8]) -> bool {
+    PackedProposal::decode(bytes).is_ok_and(|packed| packed.header.height <= chain.newest().header.height)
+}
+
+/// The proposal of an entry, if the next block can come of it.
+fn judge(
+    ordering: &Ordering,
+    executor: &BlockExecutor,
+    bytes: &[u8],
+    appended: OrderedAt,
+) -> Result<Result<InspectedProposal, Void>, ChainError> {
+    let limits = &executor.config().limits;
+    // What was inspected under other limits is inspected again: every peer must come to the same end.
+    let inspected = match ordering.proposals.take(bytes) {
+        Some(kept) if kept.limits == *limits => kept.inspected,
+        _ => match inspect(&ordering.intake, bytes, limits) {
+            Ok(inspected) => inspected,
+            Err(error) => return Ok(Err(error.into())),
+        },
+    };
+    let checked = executor.check(&inspected.proposal)?.map_err(Void::from);
+    let checked = checked.and_then(|()| check_calls(&inspected));
+    Ok(checked
+        .and_then(|()| check_entry(&ordering.chain, &inspected, appended))
+        .map(|()| inspected))
+}
+
+/// Checks that a proposal was signed for its entry of the log, and that this comes after the newest block's.
+fn check_entry(chain: &Chain, inspected: &InspectedProposal, appended: OrderedAt) -> Result<(), Void> {
+    let (signed, newest) = (
+        ordered_at(&chain.anchor, &inspected.proposal.header),
+        chain.newest().ordered,
+    );
+    if signed != appended {
+        return Err(Void::Entry { signed, appended });
+    }
+    if !signed.follows(&newest) {
+        return Err(Void::Behind { signed, newest });
+    }
+    Ok(())
+}

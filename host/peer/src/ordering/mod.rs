@@ -1,0 +1,216 @@
+//! Owns the running Raft group. Each configuration has a group of its own, with fixed voters.
+//!
+//! ```text
+//!   block H changes the configuration        H is final here
+//!   ──── old group orders ────►│ later entries are void │ shut down ─► empty the log ─► note the group ─► vote
+//! ```
+//!
+//! The signer file notes a group before the peer votes in it. So a peer that has lost that group's log halts, and never votes twice.
+//!
+//! ```text
+//!   leader:    pool ─► proposer ─► Raft ─┐
+//!   follower:  application checks ─► Raft ┴─► committed ─► executor
+//! ```
+
+mod application;
+mod backdating;
+mod block_time;
+mod committed;
+mod lookahead;
+mod pending_certificates;
+mod proposal_budget;
+mod proposal_cache;
+mod proposer;
+mod reach;
+mod transport;
+
+pub use block_time::{check_ledger_time, compare_clocks};
+pub use reach::{does_not_call, watch_reach};
+
+use crate::base::{Process, RaftSettings};
+use crate::chain::Chain;
+use crate::evidence::EvidencePool;
+use crate::intake::Intake;
+use crate::sync::Peers;
+use anyhow::{Result, bail};
+use application::LedgerApplication;
+use e2l_client::wire::Outlook;
+use e2l_consensus::{Leadership, RaftNode, RaftOptions, RaftRole};
+use e2l_core::Group;
+use e2l_store::RaftLog;
+use parking_lot::Mutex;
+use proposal_cache::ProposalCache;
+use proposer::propose;
+use std::sync::{Arc, Weak};
+use tokio::sync::watch;
+use transport::GroupTransport;
+
+/// This peer's part in ordering, across groups.
+pub struct Ordering {
+    process: Arc<Process>,
+    chain: Arc<Chain>,
+    evidence_pool: Arc<EvidencePool>,
+    peers: Arc<Peers>,
+    intake: Arc<Intake>,
+    proposals: ProposalCache,
+    /// [`Groups::run`] owns the node, which holds this room in turn.
+    running: Mutex<Option<(Group, Weak<RaftNode>)>>,
+    leadership: watch::Sender<Leadership>,
+}
+
+impl Ordering {
+    /// Votes in no group yet.
+    pub fn new(peers: Arc<Peers>, intake: Arc<Intake>) -> Arc<Self> {
+        Arc::new(Self {
+            process: peers.process.clone(),
+            chain: peers.chain.clone(),
+            evidence_pool: peers.evidence_pool.clone(),
+            peers,
+            intake,
+            proposals: ProposalCache::default(),
+            running: Mutex::default(),
+            leadership: watch::Sender::new(outside(0)),
+        })
+    }
+
+    /// The group in which this peer votes now, and its Raft node.
+    pub fn running(&self) -> Option<(Group, Arc<RaftNode>)> {
+        let (group, raft) = self.running.lock().clone()?;
+        Some((group, raft.upgrade()?))
+    }
+
+    /// What this peer tells the others. It names only a leader that it has heard itself.
+    pub fn outlook(&self) -> Outlook {
+        let leadership = self.leadership.borrow().clone();
+        Outlook {
+            has_work: self.intake.has_work(),
+            term: leadership.term,
+            leader: leadership.leader.unwrap_or_default(),
+            epoch: self.chain.config().epoch,
+        }
+    }
+
+    /// Follows who leads. Outside a group this peer is a learner, and knows no leader.
+    pub fn leadership(&self) -> watch::Receiver<Leadership> {
+        self.leadership.subscribe()
+    }
+
+    /// Shuts the running group down, if there is one.
+    pub async fn leave(&self) {
+        let running = self.running();
+        *self.running.lock() = None;
+        self.leadership.send_modify(|known| *known = outside(known.term));
+        if let Some((_, raft)) = running {
+            raft.shutdown().await;
+        }
+    }
+
+    async fn follow(&self, mut leadership: watch::Receiver<Leadership>) {
+        leadership.mark_changed();
+        while leadership.changed().await.is_ok() {
+            self.leadership
+                .send_replace(leadership.borrow_and_update().clone());
+        }
+    }
+}
+
+fn outside(term: u64) -> Leadership {
+    Leadership {
+        term,
+        role: RaftRole::Learner,
+        leader: None,
+    }
+}
+
+/// Runs one group after the other.
+pub struct Groups {
+    /// Where the running group is shown.
+    pub ordering: Arc<Ordering>,
+    /// Holds one group's entries at a time.
+    pub log: RaftLog,
+    /// This peer's Raft id.
+    pub raft_id: u64,
+    /// Timeouts, and how much of the log is kept.
+    pub settings: RaftSettings,
+}
+
+impl Groups {
+    /// Votes in each group whose configuration has this peer's key. Runs until the process ends. A failure stops the peer.
+    pub async fn run(self) {
+        loop {
+            if let Err(error) = self.run_next().await {
+                return self
+                    .ordering
+                    .process
+                    .shutdown
+                    .demand(format!("ordering has stopped: {error}"));
+            }
+        }
+    }
+
+    async fn run_next(&self) -> Result<()> {
+        let (ordering, group) = (&self.ordering, self.join().await?);
+        let raft = Arc::new(self.start(group).await?);
+        *self.ordering.running.lock() = Some((group, Arc::downgrade(&raft)));
+        tracing::info!(
+            opened_at = group.opened_by.height,
+            "this peer votes in a Raft group"
+        );
+        let mut fatal = raft.fatal();
+        tokio::select! {
+            () = ordering.chain.agreement.until(|agreement| agreement.group() != Some(group)) => {}
+            _ = fatal.wait_for(Option::is_some) => {}
+            () = self.ordering.follow(raft.leadership()) => {}
+            () = propose(ordering, &raft, group) => {}
+        }
+        if let Some(why) = fatal.borrow().clone() {
+            bail!(why);
+        }
+        self.ordering.leave().await;
+        Ok(())
+    }
+
+    /// Waits until this peer may vote in a group, and has that group's log.
+    async fn join(&self) -> Result<Group> {
+        loop {
+            let agreement = &self.ordering.chain.agreement;
+            agreement
+                .until(|agreement| agreement.group().is_some() || agreement.can_join())
+                .await;
+            let (owned, log) = (self.ordering.clone(), self.log.clone());
+            self.ordering
+                .process
+                .blocking(move || owned.chain.agreement.join_group(&log))
+                .await??;
+            if let Some(group) = agreement.group() {
+                return Ok(group);
+            }
+        }
+    }
+
+    async fn start(&self, group: Group) -> Result<RaftNode> {
+        let config = self.ordering.chain.anchor.config_at(group.opened_by.height + 1);
+        let voters = config.voters().map(|(_, peer)| peer.raft_id).collect();
+        let options = RaftOptions {
+            heartbeat_ms: self.settings.heartbeat_ms,
+            election_timeout_min_ms: self.settings.election_min_ms,
+            election_timeout_max_ms: self.settings.election_max_ms,
+            purge_after: self.settings.purge_after,
+            keep: self.settings.keep,
+            scheduler: self.ordering.process.platform.clone(),
+            ..RaftOptions::new(self.raft_id, voters)
+        };
+        let application = LedgerApplication::new(self.ordering.clone(), group, config);
+        let transport = GroupTransport {
+            peers: self.ordering.peers.clone(),
+            group,
+        };
+        Ok(RaftNode::start(
+            options,
+            self.log.clone(),
+            Arc::new(application),
+            Arc::new(transport),
+        )
+        .await?)
+    }
+}

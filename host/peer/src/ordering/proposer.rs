@@ -1,0 +1,383 @@
+//! The leader's work: cuts proposals from the pool, signs them and hands them to Raft, a few at a time.
+
+use super::Ordering;
+use super::backdating::would_be_backdated;
+use super::block_time::{TimeError, check_time};
+use super::pending_certificates::PendingCertificates;
+use super::proposal_cache::{CachedProposal, has_request};
+use crate::chain::Chain;
+use crate::intake::{Intake, Load, Pooled, is_request_on_ledger, refuse, without_stale};
+use bytes::Bytes;
+use e2l_client::refusal;
+use e2l_client::wire::refusal::Reason;
+use e2l_consensus::{Leadership, RaftNode};
+use e2l_core::{Group, WINDOW};
+use e2l_execution::is_preparing;
+use e2l_ledger::{
+    Canonical, Digest, Envelope, InspectedProposal, PackedProposal, ProposalHeader, SignedProposal, Signer,
+    request_fits,
+};
+use futures::stream::{FuturesUnordered, StreamExt};
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+/// Proposals under way at once: one is executed while the next is replicated.
+const IN_FLIGHT: usize = 3;
+/// How long events may wait for the last block to be final, so that they share the next one: each block costs three
+/// peers some milliseconds, whatever is in it.
+const PACE: Duration = Duration::from_millis(20);
+/// How often a leader that waits for finality, or for a block to fill, looks again.
+const RECHECK: Duration = Duration::from_millis(5);
+
+/// Proposes whenever this peer leads a group. Runs until that group's Raft node is gone.
+pub async fn propose(ordering: &Ordering, raft: &RaftNode, group: Group) {
+    let (mut signed, mut leadership) = (Signed::default(), raft.leadership());
+    loop {
+        let now = leadership.borrow_and_update().clone();
+        if now.is_leader() {
+            // Everything of earlier terms must be executed here before the chain can be continued.
+            match raft.linearizable().await {
+                Ok(()) => lead(ordering, raft, group, now.term, &mut leadership, &mut signed).await,
+                Err(error) => {
+                    tracing::debug!(%error, "leadership is not confirmed yet");
+                    tokio::time::sleep(RECHECK).await;
+                }
+            }
+            continue;
+        }
+        if leadership.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+/// The last proposal this peer signed. Two proposals of one term and height would be evidence against it. A
+/// peer leads no term twice, so the record need not outlive the group or the process.
+#[derive(Default)]
+struct Signed {
+    term: u64,
+    height: u64,
+}
+
+/// Where the next proposal goes.
+struct Head {
+    height: u64,
+    proposal: Digest,
+    time_nano: i64,
+    /// Whether the block may change the configuration. What comes after it is cut when that is known: a proposal that breaks a
+    /// rule of its height becomes no block.
+    decides: bool,
+}
+
+impl Head {
+    fn of(header: &ProposalHeader, decides: bool) -> Self {
+        Self {
+            height: header.height,
+            proposal: header.digest(),
+            time_nano: header.time_nano,
+            decides,
+        }
+    }
+
+    /// Whether this peer has still to execute a block that may change the configuration.
+    fn is_undecided(&self, chain: &Chain) -> bool {
+        self.decides && chain.newest().header.height < self.height
+    }
+}
+
+/// The proposal that is about to be cut.
+#[derive(Clone, Copy)]
+struct Next {
+    term: u64,
+    /// Index that Raft will give its entry.
+    raft_index: u64,
+    height: u64,
+    time_nano: i64,
+}
+
+async fn lead(
+    ordering: &Ordering,
+    raft: &RaftNode,
+    group: Group,
+    term: u64,
+    leadership: &mut watch::Receiver<Leadership>,
+    signed: &mut Signed,
+) {
+    tracing::info!(term, "this peer leads");
+    let tip = ordering.chain.newest().header;
+    if signed.term == term && signed.height > tip.height {
+        tracing::warn!(
+            term,
+            height = signed.height,
+            "a proposal became no block: another term begins, which tells the next one from it"
+        );
+        raft.give_up_lead().await;
+        return;
+    }
+    let mut head = Head {
+        height: tip.height,
+        proposal: tip.proposal,
+        time_nano: tip.time_nano,
+        decides: false,
+    };
+    warn_of_time(&head, ordering.process.now_nano());
+    // Nothing but proposals is appended for the rest of this term.
+    let last_entry = raft.reach().last;
+    let mut in_flight = FuturesUnordered::new();
+    let mut changes = ordering.intake.pool.changes();
+    let mut finalized = ordering.chain.watch_finalized();
+    let (mut oldest, mut pending) = (None, PendingCertificates::default());
+    ordering.intake.pool.unpropose();
+    loop {
+        changes.mark_unchanged();
+        finalized.mark_unchanged();
+        let next = Next {
+            term,
+            raft_index: last_entry + 1 + (head.height - tip.height),
+            height: head.height + 1,
+            time_nano: ordering.process.now_nano().max(head.time_nano),
+        };
+        let cut = if in_flight.len() >= IN_FLIGHT || head.is_undecided(&ordering.chain) {
+            Cut::Wait
+        } else if ordering.chain.agreement.next_group() != group {
+            // A block has closed the group.
+            Cut::Wait
+        } else {
+            // A proposal with a wrong time would stay in this peer's log, and a later leader could commit it here alone.
+            match check_time(
+                &ordering.peers,
+                ordering.chain.me.raft_id().unwrap_or_default(),
+                next.time_nano,
+                head.time_nano,
+            ) {
+                Ok(()) => cut(&ordering.intake, next, in_flight.len(), &head, &mut oldest),
+                Err(TimeError::ClocksUnknown | TimeError::SignerUnknown(_)) => Cut::Soon,
+                Err(TimeError::Refused(why)) => {
+                    tracing::warn!(term, why, "this peer cannot date a block: it gives up the lead");
+                    return raft.step_aside().await;
+                }
+            }
+        };
+        if let Cut::Now(envelopes) = cut {
+            if !has_quota(&ordering.chain, next) {
+                tracing::warn!(
+                    term,
+                    "too much of what this peer has proposed was refused: it gives up the lead"
+                );
+                return raft.step_aside().await;
+            }
+            if would_be_backdated(&ordering.peers, next.time_nano, &envelopes) {
+                tracing::warn!(
+                    term,
+                    "this peer's clock is hours behind the others': it gives up the lead"
+                );
+                return raft.step_aside().await;
+            }
+            let inspected = build(&ordering.chain, next, &head, envelopes, &mut pending);
+            head = Head::of(
+                &inspected.proposal.header,
+                may_decide(&ordering.chain, &inspected),
+            );
+            *signed = Signed {
+                term,
+                height: head.height,
+            };
+            let bytes = Bytes::from(PackedProposal::packed_already(&inspected).encode());
+            let limits = ordering.chain.config().limits.clone();
+            ordering
+                .proposals
+                .keep(bytes.clone(), CachedProposal { inspected, limits });
+            let (height, proposed) = (head.height, raft.propose(bytes));
+            in_flight.push(async move { (height, proposed.await) });
+            continue;
+        }
+        let recheck = async {
+            match cut {
+                Cut::Soon => tokio::time::sleep(RECHECK).await,
+                _ => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            Some((height, done)) = in_flight.next() => {
+                if let Err(error) = done {
+                    tracing::info!(term, %error, "a proposal did not get through; this peer proposes no more in this term's turn");
+                    ordering.intake.pool.unpropose();
+                    return;
+                }
+                // A void proposal leaves the chain where it was, and so do all that were built upon it.
+                if ordering.chain.newest().header.height < height {
+                    return;
+                }
+            }
+            _ = changes.changed(), if in_flight.len() < IN_FLIGHT => {}
+            _ = finalized.changed(), if matches!(cut, Cut::Soon) => {}
+            _ = leadership.changed() => {
+                let now = leadership.borrow_and_update().clone();
+                if !now.is_leader() || now.term != term {
+                    tracing::info!(term, "this peer leads no more");
+                    return;
+                }
+            }
+            () = recheck => {}
+        }
+    }
+}
+
+/// Whether the others would still take a proposal of this peer. If the quota cannot be read, they decide.
+fn has_quota(chain: &Chain, next: Next) -> bool {
+    let quota = chain.config().limits.actor_daily_bytes;
+    chain
+        .quota_use(chain.me.member())
+        .map_or(true, |used| used.may_propose(quota, next.time_nano))
+}
+
+/// Clocks that were ahead and have been put right leave the ledger ahead.
+fn warn_of_time(head: &Head, now_nano: i64) {
+    let ahead_s = head.time_nano.saturating_sub(now_nano) / 1_000_000_000;
+    if ahead_s > 0 {
+        tracing::warn!(
+            ahead_s,
+            "the last block is dated after this peer's clock: all blocks get its time until the clock has reached it"
+        );
+    }
+}
+
+/// Whether a block may change the configuration: by a request, or by the step of a preparation that it takes.
+fn may_decide(chain: &Chain, inspected: &InspectedProposal) -> bool {
+    has_request(&inspected.proposal)
+        // What cannot be read is waited for.
+        || is_preparing(&chain.newest().view).unwrap_or(true)
+}
+
+enum Cut {
+    Now(Vec<Pooled>),
+    /// There is something, and it must wait for time or finality.
+    Soon,
+    Wait,
+}
+
+/// Cuts at once when everything before is final; otherwise only full blocks, so that a flood fills them, and what has
+/// waited.
+fn cut(intake: &Intake, next: Next, in_flight: usize, head: &Head, oldest: &mut Option<Instant>) -> Cut {
+    let chain = &intake.chain;
+    let config = chain.config();
+    let limits = &config.limits;
+    let waiting = intake.pool.unproposed(next.term);
+    if waiting == Load::default() {
+        *oldest = None;
+        return cut_empty(chain, in_flight, head);
+    }
+    let final_height = chain.agreement.final_height();
+    let limit = Load {
+        transactions: limits.block_max_transactions,
+        bytes: limits.block_max_bytes,
+    };
+    if head.height.saturating_sub(final_height) >= WINDOW {
+        return Cut::Soon;
+    }
+    let full = waiting.transactions >= limit.transactions || waiting.bytes >= limit.bytes;
+    let since = *oldest.get_or_insert_with(Instant::now);
+    // Nobody waits for events to change the network, least of all that limit.
+    if !full && limits.block_timeout_ms > 0 && !intake.pool.has_requests() {
+        if since.elapsed() < Duration::from_millis(limits.block_timeout_ms) {
+            return Cut::Soon;
+        }
+    } else if !full && in_flight > 0 {
+        return Cut::Wait;
+    } else if !full && head.height > final_height && since.elapsed() < PACE {
+        return Cut::Soon;
+    }
+    *oldest = None;
+    still_valid(intake, next, intake.pool.cut(next.term, limit))
+}
+
+/// Drops the envelopes that became invalid while they waited in the pool.
+fn still_valid(intake: &Intake, next: Next, cut: Vec<Pooled>) -> Cut {
+    let cut = without_outgrown(intake, next.height, without_stale(intake, cut, next.time_nano));
+    if cut.is_empty() { Cut::Soon } else { Cut::Now(cut) }
+}
+
+/// Refuses requests that were within the limits when they were taken, and are not any more: no peer accepts a proposal with
+/// one. Limits on batches are never lowered.
+fn without_outgrown(intake: &Intake, height: u64, mut cut: Vec<Pooled>) -> Vec<Pooled> {
+    let limits = &intake.chain.config().limits;
+    cut.retain(|pooled| {
+        if let Some(why) = is_over(&intake.chain, &pooled.envelope, height) {
+            refuse(intake, pooled, &refusal(Reason::Malformed, why));
+            return false;
+        }
+        let fits = match &*pooled.envelope {
+            Envelope::Batch(_) => true,
+            Envelope::Request(request) => {
+                pooled.envelope.is_within(limits) && request_fits(&request.call, limits)
+            }
+        };
+        if !fits {
+            let why =
+                "it is larger than the network's limits allow by now: make it smaller, or raise them first";
+            refuse(intake, pooled, &refusal(Reason::Malformed, why));
+        }
+        fits
+    });
+    cut
+}
+
+/// Why a request would be refused at this height. What is refused stays on the ledger, and counts against the leader's quota.
+fn is_over(chain: &Chain, envelope: &Envelope, height: u64) -> Option<&'static str> {
+    let Envelope::Request(request) = envelope else {
+        return None;
+    };
+    if request.header.expires_at < height {
+        return Some("its last height has passed while it waited: sign it anew");
+    }
+    is_request_on_ledger(chain, envelope).then_some("it is already on the ledger")
+}
+
+/// With nothing to order the leader cuts a block only for the next step of a preparation, when all below is final.
+fn cut_empty(chain: &Chain, in_flight: usize, head: &Head) -> Cut {
+    let newest = chain.newest();
+    if in_flight > 0 || newest.header.height != head.height {
+        return Cut::Wait;
+    }
+    match is_preparing(&newest.view) {
+        Ok(true) if chain.agreement.final_height() < head.height => Cut::Soon,
+        Ok(true) => Cut::Now(Vec::new()),
+        Ok(false) => Cut::Wait,
+        Err(error) => {
+            tracing::error!(%error, "the state cannot be read");
+            Cut::Wait
+        }
+    }
+}
+
+fn build(
+    chain: &Chain,
+    next: Next,
+    head: &Head,
+    pooled: Vec<Pooled>,
+    pending: &mut PendingCertificates,
+) -> InspectedProposal {
+    let header = ProposalHeader {
+        network: chain.network,
+        leader: chain.me.member().clone(),
+        term: next.term,
+        raft_index: next.raft_index,
+        height: next.height,
+        previous: head.proposal,
+        time_nano: next.time_nano,
+        certificates_root: Digest::ZERO,
+        envelopes_root: Digest::ZERO,
+        envelopes: 0,
+    };
+    let signer = chain.me.signer();
+    let certificates = pending.certificates(chain, next.height, signer.certificate(), &pooled);
+    let (envelopes, inspections): (Vec<_>, _) = pooled
+        .into_iter()
+        .map(|pooled| (pooled.envelope, pooled.inspection))
+        .unzip();
+    InspectedProposal {
+        proposal: SignedProposal::sign(header, certificates, envelopes, &*signer),
+        inspections,
+    }
+}

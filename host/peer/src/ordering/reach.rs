@@ -1,0 +1,90 @@
+//! Whether the other voting peers reach this one. One that calls them and that they cannot call would win elections, and then
+//! get none of the batches and votes that they have for their leader: its port is not the one that the configuration names, or
+//! a firewall closes it.
+
+use super::Ordering;
+use crate::base::Cause;
+use crate::chain::Chain;
+use crate::sync::Peers;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How often it is looked who has called.
+const TICK: Duration = Duration::from_millis(500);
+/// Every peer calls every other one several times a second: who has not for so long does not reach this one.
+const SILENCE: Duration = Duration::from_secs(5);
+/// How long that may last before somebody has to look into it.
+const ALARM_DELAY: Duration = Duration::from_secs(10);
+
+/// Whether so many of the voters, this peer besides, are a majority.
+fn is_majority(calling: usize, voters: usize) -> bool {
+    2 * (calling + 1) > voters
+}
+
+/// Keeps this peer from leading while too few of the others reach it. Runs until the process ends.
+pub async fn watch_reach(ordering: Arc<Ordering>) {
+    let chain = &ordering.chain;
+    let mut ticks = tokio::time::interval(TICK);
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    loop {
+        ticks.tick().await;
+        let config = chain.config();
+        if !chain.me.votes_under(&config) {
+            continue;
+        }
+        let me = &chain.me.member().actor;
+        let others: Vec<&str> = config
+            .voters()
+            .map(|(actor, _)| actor.name.as_str())
+            .filter(|actor| actor != me)
+            .collect();
+        let calling = others
+            .iter()
+            .filter(|actor| !ordering.peers.callers.silent_for(actor, SILENCE));
+        let is_reached = is_majority(calling.count(), others.len() + 1);
+        if let Some((_, raft)) = ordering.running() {
+            raft.reached(is_reached).await;
+        }
+        // Who does not answer either is away, which is another matter.
+        let mut one_way = others;
+        one_way.retain(|actor| does_not_call(&ordering.peers, actor));
+        if one_way.is_empty() {
+            ordering.process.alarms.clear(&Cause::NotReached);
+        } else {
+            ordering
+                .process
+                .alarms
+                .raise(Cause::NotReached, unreached(chain, &one_way));
+        }
+    }
+}
+
+/// Whether an actor's peer has not called this one for a while, and answers it.
+pub fn does_not_call(peers: &Peers, actor: &str) -> bool {
+    peers.callers.silent_for(actor, ALARM_DELAY) && peers.heard.is_linked(actor)
+}
+
+fn unreached(chain: &Chain, by: &[&str]) -> String {
+    let config = chain.config();
+    let address = config
+        .peer_of(chain.me.member())
+        .map_or("", |(_, peer)| peer.address.as_str());
+    format!(
+        "this peer is not reached at {address}, where the configuration says that it is: it hears nothing from the peers of {}, \
+         which answer it. Compare `listen` in peer.toml, port forwarding and firewall with that address",
+        by.join(", ")
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_majority_counts_this_peer() {
+        assert!(is_majority(0, 1));
+        assert!(!is_majority(0, 2) && is_majority(1, 2));
+        assert!(!is_majority(0, 3) && is_majority(1, 3));
+        assert!(!is_majority(1, 4) && is_majority(2, 4));
+    }
+}

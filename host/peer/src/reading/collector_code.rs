@@ -1,0 +1,109 @@
+//! What collectors record by, with proof that the actors have approved it.
+
+use super::Reader;
+use super::proofs::{prove_receipt, prove_value};
+use crate::chain::{Chain, ChainError, NoProof, Unsound, sound_block};
+use crate::integrity::Integrity;
+use e2l_ledger::governance::{ProposalRecord, ProposalStatus, decided_by};
+use e2l_ledger::proof::{CollectorApproval, StateValueProof, last_collector_change};
+use e2l_ledger::{COLLECTOR, Canonical, ChaincodeDefinition, Digest, Envelope, StateKey};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// See the module.
+pub struct CollectorCode {
+    /// The proof; `None` where the genesis says what is in force.
+    pub approval: Option<CollectorApproval>,
+    /// Whose component it is; `None` where none is in force.
+    pub definition: Option<ChaincodeDefinition>,
+}
+
+/// What is in force now.
+///
+/// # Errors
+/// It cannot be read, or not be proven yet.
+pub async fn collector_code(reader: &Arc<Reader>) -> Result<CollectorCode, Unsound> {
+    let versions = reader.chain.anchor.versions();
+    let newest = versions.last();
+    let definition = newest.and_then(|version| version.config.chaincode(COLLECTOR).cloned());
+    let approval = match last_collector_change(&versions) {
+        Some((_, since)) => approval(reader, since.from, since.config.collector_component()).await?,
+        None => None,
+    };
+    Ok(CollectorCode { approval, definition })
+}
+
+/// The approval of a change that is in force from a height on. One of the calls in the block before has decided it.
+async fn approval(
+    reader: &Arc<Reader>,
+    from_height: u64,
+    component: Option<Digest>,
+) -> Result<Option<CollectorApproval>, Unsound> {
+    let owned = reader.clone();
+    let deciding = reader
+        .process
+        .blocking(move || deciding_proposal(&owned.chain, from_height, component));
+    let Some(id) = deciding.await.map_err(|_| ChainError::Stopped)?? else {
+        return Ok(None);
+    };
+    let record = prove_value(reader, StateKey::proposal(&id)).await?;
+    let Some(Ok(proposal)) = record.value.as_deref().map(ProposalRecord::decode) else {
+        return Ok(None);
+    };
+    let owned = reader.clone();
+    let approval = reader
+        .process
+        .blocking(move || with_receipts(&owned.integrity, &proposal, record));
+    approval.await.map_err(|_| ChainError::Stopped)?.map(Some)
+}
+
+/// The proposal that has brought this component into force. Nothing is proven here, because a proof waits for a final block, and a
+/// leader can put a thousand refused approvals beside the true one.
+fn deciding_proposal(
+    chain: &Chain,
+    from_height: u64,
+    component: Option<Digest>,
+) -> Result<Option<Digest>, Unsound> {
+    let approved = decided_at(chain, from_height.saturating_sub(1))?;
+    let newest = chain.newest();
+    for id in approved {
+        let record = newest.view.get(&StateKey::proposal(&id))?;
+        if let Some(Ok(record)) = record.as_deref().map(ProposalRecord::decode)
+            && record.outcome == (ProposalStatus::Active { from_height })
+            && record.proposal.collector() == Some(component)
+        {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
+}
+
+/// Proposals that a block's calls have approved.
+fn decided_at(chain: &Chain, height: u64) -> Result<BTreeSet<Digest>, Unsound> {
+    let Some((block, _)) = sound_block(chain, height)? else {
+        return Err(NoProof::NotFinal(height).into());
+    };
+    let calls = block
+        .proposal
+        .envelopes
+        .iter()
+        .filter_map(|envelope| match &**envelope {
+            Envelope::Request(request) => decided_by(&request.call),
+            Envelope::Batch(_) => None,
+        });
+    Ok(calls
+        .filter_map(|(id, approves)| approves.then_some(id))
+        .collect())
+}
+
+fn with_receipts(
+    integrity: &Integrity,
+    proposal: &ProposalRecord,
+    record: StateValueProof,
+) -> Result<CollectorApproval, Unsound> {
+    let mut approvals = Vec::new();
+    for vote in proposal.votes.values().filter(|vote| vote.approves) {
+        approvals.extend(prove_receipt(integrity, &vote.transaction)?);
+    }
+    Ok(CollectorApproval { record, approvals })
+}

@@ -1,0 +1,199 @@
+//! Collectors, as the ledger has them.
+
+use crate::chain::{Chain, Executed};
+use e2l_ledger::event::Event;
+use e2l_ledger::event::logs::{MAX_HEARTBEAT, Recording, heartbeat_key};
+use e2l_ledger::{Canonical, InvalidName, Member, Role, SenderHead, StateKey};
+use e2l_store::{StoreError, View};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// Most senders of one actor that are read. Each actor has its own count, so it cannot hide another's collectors.
+pub const MOST_SENDERS: usize = 10_000;
+/// Keys read at a time.
+const STRIDE: usize = 1000;
+/// Most bytes of heartbeats that are read of one actor's collectors for an answer.
+const HEARTBEATS: usize = 8 << 20;
+/// Attribute with a heartbeat's interval in seconds.
+const INTERVAL: &str = "every_s";
+
+/// One collector.
+#[derive(Debug, Clone)]
+pub struct CollectorState {
+    /// Who.
+    pub member: Member,
+    /// Its last batch.
+    pub head: SenderHead,
+    /// That batch's block: height, and time in nanoseconds since the Unix epoch.
+    pub last: (u64, i64),
+    /// Statements of its own on the ledger.
+    pub statements: u64,
+    /// The canonical bytes of its newest heartbeat, and the time of that one's block.
+    pub heartbeat: Option<(Vec<u8>, i64)>,
+}
+
+/// The collectors of an actor as of a height, in the order of their names. An empty `actor` means all actors.
+///
+/// # Errors
+/// The store cannot be read, or what is read is damaged.
+pub fn collectors(chain: &Chain, at: &Executed, actor: &str) -> Result<Vec<CollectorState>, StoreError> {
+    let (view, chaincodes) = (&at.view, chaincodes(chain));
+    let mut heads = heads(view)?.collectors;
+    heads.retain(|(member, _)| actor.is_empty() || member.actor == actor);
+    let mut read: BTreeMap<String, usize> = BTreeMap::new();
+    let seen = heads.into_iter().map(|(member, head)| {
+        let read = read.entry(member.actor.clone()).or_default();
+        let newest = match *read < HEARTBEATS {
+            true => heartbeat(view, &chaincodes, &member)?,
+            false => None,
+        };
+        // A decoded event can take ten times as much memory.
+        let newest = newest.map(|(event, time_nano)| (event.encode(), time_nano));
+        *read += newest.as_ref().map_or(0, |(bytes, _)| bytes.len());
+        let height = view
+            .batch(&member, head.incarnation, head.sequence)?
+            .map_or(0, |place| place.height);
+        let time_nano = view.header(height)?.map_or(0, |header| header.time_nano);
+        Ok(CollectorState {
+            last: (height, time_nano),
+            statements: statements(view, &chaincodes, &member)?,
+            heartbeat: newest,
+            member,
+            head,
+        })
+    });
+    seen.collect()
+}
+
+/// Names of the active chaincodes: a collector's events are in one of them.
+pub fn chaincodes(chain: &Chain) -> Vec<String> {
+    let config = chain.config();
+    config.chaincodes.iter().map(|one| one.name.clone()).collect()
+}
+
+/// The collectors' last batches.
+#[derive(Default)]
+pub struct Heads {
+    /// In the order of their names.
+    pub collectors: Vec<(Member, SenderHead)>,
+    /// The actors with more than [`MOST_SENDERS`]. Their further collectors are missing.
+    pub cut: Vec<String>,
+}
+
+/// Reads where each collector stands.
+///
+/// # Errors
+/// The store cannot be read, or what is read is damaged.
+pub fn heads(view: &View) -> Result<Heads, StoreError> {
+    let mut heads = Heads::default();
+    let (mut next, end) = (StateKey::senders(), StateKey::senders_end());
+    let (mut actor, mut count) = (String::new(), 0);
+    loop {
+        let found = view.scan(&next, &end, STRIDE)?;
+        if found.is_empty() {
+            return Ok(heads);
+        }
+        for (key, value) in found {
+            let (member, head) = head(&key, &value)?;
+            if member.actor != actor {
+                (actor, count) = (member.actor.clone(), 0);
+            }
+            count += 1;
+            if count > MOST_SENDERS {
+                heads.cut.push(actor.clone());
+                next = after_actor(&actor);
+                break;
+            }
+            next = StateKey::from_bytes([key.as_bytes(), &[0]].concat());
+            if member.role == Role::Collector {
+                heads.collectors.push((member, head));
+            }
+        }
+    }
+}
+
+fn head(key: &StateKey, value: &[u8]) -> Result<(Member, SenderHead), StoreError> {
+    let corrupt = |why: String| StoreError::corrupt_state(key, why);
+    let text = String::from_utf8_lossy(key.local()).into_owned();
+    let member = text
+        .parse()
+        .map_err(|error: InvalidName| corrupt(error.to_string()))?;
+    let head = SenderHead::decode(value).map_err(|error| corrupt(error.to_string()))?;
+    Ok((member, head))
+}
+
+/// The first key after all senders of an actor: each begins with its name and `/`.
+fn after_actor(actor: &str) -> StateKey {
+    let past = [actor.as_bytes(), &[b'/' + 1]].concat();
+    StateKey::from_bytes([StateKey::senders().as_bytes(), &past].concat())
+}
+
+/// A collector's newest heartbeat, as a contract keeps it (docs/spec/event.md), and the time of its block.
+///
+/// # Errors
+/// The store cannot be read.
+pub fn heartbeat(
+    view: &View,
+    chaincodes: &[String],
+    member: &Member,
+) -> Result<Option<(Event, i64)>, StoreError> {
+    let mut newest: Option<(Event, i64)> = None;
+    for chaincode in chaincodes {
+        let key = StateKey::value(chaincode, &heartbeat_key(&member.actor, &member.name));
+        let Some(kept) = view.get(&key)?.filter(|kept| kept.len() <= MAX_HEARTBEAT) else {
+            continue;
+        };
+        // Another contract may keep something else there.
+        let Some((time, event)) = kept.split_first_chunk() else {
+            continue;
+        };
+        let (time_nano, event) = (i64::from_be_bytes(*time), Event::decode(event));
+        if let Ok(event) = event
+            && newest.as_ref().is_none_or(|(_, newest)| *newest < time_nano)
+        {
+            newest = Some((event, time_nano));
+        }
+    }
+    Ok(newest)
+}
+
+fn statements(view: &View, chaincodes: &[String], member: &Member) -> Result<u64, StoreError> {
+    let mut count = 0;
+    for chaincode in chaincodes {
+        let own = Recording::Collector {
+            actor: &member.actor,
+            collector: &member.name,
+        };
+        count += view.log_head(&StateKey::log(chaincode, &own.log()))?.length;
+    }
+    Ok(count)
+}
+
+/// When the next heartbeat is promised; `None` where none is.
+pub fn interval(heartbeat: &Event) -> Option<Duration> {
+    let seconds: u64 = heartbeat.attributes.get(INTERVAL)?.parse().ok()?;
+    (seconds > 0).then(|| Duration::from_secs(seconds))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn past_an_actors_senders_come_those_of_the_next() {
+        let key = |actor: &str, name: &str| {
+            StateKey::sender(&Member {
+                actor: actor.to_owned(),
+                role: Role::Collector,
+                name: name.to_owned(),
+            })
+        };
+        let past = after_actor("a");
+        for (actor, name) in [("a", "a"), ("a", "zzz"), ("a-b", "z")] {
+            assert!(key(actor, name) < past, "{actor}/{name}");
+        }
+        for (actor, name) in [("a0", "a"), ("aa", "a"), ("b", "a")] {
+            assert!(key(actor, name) >= past, "{actor}/{name}");
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! Makes what callers read: proofs, and the answers of contracts. It owns no facts, only caches.
+//!
+//! ```text
+//!   snapshot of a final height ─► read ─► check as the receiver will ─► answer
+//! ```
+//!
+//! So a damaged record ends in an error that names it, and never in a wrong answer.
+
+mod collector_code;
+mod collectors;
+mod header_tree;
+mod log_roots;
+mod proofs;
+mod queries;
+mod read_check;
+
+pub use collector_code::collector_code;
+pub use collectors::{
+    CollectorState, Heads, MOST_SENDERS, chaincodes, collectors, heads, heartbeat, interval,
+};
+pub use proofs::{
+    checked_head, prove_ancestry, prove_log_pages, prove_receipt, prove_sender_head, prove_value,
+};
+pub use queries::query_status;
+pub use read_check::{check_reads, damaged_read};
+
+use crate::base::Process;
+use crate::chain::{Chain, ExecutorThread};
+use crate::integrity::Integrity;
+use e2l_execution::QueryRunner;
+use header_tree::HeaderTree;
+use log_roots::LogRoots;
+use queries::QueryThreads;
+use std::sync::Arc;
+
+/// Reads this peer's chain.
+pub struct Reader {
+    process: Arc<Process>,
+    /// The chain.
+    pub chain: Arc<Chain>,
+    /// Knows whether the indexes can be trusted.
+    pub integrity: Arc<Integrity>,
+    /// Has the Merkle map of the state.
+    pub executor: ExecutorThread,
+    /// Runs contracts.
+    pub queries: QueryThreads,
+    headers: HeaderTree,
+    log_roots: LogRoots,
+}
+
+impl Reader {
+    /// Begins with empty caches.
+    pub fn new(integrity: Arc<Integrity>, executor: ExecutorThread, runner: QueryRunner) -> Arc<Self> {
+        let chain = integrity.chain.clone();
+        Arc::new(Self {
+            process: chain.process.clone(),
+            queries: QueryThreads::new(Arc::new(runner), chain.clone()),
+            chain,
+            integrity,
+            executor,
+            headers: HeaderTree::default(),
+            log_roots: LogRoots::default(),
+        })
+    }
+}

@@ -1,0 +1,181 @@
+//! Brings a peer that is far behind up to a height, by fetching final blocks from others and executing them.
+
+use super::Peers;
+use super::certificates::fetch_certificates;
+use super::fetch::{checked_block, fetch_block};
+use super::link::{BLOCK_TIMEOUT, Fetch, Link};
+use super::votes::take_certificate;
+use crate::chain::ordered_at;
+use crate::chain::{Chain, ChainError};
+use e2l_client::wire::GetBlockReply;
+use e2l_consensus::OrderedAt;
+use e2l_ledger::proof::FinalHeaderProof;
+use e2l_ledger::{Block, Digest};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+use tonic::Streaming;
+
+/// Blocks asked for at once.
+const PAGE: u32 = 256;
+
+/// During a long fetch, the progress is logged after this many blocks.
+const LOG_EVERY: u64 = 1024;
+/// Longest wait for one peer's blocks in all. Then it is the next peer's turn, so that one that sends slowly cannot hold this peer up.
+const TURN: Duration = Duration::from_secs(20);
+
+/// Fetches and executes final blocks up to `height`, and says where that block was ordered. Asks the other peers in turn for as
+/// long as one of them has more. If this peer's store or engine fails, the peer stops.
+///
+/// # Errors
+/// Nobody proves the next block, or the last one has another header than `expected`.
+pub async fn catch_up(peers: &Arc<Peers>, height: u64, expected: Digest) -> Result<OrderedAt, String> {
+    let chain = &peers.chain;
+    while chain.newest().header.height < height {
+        let (before, mut said) = (chain.newest().header.height, Vec::new());
+        for link in peers.links.quickest_first() {
+            let fetched = fetch_up_to(peers, &link, Some(height)).await.map_err(|error| {
+                peers
+                    .process
+                    .shutdown
+                    .demand(format!("a fetched block cannot be executed: {error}"));
+                error.to_string()
+            })?;
+            said.extend(fetched.err().map(|why| format!("{}: {why}", link.actor)));
+        }
+        let reached = chain.newest().header.height;
+        if reached == before {
+            return Err(format!(
+                "no peer proves block {} ({})",
+                reached + 1,
+                said.join("; ")
+            ));
+        }
+        tracing::info!(reached, height, "catching up");
+    }
+    let found = chain.header_at(height).unwrap_or_default();
+    if found != expected {
+        return Err(format!("its header is {found}, the pointer names {expected}"));
+    }
+    let proposal = chain
+        .newest()
+        .view
+        .proposal_statement(height)
+        .map_err(|error| error.to_string())?;
+    let proposal = proposal.ok_or("the genesis has no proposal")?;
+    Ok(ordered_at(&chain.anchor, &proposal.header))
+}
+
+/// The next block of a peer's page, or the same one from another peer, if that is here first.
+enum Next {
+    OfPage(Block, FinalHeaderProof),
+    Overtaken(Block, FinalHeaderProof),
+    /// The page has ended.
+    End,
+}
+
+/// Waits for the next block of a page, and asks the others besides when it does not come soon.
+async fn next_block(
+    peers: &Peers,
+    link: &Arc<Link>,
+    blocks: &mut Streaming<GetBlockReply>,
+) -> Result<Next, String> {
+    let of_page = async {
+        let Some(reply) = link.next_block(blocks, BLOCK_TIMEOUT).await? else {
+            return Ok(Next::End);
+        };
+        let (block, proof) = checked_block(&peers.chain, &reply).await?;
+        Ok(Next::OfPage(block, proof))
+    };
+    let of_others = async {
+        loop {
+            peers.links.pause_before_another_copy().await;
+            let height = peers.chain.newest().header.height + 1;
+            if let Ok((_, block, proof)) = fetch_block(peers, Some(link), height).await {
+                return Next::Overtaken(block, proof);
+            }
+        }
+    };
+    tokio::select! {
+        next = of_page => next,
+        next = of_others => Ok(next),
+    }
+}
+
+/// Executes one peer's blocks up to a height. Without a height it ends after the first page that is not full: on a busy ledger there is
+/// always one more block. The inner error is that peer's fault.
+pub async fn fetch_up_to(
+    peers: &Arc<Peers>,
+    link: &Arc<Link>,
+    target: Option<u64>,
+) -> Result<Result<(), String>, ChainError> {
+    let chain = &peers.chain;
+    let (height, _fetching) = (target.unwrap_or(u64::MAX), peers.links.begin_fetch());
+    let mut time_left = TURN;
+    while chain.newest().header.height < height {
+        let asked = Instant::now();
+        // The window and the barrier hold for fetched blocks too.
+        fetch_certificates(peers, link).await?;
+        let from = chain.newest().header.height + 1;
+        let mut blocks = match link.fetch(Fetch::Blocks, from, PAGE).await {
+            Ok(blocks) => blocks,
+            Err(status) => return Ok(Err(status.message().to_owned())),
+        };
+        time_left = time_left.saturating_sub(asked.elapsed());
+        let mut taken = 0;
+        loop {
+            let began = Instant::now();
+            let next = next_block(peers, link, &mut blocks).await;
+            time_left = time_left.saturating_sub(began.elapsed());
+            let (block, proof, is_overtaken) = match next {
+                Ok(Next::OfPage(block, _)) if block.header.height != from + u64::from(taken) => {
+                    return Ok(Err(format!("it sent block {} out of order", block.header.height)));
+                }
+                Ok(Next::OfPage(block, _)) if conflicts(chain, &block) => {
+                    chain.agreement.on_conflict(&link.actor, block.header.height - 1);
+                    return Ok(Err(format!(
+                        "its block {} continues another chain",
+                        block.header.height
+                    )));
+                }
+                Ok(Next::OfPage(block, proof)) => (block, proof, false),
+                Ok(Next::Overtaken(block, proof)) => (block, proof, true),
+                Ok(Next::End) => break,
+                Err(why) => return Ok(Err(why)),
+            };
+            if block.header.height > height {
+                break;
+            }
+            take_certificate(peers, &proof)?;
+            taken += 1;
+            let fetched = block.header.height;
+            match peers.executor.import(block, Some(proof)).await {
+                Err(ChainError::Foreign { height, why }) => return Ok(Err(format!("block {height}: {why}"))),
+                imported => imported?,
+            }
+            if fetched.is_multiple_of(LOG_EVERY) {
+                tracing::info!(height = fetched, "fetching blocks");
+            }
+            if is_overtaken {
+                return Ok(Err("others send blocks sooner".to_owned()));
+            }
+            // Only a block ends a turn. On a slow line every turn could otherwise end before its first one.
+            if time_left.is_zero() {
+                return Ok(Err("its blocks come slowly".to_owned()));
+            }
+        }
+        if target.is_none() && taken < PAGE {
+            break;
+        }
+        if taken == 0 {
+            return Ok(Err(format!("it has no block {from} yet")));
+        }
+    }
+    Ok(Ok(()))
+}
+
+/// Whether a block above the genesis has another parent than this peer's block at that height.
+fn conflicts(chain: &Chain, block: &Block) -> bool {
+    let parent = chain.header_at(block.header.height - 1);
+    parent.is_some_and(|parent| parent != block.header.previous)
+}

@@ -1,0 +1,125 @@
+//! Shares this peer's line among the large answers that other peers send.
+//!
+//! Several peers may send a large block at once. If each copy had to be fast by itself, all would be given up on a slow line.
+//! Each further copy also slows the others down, so a busy line gets only two at first.
+
+use e2l_client::Target;
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Bytes a second that must arrive from all peers together while an answer is awaited.
+const HARDLY_ANYTHING: u64 = 4 << 10;
+/// Periods for which a connection may pause once its answer has begun. On a full line, TCP can starve one connection for seconds.
+const SILENT_PERIODS: u32 = 3;
+/// How long two peers may send blocks over a busy line before a third one is asked. Both may be liars.
+const HEAD_START: Duration = Duration::from_secs(120);
+
+/// The large answers that this peer gets.
+#[derive(Default)]
+pub struct Downloads {
+    /// Their connections, by actor.
+    connections: Mutex<BTreeMap<String, Target>>,
+    answers: Mutex<Vec<Weak<Awaited>>>,
+}
+
+/// An answer that an actor's peer was asked for.
+pub struct Awaited {
+    actor: String,
+    since: Instant,
+}
+
+impl Downloads {
+    /// Counts what arrives from this target, in place of the actor's earlier one.
+    pub fn add(&self, actor: &str, target: &Target) {
+        self.connections.lock().insert(actor.to_owned(), target.clone());
+    }
+
+    /// Bytes that have arrived from all of them.
+    pub fn received(&self) -> u64 {
+        self.connections.lock().values().map(Target::received).sum()
+    }
+
+    /// Notes that an answer is awaited from an actor's peer, until the result is dropped.
+    pub fn begin(&self, actor: &str) -> Arc<Awaited> {
+        let awaited = Arc::new(Awaited {
+            actor: actor.to_owned(),
+            since: Instant::now(),
+        });
+        let mut answers = self.answers.lock();
+        answers.retain(|answer| answer.strong_count() > 0);
+        answers.push(Arc::downgrade(&awaited));
+        awaited
+    }
+
+    /// Waits for one `period`, and for further ones while another copy of a block would only slow down those that are arriving.
+    pub async fn pause_before_another_copy(&self, period: Duration) {
+        loop {
+            let before = self.received();
+            tokio::time::sleep(period).await;
+            if !is_busy(self.received().saturating_sub(before), period) || !self.is_crowded(Instant::now()) {
+                return;
+            }
+        }
+    }
+
+    /// Whether answers are awaited from several actors, and one of these has not had its head start yet.
+    fn is_crowded(&self, now: Instant) -> bool {
+        let answers = Vec::from_iter(self.answers.lock().iter().filter_map(Weak::upgrade));
+        answers.iter().any(|answer| answer.actor != answers[0].actor)
+            && answers.iter().any(|answer| now < answer.since + HEAD_START)
+    }
+}
+
+fn is_busy(bytes: u64, period: Duration) -> bool {
+    bytes >= period.as_secs() * HARDLY_ANYTHING
+}
+
+/// Follows the arrival of one answer.
+#[derive(Default)]
+pub struct Arrival {
+    /// Periods for which its connection may still be silent.
+    may_pause: u32,
+}
+
+impl Arrival {
+    /// Whether to wait for another period. `own` bytes have come over its connection in the last one, and `all` over all connections.
+    pub fn goes_on(&mut self, own: u64, all: u64, period: Duration) -> bool {
+        self.may_pause = match own {
+            0 => self.may_pause.saturating_sub(1),
+            _ => SILENT_PERIODS,
+        };
+        self.may_pause > 0 && is_busy(all.max(own), period)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PERIOD: Duration = Duration::from_secs(5);
+
+    #[test]
+    fn a_small_share_of_a_busy_line_is_enough_and_silence_is_not() {
+        let busy = 100_000;
+        assert!(!Arrival::default().goes_on(0, busy, PERIOD));
+        assert!(!Arrival::default().goes_on(1000, 1000, PERIOD));
+        let mut arrival = Arrival::default();
+        let waits = [1000, 0, 1000, 0, 0, 0].map(|own| arrival.goes_on(own, busy, PERIOD));
+        assert_eq!(waits, [true, true, true, true, true, false]);
+    }
+
+    #[test]
+    fn one_actor_cannot_keep_others_from_being_asked_and_two_only_for_a_while() {
+        let downloads = Downloads::default();
+        let _twice = ["liar", "liar"].map(|actor| downloads.begin(actor));
+        assert!(!downloads.is_crowded(Instant::now()));
+        let second = downloads.begin("second");
+        assert!(downloads.is_crowded(Instant::now()));
+        assert!(!downloads.is_crowded(Instant::now() + HEAD_START));
+        drop(second);
+        assert!(!downloads.is_crowded(Instant::now()));
+    }
+}

@@ -1,0 +1,170 @@
+//! A peer that does not vote: before its actor is admitted, as long as it is an auditor's, and until it has caught up
+//! with those that vote. It takes blocks that are proven final from the others, and executes them itself.
+
+use super::Peers;
+use super::catch_up::fetch_up_to;
+use super::membership::hand_on_removal;
+use crate::chain::{Chain, ChainError, own_request};
+use anyhow::{Result, bail};
+use e2l_ledger::governance::function;
+use futures::future::join_all;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Pause before the others are asked again for new blocks.
+const PAUSE: Duration = Duration::from_millis(150);
+/// Pause before the others are asked again by a peer that they do not know yet.
+const STRANGER_PAUSE: Duration = Duration::from_millis(500);
+/// First and longest pause before a peer without a vote says again that it is ready. The pause doubles each time.
+const READY_PAUSES: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(600));
+/// How often it says that it still waits.
+const REMINDER: Duration = Duration::from_secs(30);
+/// Blocks that a peer may be behind when it says that it has caught up: the others go on meanwhile.
+const NEAR: u64 = 32;
+
+/// Waits until the configuration has this peer, executing on the way all that led there; returns its Raft id.
+///
+/// # Errors
+/// A final block has removed this peer; `check_key` fails; its own store or engine fails.
+pub async fn join(peers: &Arc<Peers>, check_key: impl Fn() -> Result<()>) -> Result<u64> {
+    let mut said: Option<Instant> = None;
+    loop {
+        if let Some(raft_id) = peers.chain.seat() {
+            return Ok(raft_id);
+        }
+        refuse_if_removed(peers).await?;
+        check_key()?;
+        if said.is_none_or(|at| at.elapsed() >= REMINDER) {
+            said = Some(Instant::now());
+            tracing::warn!(
+                peer = %peers.chain.me.member(),
+                height = peers.chain.newest().header.height,
+                "this peer's ledger does not admit it yet: it fetches blocks until `e2l peer join` or `e2l peer replace` is in force. \
+                 If it makes no progress after that, name a present peer with `moved` in peer.toml"
+            );
+        }
+        peers.links.follow_configuration();
+        fetch_new(peers).await?;
+        tokio::time::sleep(STRANGER_PAUSE).await;
+    }
+}
+
+/// What a peer says that the network has no more since a height.
+pub fn no_peer_since(chain: &Chain, from: u64) -> String {
+    format!(
+        "{} is not a peer of the network any more since height {from}: its ledger up to there can be read with `e2l audit \
+         --data-dir`",
+        chain.me.member()
+    )
+}
+
+async fn refuse_if_removed(peers: &Peers) -> Result<()> {
+    let chain = &peers.chain;
+    let versions = chain.anchor.versions();
+    let left = versions
+        .iter()
+        .rev()
+        .take_while(|version| chain.me.raft_id_in(&version.config).is_none());
+    let from = left.last().map_or(0, |version| version.from);
+    if from == 0 {
+        return Ok(());
+    }
+    if chain.newest().header.height + 1 == from {
+        // This peer may have stopped with the only copy of its last signature.
+        hand_on_removal(peers, from - 1).await;
+    }
+    bail!(no_peer_since(chain, from));
+}
+
+/// Follows those that vote until this peer votes itself; an auditor's does so for ever.
+///
+/// # Errors
+/// This peer's own store or engine fails.
+pub async fn observe(peers: &Arc<Peers>) -> Result<(), ChainError> {
+    let chain = &peers.chain;
+    let (mut attempts, mut due, mut pause) = (0, Instant::now(), READY_PAUSES.0);
+    while !chain.me.votes_under(&chain.config()) {
+        let before = chain.newest().header;
+        fetch_new(peers).await?;
+        let newest = chain.newest().header;
+        let height = newest.height;
+        // A request counts only under the configuration that it names.
+        if newest.next_config_root != before.next_config_root {
+            (due, pause) = (Instant::now(), READY_PAUSES.0);
+        }
+        // Repeat the request until this peer has its vote. A liar may report it as final and drop it.
+        let is_due = Instant::now() >= due && chain.config().is_staging_peer(chain.me.member());
+        if is_due && has_caught_up(peers) {
+            match say_ready(peers, attempts).await {
+                Ok(()) => tracing::info!(height, "this peer has said that it is ready to vote"),
+                Err(why) => tracing::warn!(why, "this peer cannot say now that it is ready to vote"),
+            }
+            (attempts, due, pause) = (
+                attempts + 1,
+                Instant::now() + pause,
+                READY_PAUSES.1.min(pause * 2),
+            );
+        }
+        if height == before.height {
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+    Ok(())
+}
+
+/// Executes the final blocks that other peers have and prove. Returns, by actor, why a peer's next block was not taken.
+pub async fn fetch_new(peers: &Arc<Peers>) -> Result<BTreeMap<String, String>, ChainError> {
+    let mut failures = BTreeMap::new();
+    for link in peers.links.quickest_first() {
+        if let Err(why) = fetch_up_to(peers, &link, None).await? {
+            tracing::debug!(peer = %link.actor, %why, "no more blocks from this peer");
+            failures.insert(link.actor.clone(), why);
+        }
+    }
+    Ok(failures)
+}
+
+/// Whether a majority of those that vote have hardly more than this peer.
+fn has_caught_up(peers: &Peers) -> bool {
+    let height = peers.chain.newest().header.height.saturating_add(NEAR);
+    let reached = peers
+        .claimed_heights()
+        .into_values()
+        .filter(|claimed| *claimed <= height);
+    reached.count() > peers.chain.majority_of_others()
+}
+
+/// Checks that most voters can call this peer. One voter's word is not enough, because it may lie.
+async fn check_callable(peers: &Peers) -> Result<(), String> {
+    let links = peers.links.all();
+    let answers = join_all(links.iter().map(|link| link.calls_back())).await;
+    if answers.iter().flatten().count() > peers.chain.majority_of_others() {
+        return Ok(());
+    }
+    let failures = links
+        .iter()
+        .zip(answers)
+        .filter_map(|(link, answer)| Some(format!("{}: {:.400}", link.actor, answer.err()?)));
+    Err(Vec::from_iter(failures).join("; "))
+}
+
+/// Submits the request that says that this peer is ready. Each attempt begins with another peer.
+async fn say_ready(peers: &Peers, attempt: usize) -> Result<(), String> {
+    check_callable(peers).await?;
+    let envelope = own_request(
+        &peers.chain,
+        function::READY,
+        peers.chain.config().root().0.to_vec(),
+    );
+    let mut failed = "no peer votes".to_owned();
+    let links = peers.links.all();
+    for link in links.iter().cycle().skip(attempt).take(links.len()) {
+        match link.submit(envelope.clone()).await {
+            Ok(()) => return Ok(()),
+            Err(status) => failed = format!("{}: {}", link.actor, status.message()),
+        }
+    }
+    Err(failed)
+}

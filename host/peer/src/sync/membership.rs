@@ -1,0 +1,201 @@
+//! Follows the configuration: links to the peers that vote, whether this peer votes, and whether it is still a member.
+
+use super::Peers;
+use super::announcer::announce;
+use super::certificates::{follow_finality, watch_for_fork};
+use super::join::{fetch_new, no_peer_since, observe};
+use super::link::Link;
+use super::outlook::OwnOutlook;
+use crate::base::Cause;
+use e2l_consensus::Leadership;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio::task::AbortHandle;
+use tokio::time::Instant;
+
+/// How often a peer checks whether it knows a leader.
+const TICK: Duration = Duration::from_millis(250);
+/// How long a removed peer keeps running after the others last needed it.
+const LINGER: Duration = Duration::from_secs(5);
+/// How long it waits to hear that its removal is final.
+const FAREWELL: Duration = Duration::from_secs(30);
+/// How long a peer knows no leader before it asks the others for what became final without it.
+const LEADERLESS: Duration = Duration::from_secs(2);
+/// Pause before a link that could not be made is tried again.
+const RELINK: Duration = Duration::from_secs(5);
+
+/// The tasks that one link has. A peer that answers slowly holds up only its own.
+struct LinkTasks {
+    link: Arc<Link>,
+    tasks: [AbortHandle; 4],
+}
+
+impl LinkTasks {
+    fn begin(peers: &Arc<Peers>, link: Arc<Link>, outlook: OwnOutlook) -> Self {
+        let tasks = [
+            peers
+                .process
+                .spawn(announce(peers.clone(), link.clone(), outlook)),
+            peers.process.spawn(watch_for_fork(peers.clone(), link.clone())),
+            peers.process.spawn(follow_finality(peers.clone(), link.clone())),
+            peers.process.spawn(link.clone().keep_renewed()),
+        ];
+        Self {
+            link,
+            tasks: tasks.map(|task| task.abort_handle()),
+        }
+    }
+}
+
+impl Drop for LinkTasks {
+    fn drop(&mut self) {
+        for task in &self.tasks {
+            task.abort();
+        }
+    }
+}
+
+/// Talks to the peers that vote, whoever they are. Runs until the process ends.
+pub async fn maintain_links(peers: Arc<Peers>, outlook: OwnOutlook) {
+    let mut config = peers.chain.configs.watch_next();
+    let mut finalized = peers.chain.watch_finalized();
+    let mut running: BTreeMap<u64, LinkTasks> = BTreeMap::new();
+    loop {
+        config.mark_unchanged();
+        finalized.mark_unchanged();
+        peers.links.follow_configuration();
+        let wanted = peers.links.all();
+        let talks_to = |link: &Arc<Link>| wanted.iter().any(|wanted| Arc::ptr_eq(wanted, link));
+        running.retain(|_, known| {
+            let stays = talks_to(&known.link);
+            if !stays {
+                peers
+                    .heard
+                    .on_link(&known.link.actor, None, peers.process.now_nano());
+                peers
+                    .process
+                    .alarms
+                    .clear(&Cause::Conflict(known.link.actor.clone()));
+            }
+            stays
+        });
+        for link in &wanted {
+            running
+                .entry(link.peer.raft_id)
+                .or_insert_with(|| LinkTasks::begin(&peers, link.clone(), outlook.clone()));
+        }
+        let changed = async {
+            tokio::select! {
+                changed = config.changed() => changed,
+                changed = finalized.changed(), if peers.links.follows_operator() => changed,
+                () = tokio::time::sleep(RELINK), if wanted.len() < peers.links.count() || peers.links.follows_operator() => Ok(()),
+            }
+        };
+        if changed.await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Fetches the final blocks whenever the configuration gives this peer no vote. Runs until the process ends. A failure stops the peer.
+pub async fn observe_without_vote(peers: Arc<Peers>) {
+    let mut config = peers.chain.configs.watch_next();
+    loop {
+        if let Err(error) = observe(&peers).await {
+            return peers.process.shutdown.demand(error.to_string());
+        }
+        // The chain has the sender, so the channel stays open.
+        let _ = config
+            .wait_for(|config| !peers.chain.me.votes_under(config))
+            .await;
+        tracing::warn!("this peer does not vote any more");
+    }
+}
+
+/// Stops a peer that was removed or replaced, once the others do not need it any more.
+pub async fn leave_when_removed(peers: Arc<Peers>) {
+    let chain = &peers.chain;
+    // The others hang up when the removal is final for them, so this peer may never learn that it is.
+    while chain.me.raft_id_in(&chain.agreement.executed_config()) == chain.me.raft_id() {
+        tokio::time::sleep(TICK).await;
+    }
+    let removal = chain.agreement.executed_config_from() - 1;
+    hand_on_removal(&peers, removal).await;
+    peers.process.shutdown.demand(no_peer_since(chain, removal + 1));
+}
+
+/// Waits until the other voters do not need this peer's signature on the block that removes it. Its announcers must run meanwhile.
+pub async fn hand_on_removal(peers: &Peers, removal: u64) {
+    let chain = &peers.chain;
+    if !chain.anchor.config_at(removal).is_voting_peer(chain.me.member()) {
+        return;
+    }
+    tracing::warn!(
+        height = removal,
+        "this peer was removed or replaced: it runs on until that block is final for the other voters"
+    );
+    let _ = tokio::time::timeout(FAREWELL, chain.until_final(removal)).await;
+    let mut needed = Instant::now();
+    while needed.elapsed() < LINGER {
+        tokio::time::sleep(TICK).await;
+        if is_needed(peers) {
+            needed = Instant::now();
+        }
+    }
+}
+
+/// Whether another voter may still need this removed peer.
+///
+/// A voter answers it until the removal is final there, and refuses it afterwards. It waits for an unreachable voter until two others
+/// refuse it: a single one could be a liar who withholds the block.
+fn is_needed(peers: &Peers) -> bool {
+    let links = peers.links.all();
+    let unreachable = links.iter().filter(|link| link.target().is_unreachable()).count();
+    let is_answered = links.iter().any(|link| peers.heard.is_linked(&link.actor));
+    is_answered || (unreachable > 0 && links.len() - unreachable < 2)
+}
+
+/// Fetches the final blocks that Raft does not bring to a voter. Runs until the process ends.
+pub async fn keep_up(peers: Arc<Peers>, leadership: watch::Receiver<Leadership>) {
+    loop {
+        tokio::select! {
+            () = peers.unknown_group.notified() => {}
+            () = until_leaderless(&leadership) => {}
+            () = until_left_behind(&peers) => {}
+        }
+        if peers.chain.is_voter()
+            && let Err(error) = fetch_new(&peers).await
+        {
+            tracing::error!(%error, "what became final without this peer cannot be executed");
+            return;
+        }
+        // A liar can name an unknown group in every message.
+        tokio::time::sleep(TICK).await;
+    }
+}
+
+/// Waits until this peer has known no leader for [`LEADERLESS`]. It may have missed a change of the voters.
+async fn until_leaderless(leadership: &watch::Receiver<Leadership>) {
+    let mut heard = Instant::now();
+    while heard.elapsed() < LEADERLESS {
+        tokio::time::sleep(TICK).await;
+        if leadership.borrow().leader.is_some() {
+            heard = Instant::now();
+        }
+    }
+}
+
+/// Waits until another peer has had the next block for so long that Raft should have brought it.
+async fn until_left_behind(peers: &Peers) {
+    loop {
+        let height = peers.chain.newest().header.height;
+        let is_ahead = |link: &Arc<Link>| peers.heard.heights(&link.actor).0 > height;
+        let is_behind = peers.links.all().iter().any(is_ahead);
+        peers.links.pause_before_another_copy().await;
+        if is_behind && peers.chain.newest().header.height == height && !peers.links.is_fetching() {
+            return;
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! Owns the links to the other peers, and what they have said: their heights, their clocks and their leader.
+//!
+//! ```text
+//!   for each link:  announce ◄──► votes, evidence, heights, clock
+//!                   fetch ◄────── quorum certificates that were missed, and proofs of conflicting blocks
+//!   when behind:    fetch ◄────── final blocks ─► executor
+//! ```
+//!
+//! Nothing that another peer says is trusted. Signatures and proofs are verified before the chain sees them. Heights are only
+//! claims, which decide whom to ask. A peer without a vote gets all its blocks here.
+
+mod announcer;
+mod catch_up;
+mod certificates;
+mod clocks;
+mod downloads;
+mod fetch;
+mod first_good;
+mod heard;
+mod introductions;
+mod join;
+mod link;
+mod links;
+mod membership;
+mod outlook;
+mod own_files;
+mod votes;
+
+pub use catch_up::{catch_up, fetch_up_to};
+pub use fetch::{checked_proof, endorsed_block, fetch_block, fetch_one, fetch_proof};
+pub use introductions::{get_introduced, learn_changes, learn_from, rotate};
+pub use join::{fetch_new, join};
+pub use link::{Fetch, Link};
+pub use links::Links;
+pub use membership::{keep_up, leave_when_removed, maintain_links, observe_without_vote};
+pub use outlook::{NamedLeader, named_by_others};
+pub use own_files::check_own_files;
+pub use votes::{MAX_VOTES, take_certificate, take_votes};
+
+use crate::base::Process;
+use crate::chain::{Chain, ExecutorThread};
+use crate::evidence::EvidencePool;
+use clocks::Clocks;
+use heard::{Callers, HeardPeers};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::sync::Notify;
+use tokio::time::Instant;
+
+/// The other peers, as this one knows them.
+pub struct Peers {
+    /// The process that it runs in.
+    pub process: Arc<Process>,
+    /// This peer's own chain.
+    pub chain: Arc<Chain>,
+    /// Keeps their contradictions.
+    pub evidence_pool: Arc<EvidencePool>,
+    /// Executes the blocks that they send.
+    pub executor: ExecutorThread,
+    /// Connections to them.
+    pub links: Links,
+    /// What each has last answered.
+    pub heard: HeardPeers,
+    /// What their clocks show.
+    pub clocks: Clocks,
+    /// When each has last called.
+    pub callers: Callers,
+    /// Held while a vote is compared with its signer's earlier ones, and until it is stored.
+    storing_votes: Mutex<()>,
+    unknown_group: Notify,
+}
+
+impl Peers {
+    /// Has heard nobody yet.
+    pub fn new(
+        chain: Arc<Chain>,
+        evidence_pool: Arc<EvidencePool>,
+        executor: ExecutorThread,
+        links: Links,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            process: chain.process.clone(),
+            chain,
+            evidence_pool,
+            executor,
+            links,
+            heard: HeardPeers::default(),
+            clocks: Clocks::new(Instant::now()),
+            callers: Callers::default(),
+            storing_votes: Mutex::default(),
+            unknown_group: Notify::new(),
+        })
+    }
+
+    /// A Raft message has named a group that no executed block opens. So this peer may lack blocks.
+    pub fn on_unknown_group(&self) {
+        self.unknown_group.notify_one();
+    }
+
+    /// The final height that each answering peer claims, by actor.
+    pub fn claimed_heights(&self) -> BTreeMap<String, u64> {
+        let claim = |link: Arc<Link>| {
+            let heard = self.heard.get(&link.actor).filter(|heard| heard.linked)?;
+            Some((link.actor.clone(), heard.final_height))
+        };
+        self.links.all().into_iter().filter_map(claim).collect()
+    }
+}

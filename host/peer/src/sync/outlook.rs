@@ -1,0 +1,75 @@
+//! What peers tell each other of their work and of who leads. A peer that does not hear the leader itself learns from the
+//! others who it is: the ledger goes on without it, and it must not say that nobody leads.
+
+use super::Peers;
+use e2l_client::wire::Outlook;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tokio::time::Instant;
+
+/// Gives what this peer tells now.
+pub type OwnOutlook = Arc<dyn Fn() -> Outlook + Send + Sync>;
+
+/// A leader, as others name it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NamedLeader {
+    /// Its Raft id.
+    pub raft_id: u64,
+    /// The term that it leads.
+    pub term: u64,
+    /// Actors whose peers say so. It may be one of them.
+    pub by: BTreeSet<String>,
+}
+
+/// The leader that most of the other voters name now.
+pub fn named_by_others(peers: &Peers, now: Instant) -> Option<NamedLeader> {
+    let (config, me) = (peers.chain.config(), &peers.chain.me.member().actor);
+    let others = config.voters().filter(|(actor, _)| actor.name != *me);
+    most_named(
+        others.filter_map(|(actor, _)| Some((actor.name.clone(), peers.heard.outlook(&actor.name, now)?))),
+    )
+}
+
+/// Whom most name, or, if several are named as often, the one of the newest term; `None` if nobody is.
+fn most_named(said: impl IntoIterator<Item = (String, Outlook)>) -> Option<NamedLeader> {
+    let mut named: BTreeMap<(u64, u64), BTreeSet<String>> = BTreeMap::new();
+    for (actor, outlook) in said.into_iter().filter(|(_, outlook)| outlook.leader > 0) {
+        let by = named.entry((outlook.term, outlook.leader)).or_default();
+        by.insert(actor);
+    }
+    let most = named.into_iter().max_by_key(|((term, _), by)| (by.len(), *term));
+    most.map(|((term, raft_id), by)| NamedLeader { raft_id, term, by })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn said(actor: &str, term: u64, leader: u64) -> (String, Outlook) {
+        let has_work = false;
+        (
+            actor.to_owned(),
+            Outlook {
+                has_work,
+                term,
+                leader,
+                epoch: 0,
+            },
+        )
+    }
+
+    #[test]
+    fn the_leader_is_whom_most_name() {
+        assert_eq!(most_named([]), None);
+        assert_eq!(
+            most_named([said("a", 7, 0), said("b", 7, 0)]),
+            None,
+            "they hear none"
+        );
+        let named = most_named([said("a", 7, 1), said("b", 7, 1), said("c", 99, 3)]).unwrap();
+        assert_eq!((named.term, named.raft_id), (7, 1), "one liar is not most");
+        assert_eq!(named.by, BTreeSet::from(["a".to_owned(), "b".to_owned()]));
+        let named = most_named([said("a", 7, 1), said("b", 8, 2)]).unwrap();
+        assert_eq!((named.term, named.raft_id), (8, 2), "one has not heard it yet");
+    }
+}

@@ -1,0 +1,35 @@
+//! Checks at a start whether this peer's files are an old copy.
+//!
+//! Each other peer shows the newest signature of this key that it has. One above the signer file halts this peer. This is best effort:
+//! a rollback that nobody shows counts as one faulty peer (docs/decisions/0020-safety-by-counting.md).
+
+use super::Peers;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Pause between two looks at who has answered.
+const TICK: Duration = Duration::from_millis(50);
+
+/// Lets this peer sign and vote when it has heard a majority of the voters, itself included. Without them nothing is ordered anyway.
+pub async fn check_own_files(peers: Arc<Peers>) {
+    let answered = || {
+        let config = peers.chain.config();
+        peers
+            .chain
+            .other_voters(&config)
+            .filter(|actor| peers.heard.is_linked(actor))
+            .count()
+    };
+    while answered() < peers.chain.majority_of_others() {
+        tokio::time::sleep(TICK).await;
+    }
+    let owned = peers.clone();
+    let signed = peers.process.blocking(move || {
+        owned.chain.agreement.release();
+        if let Err(error) = owned.chain.sign() {
+            owned.process.shutdown.demand(error.to_string());
+        }
+    });
+    // It is cut off only when the process ends.
+    let _ = signed.await;
+}

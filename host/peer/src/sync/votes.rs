@@ -1,0 +1,117 @@
+//! Signatures of other peers: verified, compared with their earlier ones, stored, and only then counted.
+
+use super::Peers;
+use crate::chain::Chain;
+use crate::evidence::check_vote;
+use bytes::Bytes;
+use e2l_ledger::proof::FinalHeaderProof;
+use e2l_ledger::{Canonical, DecodeError, Digest, SignedVote};
+use e2l_store::{ActorVote, StoreError};
+
+/// Most votes in one message.
+pub const MAX_VOTES: usize = 1024;
+/// Most votes that are stored under one hold of the lock.
+const AT_ONCE: usize = 32;
+/// How far above the newest executed height votes are stored. A peer that is further behind fetches quorum certificates.
+const AHEAD: u64 = 1024;
+
+/// Why votes are not acceptable. None of the message's further votes is counted.
+#[derive(Debug, thiserror::Error)]
+pub enum VotesError {
+    /// A vote's bytes.
+    #[error(transparent)]
+    Encoding(#[from] DecodeError),
+    /// A vote's signature.
+    #[error("the signature of the vote for height {0} does not match")]
+    Signature(u64),
+    /// A vote for another network.
+    #[error("a vote is for network {0}")]
+    OtherNetwork(Digest),
+    /// Too many at once.
+    #[error("{0} votes in one message, at most {MAX_VOTES} are accepted")]
+    TooMany(usize),
+    /// They cannot be kept.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+/// Takes votes that another peer has sent, its own or those of a quorum certificate. A vote is ignored if it is too far ahead, or if its key
+/// is no voter's as far as this peer knows: the sender may have executed more changes of the configuration.
+///
+/// # Errors
+/// The first vote that is not acceptable. Some of those before it may count.
+pub fn take_votes(peers: &Peers, votes: &[Bytes]) -> Result<(), VotesError> {
+    let chain = &peers.chain;
+    if votes.len() > MAX_VOTES {
+        return Err(VotesError::TooMany(votes.len()));
+    }
+    let horizon = chain.newest().header.height.saturating_add(AHEAD);
+    for some in votes.chunks(AT_ONCE) {
+        let mut verified = Vec::with_capacity(some.len());
+        for bytes in some {
+            let vote = verify(chain, bytes)?;
+            let config = chain.anchor.signers_at(vote.vote.height);
+            if let Some(voter) = config.voter_with(&vote.key)
+                && vote.vote.height <= horizon
+            {
+                verified.push((voter.name.clone(), vote));
+            }
+        }
+        keep(peers, &verified, false)?;
+    }
+    Ok(())
+}
+
+/// Takes what another peer shows as this peer's newest vote. One above the signer file halts this peer. Anything else is ignored.
+pub fn take_own_vote(chain: &Chain, bytes: &[u8]) {
+    if let Ok(vote) = verify(chain, bytes)
+        && vote.key == chain.agreement.key().public_key()
+    {
+        chain.agreement.on_vote(&vote);
+        chain.advance();
+    }
+}
+
+fn verify(chain: &Chain, bytes: &[u8]) -> Result<SignedVote, VotesError> {
+    let vote = SignedVote::decode(bytes)?;
+    if vote.vote.network != chain.network {
+        return Err(VotesError::OtherNetwork(vote.vote.network));
+    }
+    match vote.is_authentic() {
+        true => Ok(vote),
+        false => Err(VotesError::Signature(vote.vote.height)),
+    }
+}
+
+/// Takes the signatures of a verified proof, so that this peer can prove its blocks to others.
+///
+/// # Errors
+/// The store cannot be read or written.
+pub fn take_certificate(peers: &Peers, proof: &FinalHeaderProof) -> Result<(), StoreError> {
+    keep(
+        peers,
+        &proof.votes(&peers.chain.anchor.signers_at(proof.certified_header().height)),
+        true,
+    )
+}
+
+/// Stores and counts verified votes. Those of a quorum certificate are stored however many false votes their signers have sent.
+fn keep(peers: &Peers, votes: &[ActorVote], is_certificate: bool) -> Result<(), StoreError> {
+    let chain = &peers.chain;
+    let keeping = peers.storing_votes.lock();
+    let mut kept = Vec::with_capacity(votes.len());
+    for vote in votes {
+        if check_vote(&peers.evidence_pool, vote, &kept)? || is_certificate {
+            kept.push(vote.clone());
+        }
+    }
+    if !kept.is_empty() {
+        chain.store.save_votes(&kept)?;
+    }
+    drop(keeping);
+    for (_, vote) in &kept {
+        chain.agreement.on_vote(vote);
+    }
+    chain.advance();
+    Ok(())
+}

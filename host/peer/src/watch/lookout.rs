@@ -1,0 +1,161 @@
+//! Looks all the time how the network stands, and raises an alarm when somebody is away, clocks differ or the ledger stands still.
+
+use super::Monitor;
+use super::situation::{ALARM_DELAY, Leaderless, Observation};
+use crate::base::Cause;
+use crate::chain::Chain;
+use crate::ordering::{check_ledger_time, compare_clocks, does_not_call};
+use crate::sync::{Peers, named_by_others};
+use e2l_identity::{EndsIn, Expiry, unix_now, watch_expiry};
+use e2l_ledger::ActorConfig;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Between two looks.
+const LOOK: Duration = Duration::from_millis(500);
+
+/// Runs until the peer stops.
+pub async fn look_out(monitor: Arc<Monitor>) {
+    let mut stopping = monitor.process.shutdown.begun();
+    loop {
+        let now = Instant::now();
+        monitor.situation.lock().see(observation(&monitor, now), now);
+        update_alarms(&monitor, now);
+        compare_clocks(&monitor.peers);
+        check_ledger_time(&monitor.chain);
+        tokio::select! {
+            () = tokio::time::sleep(LOOK) => {}
+            _ = stopping.wait_for(|stopping| *stopping) => return,
+        }
+    }
+}
+
+fn observation(monitor: &Monitor, now: Instant) -> Observation {
+    let chain = &monitor.chain;
+    let config = chain.config();
+    let me = &chain.me.member().actor;
+    let (mut away, mut work_of_others) = (BTreeSet::new(), BTreeSet::new());
+    for (actor, _) in config.voters().filter(|(actor, _)| actor.name != *me) {
+        if !monitor.peers.heard.is_linked(&actor.name) {
+            away.insert(actor.name.clone());
+        }
+        if monitor
+            .peers
+            .heard
+            .outlook(&actor.name, now)
+            .is_some_and(|said| said.has_work)
+        {
+            work_of_others.insert(actor.name.clone());
+        }
+    }
+    let orders = chain.is_voter();
+    let leaderless = orders.then(|| leaderless(monitor, &away, now)).flatten();
+    Observation {
+        final_height: chain.agreement.final_height(),
+        block_timeout: Duration::from_millis(config.limits.block_timeout_ms),
+        work: monitor.intake.has_work(),
+        work_of_others,
+        leaderless,
+        away,
+        awaited: chain.agreement.awaited(),
+    }
+}
+
+/// Why this peer, which takes part in ordering, has no leader that it could follow, or that could take its work.
+fn leaderless(monitor: &Monitor, away: &BTreeSet<String>, now: Instant) -> Option<Leaderless> {
+    let (config, me) = (monitor.chain.config(), &monitor.chain.me.member().actor);
+    let leader = monitor.ordering.leadership().borrow().leader;
+    let Some((leader, _)) = leader.and_then(|leader| config.actor_of_raft_id(leader)) else {
+        return Some(as_others_say(&monitor.peers, away, now));
+    };
+    if leader.name != *me {
+        return away
+            .contains(&leader.name)
+            .then(|| Leaderless::OutOfReach(leader.name.clone()));
+    }
+    let voters = config.voters().count();
+    (voters - away.len() <= voters / 2).then_some(Leaderless::Alone)
+}
+
+/// Who leads is what the others say when this peer does not hear it.
+fn as_others_say(peers: &Peers, away: &BTreeSet<String>, now: Instant) -> Leaderless {
+    let (config, me) = (peers.chain.config(), &peers.chain.me.member().actor);
+    let Some(named) = named_by_others(peers, now) else {
+        return Leaderless::Nobody;
+    };
+    match config.actor_of_raft_id(named.raft_id) {
+        // It does so no more: they have not heard it yet.
+        Some((actor, _)) if actor.name == *me => Leaderless::Nobody,
+        Some((actor, _)) if away.contains(&actor.name) => Leaderless::OutOfReach(actor.name.clone()),
+        Some((actor, _)) => Leaderless::Unheard(actor.name.clone(), named),
+        None => Leaderless::Nobody,
+    }
+}
+
+/// Raises and ends the alarms about a standstill and about peers that are away. Ends all alarms about removed actors.
+fn update_alarms(monitor: &Monitor, now: Instant) {
+    let situation = monitor.situation.lock().clone();
+    // A leader that cannot call this peer is told of there.
+    let uncalled = situation
+        .unheard(ALARM_DELAY, now)
+        .is_some_and(|(leader, _)| does_not_call(&monitor.peers, leader));
+    let rumour = || situation.rumour(now).filter(|_| !uncalled);
+    // What stops finality for good has an alarm of its own.
+    match situation
+        .trouble(now)
+        .or_else(rumour)
+        .filter(|_| !monitor.chain.agreement.is_halted())
+    {
+        Some(trouble) => monitor.process.alarms.raise(Cause::Standstill, trouble),
+        None => monitor.process.alarms.clear(&Cause::Standstill),
+    }
+    let away = situation.away(now);
+    let config = monitor.chain.config();
+    monitor.process.alarms.clear_if(|cause| match cause {
+        Cause::PeerAway(actor) => !away.contains(actor.as_str()),
+        _ => cause.actor().is_some_and(|actor| config.actor(actor).is_none()),
+    });
+    let is_away = |actor: &ActorConfig| away.contains(actor.name.as_str());
+    for (actor, peer) in config.voters().filter(|(actor, _)| is_away(actor)) {
+        let why = why_away(&monitor.peers, &actor.name, &peer.address);
+        let alarm = format!("the peer of {} is away: {why}", actor.name);
+        monitor
+            .process
+            .alarms
+            .raise(Cause::PeerAway(actor.name.clone()), alarm);
+    }
+}
+
+/// Why this peer has no link to an actor's peer, and what to do.
+fn why_away(peers: &Peers, actor: &str, address: &str) -> String {
+    let link = peers.links.of_actor(actor);
+    if let Some(why) = link.as_ref().and_then(|link| link.target().refusal()) {
+        format!("it refuses this peer, and {why}")
+    } else if link.is_some_and(|link| link.is_untrusted()) {
+        format!(
+            "the certificate shown at {address} is not trusted; if it is revoked or has expired, {actor} must renew it"
+        )
+    } else {
+        format!("nobody answers at {address}; see whether it runs, and what is between it and this peer")
+    }
+}
+
+/// Says when this peer's certificate should be replaced, and raises an alarm when little time is left. Until the process ends.
+pub async fn tell_expiry(chain: Arc<Chain>) {
+    let identity = chain.me.identity.clone();
+    let tell = move |expiry: Expiry| {
+        let (ends, now) = (expiry.ends, unix_now());
+        if expiry.is_urgent(now) {
+            let when = EndsIn { ends, now };
+            let alarm = format!(
+                "this peer's certificate {when}: renew it with `e2l cert renew`, or the others hang up"
+            );
+            chain.process.alarms.raise(Cause::CertificateExpires, alarm);
+        } else {
+            chain.process.alarms.clear(&Cause::CertificateExpires);
+        }
+    };
+    watch_expiry(identity, tell).await;
+}

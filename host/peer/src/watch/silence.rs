@@ -1,0 +1,257 @@
+//! Collectors that have fallen silent: what happens on their hosts is on nobody's books.
+
+use super::Monitor;
+use crate::base::Cause;
+use crate::chain::{Chain, Executed};
+use crate::reading::{Heads, MOST_SENDERS, chaincodes, heads, heartbeat, interval};
+use e2l_ledger::{Certificate, Digest, Member, SenderHead, StateKey};
+use e2l_store::{StoreError, View};
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// How often it is owned who is silent.
+const LOOK: Duration = Duration::from_secs(5);
+/// Names in an alarm.
+const NAMED: usize = 3;
+
+/// Who is silent now, for those who ask.
+#[derive(Debug, Default)]
+pub struct SilentCollectors(Mutex<BTreeSet<Member>>);
+
+impl SilentCollectors {
+    /// Whether this one is.
+    pub fn contains(&self, member: &Member) -> bool {
+        self.0.lock().contains(member)
+    }
+}
+
+/// One collector, as this peer has heard it since its own start.
+#[derive(Debug)]
+struct Heard {
+    head: SenderHead,
+    at: Instant,
+    every: Option<Duration>,
+    /// Digest of the key that has signed its last batch, once it was found.
+    key: Option<Digest>,
+}
+
+impl Heard {
+    /// Whether two heartbeats that it promised have stayed away, and everything else of it too.
+    fn is_silent(&self, now: Instant) -> bool {
+        let timeout = self.every.map(|every| every.saturating_mul(5) / 2);
+        timeout.is_some_and(|timeout| now.saturating_duration_since(self.at) > timeout)
+    }
+}
+
+/// Everybody who was heard.
+#[derive(Debug, Default)]
+struct Watch(BTreeMap<Member, Heard>);
+
+impl Watch {
+    /// Notes who has brought something since the last look. Time is this peer's own and runs from its own start: a
+    /// leader's clock, or having been away, makes nobody silent.
+    fn look(&mut self, chain: &Chain, at: &Executed, now: Instant) -> Result<(), StoreError> {
+        let names = chaincodes(chain);
+        let Heads { collectors, cut } = heads(&at.view)?;
+        cut.iter().for_each(|actor| report_unwatched(chain, actor));
+        let heads = BTreeMap::from_iter(collectors);
+        self.0.retain(|member, _| heads.contains_key(member));
+        for (member, head) in heads {
+            if self.0.get(&member).is_some_and(|heard| heard.head == head) {
+                continue;
+            }
+            let newest = heartbeat(&at.view, &names, &member)?;
+            let heard = Heard {
+                head,
+                at: now,
+                every: newest.and_then(|(event, _)| interval(&event)),
+                key: None,
+            };
+            self.0.insert(member, heard);
+        }
+        Ok(())
+    }
+
+    /// Nothing gets onto the ledger, whoever brings it: who is not silent yet does not become so meanwhile.
+    fn excuse(&mut self, now: Instant) {
+        for heard in self.0.values_mut().filter(|heard| !heard.is_silent(now)) {
+            heard.at = now;
+        }
+    }
+
+    /// Who is silent, unless its key is revoked or its actor removed.
+    fn silent(&mut self, chain: &Chain, at: &Executed, now: Instant) -> Result<BTreeSet<Member>, StoreError> {
+        let config = chain.config();
+        let all = self.0.iter_mut();
+        let mut silent: Vec<_> = all
+            .filter(|(member, heard)| heard.is_silent(now) && config.actor(&member.actor).is_some())
+            .collect();
+        find_keys(&at.view, &mut silent)?;
+        silent.retain(|(_, heard)| heard.key.is_none_or(|key| !config.revokes_key(&key)));
+        Ok(silent.into_iter().map(|(member, _)| member.clone()).collect())
+    }
+}
+
+/// Finds out which keys have signed these collectors' last batches. A block may have a thousand of them, so they are owned up by height.
+fn find_keys(view: &View, collectors: &mut [(&Member, &mut Heard)]) -> Result<(), StoreError> {
+    let mut places = Vec::new();
+    for (member, heard) in collectors.iter_mut().filter(|(_, heard)| heard.key.is_none()) {
+        let place = view.batch(member, heard.head.incarnation, heard.head.sequence)?;
+        places.extend(place.map(|place| (place, &mut heard.key)));
+    }
+    places.sort_by_key(|(place, _)| place.height);
+    for (place, key) in places {
+        if let Some(digest) = view.batch_certificate(&place)? {
+            let der = view.get(&StateKey::certificate(&digest))?;
+            *key = der.and_then(|der| Some(Certificate::parse(&der).ok()?.key_digest()));
+        }
+    }
+    Ok(())
+}
+
+/// Raises an alarm for each actor whose collectors fall silent, and ends it when they are heard again. Until the peer
+/// stops.
+pub async fn watch_silence(monitor: Arc<Monitor>) {
+    let mut stopping = monitor.process.shutdown.begun();
+    let mut watch = Watch::default();
+    loop {
+        tokio::select! {
+            () = tokio::time::sleep(LOOK) => {}
+            _ = stopping.wait_for(|stopping| *stopping) => return,
+        }
+        let Some(finalized) = monitor.chain.finalized() else {
+            continue;
+        };
+        let owned = monitor.clone();
+        let found = monitor.process.blocking(move || {
+            let now = Instant::now();
+            if owned.situation.lock().trouble(now).is_some() {
+                watch.excuse(now);
+            }
+            let silent = watch.look(&owned.chain, &finalized.at, now);
+            let silent = silent.and_then(|()| watch.silent(&owned.chain, &finalized.at, now));
+            (watch, silent)
+        });
+        let Ok((watched, silent)) = found.await else {
+            return;
+        };
+        watch = watched;
+        match silent {
+            Ok(silent) => {
+                update_alarms(&monitor.chain, &silent);
+                *monitor.silent.0.lock() = silent;
+            }
+            // Damage is the scrubber's to find and to report.
+            Err(error) => tracing::debug!(%error, "it cannot be told which collectors are silent"),
+        }
+    }
+}
+
+/// Raises an alarm for an actor that has too many senders. Senders stay for ever, so only the actor's removal ends it.
+fn report_unwatched(chain: &Chain, actor: &str) {
+    if chain.config().actor(actor).is_some() {
+        let alarm = format!(
+            "unwatched collectors of {actor}: only its first {MOST_SENDERS} senders by name are watched, and shown by e2l collectors"
+        );
+        chain
+            .process
+            .alarms
+            .raise(Cause::UnwatchedCollectors(actor.to_owned()), alarm);
+    }
+}
+
+/// Raises one alarm for each actor with silent collectors, and ends the others.
+fn update_alarms(chain: &Chain, silent: &BTreeSet<Member>) {
+    let mut of_actor: BTreeMap<&str, Vec<&Member>> = BTreeMap::new();
+    for member in silent {
+        of_actor.entry(&member.actor).or_default().push(member);
+    }
+    chain.process.alarms.clear_if(
+        |cause| matches!(cause, Cause::SilentCollectors(actor) if !of_actor.contains_key(actor.as_str())),
+    );
+    for (actor, members) in of_actor {
+        chain
+            .process
+            .alarms
+            .raise(Cause::SilentCollectors(actor.to_owned()), words(actor, &members));
+    }
+}
+
+fn words(actor: &str, members: &[&Member]) -> String {
+    let named: Vec<String> = members.iter().take(NAMED).map(ToString::to_string).collect();
+    let others = match members.len().saturating_sub(NAMED) {
+        0 => String::new(),
+        others => format!(" and {others} more"),
+    };
+    format!(
+        "silent collectors of {actor}: {}{others}; what happens on their hosts is not recorded, see e2l collectors",
+        named.join(", ")
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn who_promised_heartbeats_and_brings_nothing_is_silent() {
+        let start = Instant::now();
+        let after = |millis| start + Duration::from_millis(millis);
+        let heard = |every| Heard {
+            head: SenderHead::default(),
+            at: start,
+            every,
+            key: None,
+        };
+        let ten = heard(Some(Duration::from_secs(10)));
+        assert!(!ten.is_silent(start), "it was heard just now");
+        assert!(!ten.is_silent(after(25_000)), "one may come late");
+        assert!(ten.is_silent(after(25_001)));
+        assert!(
+            !heard(None).is_silent(after(u64::from(u32::MAX))),
+            "it promised none"
+        );
+        assert!(!heard(Some(Duration::MAX)).is_silent(after(u64::from(u32::MAX))));
+    }
+
+    #[test]
+    fn nobody_becomes_silent_while_nothing_gets_onto_the_ledger() {
+        let start = Instant::now();
+        let after = |seconds| start + Duration::from_secs(seconds);
+        let heard = |at| Heard {
+            head: SenderHead::default(),
+            at,
+            every: Some(Duration::from_secs(10)),
+            key: None,
+        };
+        let member = |name: &str| name.parse::<Member>().expect("a member");
+        let (silent, other) = (member("a/collector/silent"), member("a/collector/other"));
+        let mut watch = Watch([(silent.clone(), heard(start)), (other.clone(), heard(after(20)))].into());
+        watch.excuse(after(40));
+        assert!(watch.0[&silent].is_silent(after(40)), "it was before");
+        assert!(
+            !watch.0[&other].is_silent(after(60)),
+            "it can be heard again since 40 s"
+        );
+        assert!(watch.0[&other].is_silent(after(66)));
+    }
+
+    #[test]
+    fn an_alarm_names_few() {
+        let members: Vec<Member> = (0..5)
+            .map(|number| format!("a/collector/c{number}").parse().expect("a member"))
+            .collect();
+        let members: Vec<&Member> = members.iter().collect();
+        let text = words("a", &members);
+        assert!(
+            text.starts_with(
+                "silent collectors of a: a/collector/c0, a/collector/c1, a/collector/c2 and 2 more;"
+            ),
+            "{text}"
+        );
+        assert!(words("a", &members[..1]).contains("of a: a/collector/c0; what"));
+    }
+}

@@ -1,0 +1,451 @@
+//! How the network stands, as one peer sees it: whether the ledger moves, who is away, and who leads. Pure: what is seen and
+//! the time are arguments.
+
+use crate::sync::NamedLeader;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// How long something must last before it is trouble. Elections, restarts and large blocks take less.
+pub const ALARM_DELAY: Duration = Duration::from_secs(10);
+
+/// What the ledger does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Motion {
+    /// Blocks become final, or the next one will soon.
+    Moves,
+    /// There is nothing to do.
+    Idle,
+    /// There is something to do, or nobody who could, and no block has become final for [`ALARM_DELAY`], or for so much longer than
+    /// work may wait.
+    StandsStill,
+}
+
+impl fmt::Display for Motion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Moves => "moves",
+            Self::Idle => "idle",
+            Self::StandsStill => "stands still",
+        })
+    }
+}
+
+/// Why a peer hears no leader that it could follow, or that could take its work.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Leaderless {
+    /// It knows of none.
+    Nobody,
+    /// It leads itself, and too few of the others answer it.
+    Alone,
+    /// This actor's peer leads, and does not answer it.
+    OutOfReach(String),
+    /// This actor's peer leads, as others say, and answers it; it does not hear that peer itself. Its work goes there, and
+    /// blocks come from all.
+    Unheard(String, NamedLeader),
+}
+
+impl Leaderless {
+    /// Whether nothing can be ordered then, by anybody.
+    fn stops_ledger(&self) -> bool {
+        matches!(self, Self::Nobody | Self::Alone)
+    }
+}
+
+impl fmt::Display for Leaderless {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Nobody => {
+                f.write_str("no peer leads: a majority of the voting peers must run and reach each other")
+            }
+            Self::Alone => {
+                f.write_str("this peer leads, and fewer than a majority of the voting peers answer it")
+            }
+            Self::OutOfReach(actor) => write!(
+                f,
+                "the peer of {actor} leads and cannot be reached from here: what this peer takes waits; check the address \
+                 of {actor}'s peer, and what is between the two"
+            ),
+            Self::Unheard(actor, named) => {
+                let by: Vec<&str> = named.by.iter().map(String::as_str).collect();
+                write!(
+                    f,
+                    "the peer of {actor} leads, as the peers of {} say, and this peer does not follow it: blocks come here \
+                     later, from the others; its log says what it refuses, and why",
+                    by.join(", ")
+                )
+            }
+        }
+    }
+}
+
+/// What a peer sees at one moment.
+#[derive(Debug, Clone, Default)]
+pub struct Observation {
+    /// Newest final height.
+    pub final_height: u64,
+    /// How long work may wait for company before a block is cut, as the actors have agreed.
+    pub block_timeout: Duration,
+    /// Whether this peer has work that is not final.
+    pub work: bool,
+    /// Actors whose peers say that they have such work.
+    pub work_of_others: BTreeSet<String>,
+    /// Why no leader is of use to this peer; `None` if one is, or if it needs none.
+    pub leaderless: Option<Leaderless>,
+    /// Actors whose voting peers do not answer.
+    pub away: BTreeSet<String>,
+    /// Actors that have not endorsed the next block, if it lacks endorsements.
+    pub awaited: BTreeSet<String>,
+}
+
+/// What a peer has seen so far, and since when.
+#[derive(Debug, Clone, Default)]
+pub struct Situation {
+    now: Observation,
+    /// Since when this peer's work has waited without a block becoming final.
+    work: Option<Instant>,
+    work_of_others: BTreeMap<String, Instant>,
+    leaderless: Option<Instant>,
+    away: BTreeMap<String, Instant>,
+}
+
+impl Situation {
+    /// Takes what is seen now.
+    pub fn see(&mut self, observation: Observation, now: Instant) {
+        if observation.final_height != self.now.final_height {
+            self.work = None;
+            self.work_of_others.clear();
+            // Somebody orders, whatever this peer hears.
+            if observation
+                .leaderless
+                .as_ref()
+                .is_some_and(Leaderless::stops_ledger)
+            {
+                self.leaderless = None;
+            }
+        }
+        since(&mut self.work, observation.work, now);
+        since(&mut self.leaderless, observation.leaderless.is_some(), now);
+        since_each(&mut self.work_of_others, &observation.work_of_others, now);
+        since_each(&mut self.away, &observation.away, now);
+        self.now = observation;
+    }
+
+    /// What the ledger does.
+    pub fn motion(&self, now: Instant) -> Motion {
+        let stopped = self.now.leaderless.as_ref().is_some_and(Leaderless::stops_ledger);
+        let cannot_move = stopped && lasts(self.leaderless, now);
+        if cannot_move || self.waits(now) >= ALARM_DELAY {
+            Motion::StandsStill
+        } else if self.now.work || !self.now.work_of_others.is_empty() {
+            Motion::Moves
+        } else {
+            Motion::Idle
+        }
+    }
+
+    /// How long work has waited without a block becoming final, here or, as they say, at the other peers, beyond the time that
+    /// it may wait; zero if none does.
+    pub fn waits(&self, now: Instant) -> Duration {
+        let since = self.work_of_others.values().copied().chain(self.work).min();
+        self.overdue(since, now)
+    }
+
+    fn overdue(&self, since: Option<Instant>, now: Instant) -> Duration {
+        let waits = since.map_or(Duration::ZERO, |since| now.saturating_duration_since(since));
+        waits.saturating_sub(self.now.block_timeout)
+    }
+
+    /// What keeps this peer from bringing work to the ledger, as far as it knows that itself.
+    pub fn trouble(&self, now: Instant) -> Option<String> {
+        match &self.now.leaderless {
+            Some(why) if !matches!(why, Leaderless::Unheard(..)) && lasts(self.leaderless, now) => {
+                Some(why.to_string())
+            }
+            _ if self.overdue(self.work, now) >= ALARM_DELAY => Some(format!(
+                "the ledger stands still: this peer has work that waits, and no block becomes final; {}",
+                self.advice()
+            )),
+            _ => None,
+        }
+    }
+
+    /// Where to look when the ledger stands still.
+    fn advice(&self) -> String {
+        if self.now.awaited.is_empty() {
+            return "see the alarms and logs of all peers, the leader's first".to_owned();
+        }
+        let actors: Vec<&str> = self.now.awaited.iter().map(String::as_str).collect();
+        format!(
+            "block {} is not endorsed by {}; if an actor is gone for good, see docs/how-to/recovery.md",
+            self.now.final_height + 1,
+            actors.join(", ")
+        )
+    }
+
+    /// Who leads by what others say, if this peer has not followed a leader for `least`.
+    pub fn unheard(&self, least: Duration, now: Instant) -> Option<(&str, &NamedLeader)> {
+        match &self.now.leaderless {
+            Some(Leaderless::Unheard(actor, named)) if lasts_for(least, self.leaderless, now) => {
+                Some((actor, named))
+            }
+            _ => None,
+        }
+    }
+
+    /// What only others say: that somebody leads, or that the ledger stands still. A liar among them can say so at any time,
+    /// so that nothing but words may follow from it.
+    pub fn rumour(&self, now: Instant) -> Option<String> {
+        if let Some(why) = self
+            .now
+            .leaderless
+            .as_ref()
+            .filter(|_| self.unheard(ALARM_DELAY, now).is_some())
+        {
+            return Some(why.to_string());
+        }
+        let mut waiting = self.work_of_others.iter();
+        let (actor, _) = waiting.find(|(_, since)| self.overdue(Some(**since), now) >= ALARM_DELAY)?;
+        Some(format!(
+            "the ledger stands still: the peer of {actor} says that it has work that waits, and no block becomes final"
+        ))
+    }
+
+    /// Actors whose voting peers have not answered for [`ALARM_DELAY`].
+    pub fn away(&self, now: Instant) -> BTreeSet<&str> {
+        let away = self.away.iter().filter(|(_, since)| lasts(Some(**since), now));
+        away.map(|(actor, _)| actor.as_str()).collect()
+    }
+}
+
+fn lasts(since: Option<Instant>, now: Instant) -> bool {
+    lasts_for(ALARM_DELAY, since, now)
+}
+
+fn lasts_for(least: Duration, since: Option<Instant>, now: Instant) -> bool {
+    since.is_some_and(|since| now.saturating_duration_since(since) >= least)
+}
+
+fn since(known: &mut Option<Instant>, holds: bool, now: Instant) {
+    *known = holds.then(|| known.unwrap_or(now));
+}
+
+fn since_each(known: &mut BTreeMap<String, Instant>, hold: &BTreeSet<String>, now: Instant) {
+    known.retain(|actor, _| hold.contains(actor));
+    for actor in hold {
+        known.entry(actor.clone()).or_insert(now);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn actors<const N: usize>(names: [&str; N]) -> BTreeSet<String> {
+        names.map(str::to_owned).into()
+    }
+
+    /// A situation, and moments after its beginning.
+    fn begin() -> (Situation, impl Fn(u64) -> Instant) {
+        let start = Instant::now();
+        (Situation::default(), move |seconds| {
+            start + Duration::from_secs(seconds)
+        })
+    }
+
+    fn working(final_height: u64) -> Observation {
+        Observation {
+            final_height,
+            work: true,
+            ..Observation::default()
+        }
+    }
+
+    #[test]
+    fn a_standstill_names_the_actor_whose_endorsement_is_missing() {
+        let (mut situation, at) = begin();
+        let observation = Observation {
+            awaited: actors(["user"]),
+            ..working(6)
+        };
+        situation.see(observation, at(0));
+        let trouble = situation.trouble(at(10)).unwrap();
+        assert!(trouble.contains("block 7 is not endorsed by user"), "{trouble}");
+    }
+
+    #[test]
+    fn an_idle_ledger_is_no_trouble_and_one_that_leaves_work_waiting_is() {
+        let (mut situation, at) = begin();
+        situation.see(Observation::default(), at(0));
+        assert_eq!(situation.motion(at(1000)), Motion::Idle);
+        assert_eq!(situation.trouble(at(1000)), None);
+
+        situation.see(working(0), at(1000));
+        assert_eq!(
+            situation.motion(at(1009)),
+            Motion::Moves,
+            "a block may take a while"
+        );
+        situation.see(working(0), at(1010));
+        assert_eq!(situation.motion(at(1010)), Motion::StandsStill);
+        assert!(situation.trouble(at(1010)).unwrap().contains("stands still"));
+        assert_eq!(situation.waits(at(1010)), Duration::from_secs(10));
+
+        // There is always work, and blocks become final.
+        for height in 1..100 {
+            let now = at(1010 + 9 * height);
+            situation.see(working(height), now);
+            assert_eq!(
+                (situation.motion(now), situation.trouble(now)),
+                (Motion::Moves, None)
+            );
+        }
+        situation.see(Observation::default(), at(3000));
+        assert_eq!(situation.motion(at(4000)), Motion::Idle);
+        assert_eq!(situation.waits(at(4000)), Duration::ZERO);
+    }
+
+    #[test]
+    fn what_waits_as_the_actors_have_agreed_is_no_standstill() {
+        let (mut situation, at) = begin();
+        let observation = Observation {
+            block_timeout: Duration::from_secs(60),
+            work_of_others: actors(["provider"]),
+            ..working(0)
+        };
+        situation.see(observation, at(0));
+        assert_eq!(situation.motion(at(69)), Motion::Moves);
+        assert_eq!(
+            (situation.trouble(at(69)), situation.rumour(at(69))),
+            (None, None)
+        );
+        assert_eq!(situation.waits(at(69)), Duration::from_secs(9));
+        assert_eq!(situation.motion(at(70)), Motion::StandsStill);
+        assert!(situation.trouble(at(70)).is_some() && situation.rumour(at(70)).is_some());
+    }
+
+    #[test]
+    fn an_idle_ledger_without_a_leader_stands_still() {
+        for (why, motion) in [
+            (Leaderless::Nobody, Motion::StandsStill),
+            (Leaderless::Alone, Motion::StandsStill),
+            // Others may reach it.
+            (Leaderless::OutOfReach("user".to_owned()), Motion::Idle),
+        ] {
+            let (mut situation, at) = begin();
+            let observation = Observation {
+                leaderless: Some(why.clone()),
+                ..Observation::default()
+            };
+            situation.see(observation.clone(), at(0));
+            assert_eq!(situation.trouble(at(9)), None, "an election is no trouble");
+            situation.see(observation, at(9));
+            assert_eq!(situation.trouble(at(10)), Some(why.to_string()));
+            assert_eq!(situation.motion(at(10)), motion);
+            situation.see(Observation::default(), at(11));
+            assert_eq!(situation.trouble(at(100)), None);
+        }
+    }
+
+    #[test]
+    fn a_ledger_whose_blocks_become_final_moves_whatever_this_peer_hears() {
+        for why in [Leaderless::Nobody, Leaderless::Alone] {
+            let (mut situation, at) = begin();
+            for height in 1..10 {
+                let now = at(4 * height);
+                let observation = Observation {
+                    leaderless: Some(why.clone()),
+                    ..working(height)
+                };
+                situation.see(observation, now);
+                assert_eq!(
+                    (situation.motion(now), situation.trouble(now)),
+                    (Motion::Moves, None)
+                );
+            }
+        }
+        // Where it takes its own work is another matter.
+        let (mut situation, at) = begin();
+        for height in 1..10 {
+            let observation = Observation {
+                leaderless: Some(Leaderless::OutOfReach("user".to_owned())),
+                ..working(height)
+            };
+            situation.see(observation, at(4 * height));
+        }
+        assert_eq!(situation.motion(at(36)), Motion::Moves);
+        assert!(situation.trouble(at(36)).unwrap().contains("cannot be reached"));
+    }
+
+    #[test]
+    fn a_leader_that_only_others_hear_is_named_and_is_no_trouble() {
+        let (mut situation, at) = begin();
+        let named = NamedLeader {
+            raft_id: 3,
+            term: 7,
+            by: actors(["developer", "user"]),
+        };
+        let observation = Observation {
+            leaderless: Some(Leaderless::Unheard("user".to_owned(), named.clone())),
+            ..Observation::default()
+        };
+        situation.see(observation.clone(), at(0));
+        assert_eq!(
+            situation.unheard(ALARM_DELAY, at(9)),
+            None,
+            "it may be an election"
+        );
+        situation.see(observation, at(10));
+        assert_eq!(situation.unheard(ALARM_DELAY, at(10)), Some(("user", &named)));
+        assert_eq!(
+            (situation.motion(at(10)), situation.trouble(at(10))),
+            (Motion::Idle, None)
+        );
+        let said = situation.rumour(at(10)).unwrap();
+        assert!(
+            said.contains("the peer of user leads, as the peers of developer, user say"),
+            "{said}"
+        );
+        // If they lie, work waits here, and that is trouble.
+        let observation = Observation {
+            leaderless: Some(Leaderless::Unheard("user".to_owned(), named)),
+            ..working(0)
+        };
+        situation.see(observation, at(20));
+        assert!(situation.trouble(at(30)).unwrap().contains("stands still"));
+        assert_eq!(situation.motion(at(30)), Motion::StandsStill);
+    }
+
+    #[test]
+    fn what_others_say_of_their_work_is_told_and_is_no_trouble_of_this_peer() {
+        let (mut situation, at) = begin();
+        let observation = Observation {
+            work_of_others: actors(["provider"]),
+            ..Observation::default()
+        };
+        situation.see(observation, at(0));
+        assert_eq!(situation.rumour(at(9)), None);
+        assert_eq!(situation.motion(at(10)), Motion::StandsStill);
+        assert_eq!(situation.trouble(at(10)), None);
+        let said = situation.rumour(at(10)).unwrap();
+        assert!(said.contains("the peer of provider says"), "{said}");
+    }
+
+    #[test]
+    fn who_does_not_answer_for_a_while_is_away_until_it_does() {
+        let (mut situation, at) = begin();
+        let away = |names| Observation {
+            away: names,
+            ..Observation::default()
+        };
+        situation.see(away(actors(["developer", "user"])), at(0));
+        situation.see(away(actors(["user"])), at(5));
+        situation.see(away(actors(["developer", "user"])), at(6));
+        assert_eq!(situation.away(at(9)), BTreeSet::new());
+        assert_eq!(situation.away(at(10)), BTreeSet::from(["user"]));
+        assert_eq!(situation.away(at(16)), BTreeSet::from(["developer", "user"]));
+        situation.see(away(actors([])), at(17));
+        assert_eq!(situation.away(at(100)), BTreeSet::new());
+    }
+}

@@ -1,0 +1,27 @@
+//! Runs a network of three to five peers in one thread, from a seed.
+//!
+//! ```text
+//!   collectors, administrator, auditor ──► simulated network ◄──► machine: e2l_peer::Peer on a paused runtime ─► RocksDB
+//!                  │                               ▲                        ▲
+//!                  ▼                               └──────── faults ────────┘
+//!               checker
+//! ```
+//!
+//! The peers are the real ones, with the core, openraft, governance and RocksDB. Their clock, threads and connections are simulated.
+//! No contract is deployed, so each event is recorded as a failed call. No peer lies: that is the model check's work.
+//!
+//! For some seconds there are crashes, power cuts that lose unsynced writes, partitions, delay, loss, slow disks, destroyed disks
+//! and changes of the voters. Then the faults end, and every batch must become final within [`RECOVERY_LIMIT`].
+//!
+//! A crash comes between two jobs of a peer, never within one. Resumes, TLS and HTTP/2 are left to the tests with real processes.
+
+mod checker;
+mod clients;
+mod disk;
+mod faults;
+mod machine;
+mod members;
+mod network;
+mod simulation;
+
+pub use simulation::{RECOVERY_LIMIT, Report, simulate};
