@@ -289,9 +289,6 @@ class Proposal:
 
 
 # --- Resumes ------------------------------------------------------------------------------------------------
-MAX_EPOCH_STEP = 1024
-
-
 class Resume:
     """The valid resume that a block proposal is, with the configuration `after` it. Another proposal raises Failure."""
 
@@ -340,7 +337,7 @@ class Resume:
         return digest("envelope", signed + signature_bytes)
 
     def apply(self, before):
-        assert 1 <= self.epoch - before.config["epoch"] <= MAX_EPOCH_STEP and self.is_approved_under(before)
+        assert self.epoch > before.config["epoch"] and self.is_approved_under(before)
         config = copy.deepcopy(before.config) | {"epoch": self.epoch}
         revoke(config, self.revoked)
         for actor, place in self.signers.items():

@@ -414,3 +414,33 @@ async fn a_ledger_of_many_windows_is_restored() {
     network.start_peer(VICTIM);
     network.wait_for_agreement(1100);
 }
+
+#[test]
+#[ignore = "long"]
+fn one_intact_peer_of_four_is_enough_for_a_restore() {
+    let mut stage = Stage::set("");
+    let mut fourth = e2l_tests::Newcomer::of(&stage.network, "fourth", &[]);
+    stage.network.decide(&["peer", "join", &fourth.file()]);
+    fourth.start_peer();
+    wait_until("four vote", PATIENCE, || {
+        crate::membership::other(&stage.network, "provider", "fourth")
+    });
+    stage.submit(1);
+    drop(fourth);
+    for actor in ["developer", VICTIM] {
+        stage.network.stop_peer(actor);
+        fs::remove_dir_all(
+            stage
+                .network
+                .root()
+                .join("actors")
+                .join(actor)
+                .join("peer/data/ledger"),
+        )
+        .unwrap();
+    }
+    for actor in ["developer", VICTIM] {
+        stage.network.start_peer(actor);
+    }
+    stage.submit(1);
+}

@@ -114,6 +114,8 @@ impl Stage {
         let said = self.network.peer_log(VICTIM).split_off(known);
         if said.contains("Raft log") && said.contains("e2l peer replace") {
             self.network.replace_and_start(VICTIM, successor);
+            // The replacement is a transaction too.
+            self.events += 1;
         } else {
             assert!(started.is_ok(), "it must say how to come back: {said}");
         }

@@ -207,7 +207,7 @@ fn write_configurations(network: &NetworkDir, actor: &str, address: &str, is_dem
         chaincode_dir: "chaincode",
         data_dir: DATA_DIR,
         listen: address,
-        log: "info,openraft=warn",
+        log: "info,openraft=off",
     };
     write_toml(
         &home.join("peer").join("peer.toml"),

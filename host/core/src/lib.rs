@@ -27,7 +27,8 @@
 //! | Two thirds of the actors can resume a ledger from a block that each computes itself. | [`choose_base`] |
 //!
 //! The caller does all cryptography. It verifies each signature, and computes each header's digest, before it passes them in.
-//! `tests/model` checks these rules in every state of small networks.
+//! `tests/model` checks these rules in every state of small networks, with one resume. The peer retires a key, and makes evidence of
+//! two certificates, with code of its own that works on files and signatures.
 
 mod certificate;
 mod chain;

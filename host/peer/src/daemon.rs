@@ -99,10 +99,14 @@ async fn start(options: &PeerOptions) -> Result<(Peer, TlsIncoming)> {
     let identity = CurrentIdentity::new(identity);
 
     let mut peer = Peer::open(options, identity.clone(), Arc::new(System))?;
+    if let Some(why) = peer.restoring() {
+        tracing::error!(%why, "this peer's ledger is restored from the other peers; it serves nothing until then");
+    }
     // A restore or a join can outlast the certificate.
     peer.chain.process.spawn(rotate(peer.peers.clone(), source));
     peer.connect().await?;
     peer.start().await?;
+    peer.start_scrubber(options.scrub.clone());
 
     let listener = TcpListener::bind(&options.listen).await.with_context(|| {
         format!(

@@ -4,7 +4,7 @@ use crate::api::{LedgerApi, PeeringApi};
 use crate::base::{ComponentDirectory, PeerOptions, Platform, ScrubOptions, read_genesis};
 use crate::chain::{BlockExecutor, Chain, ExecutorThread};
 use crate::intake::{Intake, drop_expired, forward};
-use crate::integrity::{Damage, Integrity, OpenLedger, Opening, Pending, Repairer, Scrubber, restore, scrub};
+use crate::integrity::{Damage, Integrity, OpenLedger, Opening, Pending, Repairer, restore, scrub};
 use crate::ordering::{Groups, Ordering, watch_reach};
 use crate::reading::Reader;
 use crate::releases::tell_engines;
@@ -184,11 +184,6 @@ impl Peer {
         process.spawn(forward(intake.clone(), peers.clone(), ordering.leadership()));
         process.spawn(drop_expired(intake.clone(), ordering.leadership()));
         process.spawn(tell_engines(intake.clone(), options.releases.clone()));
-        process.spawn(scrub(
-            self.integrity.clone(),
-            peers.executor.clone(),
-            options.scrub.clone(),
-        ));
         process.spawn(look_out(monitor.clone()));
         process.spawn(watch_silence(monitor.clone()));
         process.spawn(tell_expiry(self.chain.clone()));
@@ -206,7 +201,6 @@ impl Peer {
     /// Returns this peer's Raft id.
     async fn catch_up(&self, restoring: Option<String>) -> Result<u64> {
         if let Some(why) = restoring {
-            tracing::error!(%why, "this peer's ledger is restored from the other peers; it serves nothing until then");
             restore(&self.peers, &self.log, why).await?;
         }
         let check_key = || match self.is_resumed {
@@ -236,10 +230,10 @@ impl Peer {
         Routes::new(ledger_server(ledger)).add_service(peering_server(peering))
     }
 
-    /// Checks the whole ledger once, at the rate of `options`, and has damage repaired. Returns whether it found none.
-    pub async fn scrub(&self, options: &ScrubOptions) -> bool {
-        let mut scrubber = Scrubber::new(self.integrity.clone(), self.peers.executor.clone(), options);
-        scrubber.pass().await.unwrap_or(false)
+    /// Begins to check the whole ledger in the background, again and again.
+    pub fn start_scrubber(&self, options: ScrubOptions) {
+        let scrubbing = scrub(self.integrity.clone(), self.peers.executor.clone(), options);
+        self.chain.process.spawn(scrubbing);
     }
 
     /// Why this peer must stop, if it must: going on could lose or falsify something.

@@ -119,7 +119,7 @@ fn decode(bytes: &[u8], key: PublicKey) -> Result<SignerFile, String> {
 fn failed(path: &Path, error: &io::Error) -> StoreError {
     let why = match error.kind() {
         ErrorKind::NotFound => {
-            format!("it is missing, {REMEDY}. If this key has never run, create the file empty")
+            format!("it is missing, {REMEDY}")
         }
         _ => format!("{error}; check its owner, the disk and the free space"),
     };

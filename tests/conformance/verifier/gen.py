@@ -685,7 +685,7 @@ def case_resume(r):
     admins = [w.members[a, "client" if fault == "role" and a == actors[-1] else "admin"] for a in actors]
     new = [Signer(a) for a in actors]
     place = lambda s: {"name": "peer-1", "address": "x" if fault == "address" else "x:1", "signing_key": s.key.public}
-    resume = {"epoch": r.choice([0, 1025] if fault == "epoch" else [1, 1024]), "base": base, "time_nano": base["time_nano"],
+    resume = {"epoch": r.choice([0] if fault == "epoch" else [1, 2**40]), "base": base, "time_nano": base["time_nano"],
               "signers": {s.actor: {"newest": None, "peer": place(s)} for s in new},
               "dropped": [s.actor for s in old if s.actor not in actors and r.random() < .5],
               "revoked": [admins[0].key.digest if fault == "revoked" else Z]}

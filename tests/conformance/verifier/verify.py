@@ -853,7 +853,7 @@ def valid_resume(proposal, before):
             "nonce": s["nonce"], "expires_at": base["height"] + 1, "call": call_digest(call)}, "Resume", "a request")
         check_good(der, before, resume["time_nano"])
         check_signature(q["signature"], c, object_digest("request", REQUEST, s))
-    need(1 <= resume["epoch"] - before.epoch <= 1024, "Resume", "its epoch")
+    need(resume["epoch"] > before.epoch, "Resume", "its epoch")
     check_two_thirds(certificates, before, resume["time_nano"])
     keys = [peer["signing_key"] for peer in voters.values()]
     need(all(actor in voters and s["peer"]["signing_key"] not in keys and is_address(s["peer"]["address"])

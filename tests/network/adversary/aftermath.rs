@@ -45,7 +45,9 @@ async fn the_time_of_a_proposal_is_checked_before_its_turn() {
     let mut story = stage.liar.beginning.clone();
     story.height += 1;
     let batch = stage.batch(0);
-    let late = stage.liar.sign(&story, 7_000_000_000_000_000_000, batch);
+    let late = stage
+        .liar
+        .sign(&story, e2l_tests::now_nano() + 3_600_000_000_000, batch);
     stage
         .liar
         .propose(PackedProposal::pack(&late).encode().into(), None);

@@ -103,27 +103,14 @@ async fn a_block_that_is_dated_back_by_an_hour_raises_an_alarm() {
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_is_blamed_for_a_backdated_proposal_that_cannot_become_a_block() {
     let mut stage = Stage::set("majority").await;
-    let (mut story, batch) = (stage.liar.beginning.clone(), stage.batch(1));
-    let later = Story {
-        height: 50,
-        ..story.clone()
-    };
+    let (story, batch) = (stage.liar.beginning.clone(), stage.batch(0));
+    let later = Story { height: 50, ..story };
     let void = stage.liar.sign(&later, now_nano() - 24 * HOUR, batch);
-    let committed = stage
-        .liar
-        .raft
-        .propose(PackedProposal::pack(&void).encode().into());
-    tokio::time::timeout(PATIENCE, committed)
-        .await
-        .expect("it is taken")
-        .unwrap();
-    story.entry += 1;
-    stage.order(&mut story, 1).await;
     stage
-        .until("the next one is final", PATIENCE, |all| {
-            all.iter().all(|one| one.final_height == 1)
-        })
-        .await;
+        .liar
+        .propose(PackedProposal::pack(&void).encode().into(), None);
+    stage.both_log("it is not valid yet");
+    stage.the_honest_go_on(1).await;
     for actor in HONEST {
         assert!(!stage.network.peer_log(actor).contains("has dated block"));
     }

@@ -217,7 +217,12 @@ fn a_peer_restores_its_ledger_from_a_successor_at_the_same_address() {
     network.stop_peer("provider");
     network.set_ledger_aside("provider");
     network.start_peer("provider");
-    assert!(network.peer_log("provider").contains("the ledger is restored"));
+    wait_until("it says so", PATIENCE, || {
+        network
+            .peer_log("provider")
+            .contains("the ledger is restored")
+            .then_some(())
+    });
 }
 
 #[test]

@@ -166,9 +166,10 @@ impl Victim {
     /// Scrubs until everything is whole and final. Returns false after `limit`, or if the ledger must be restored.
     pub fn scrub_until_clean(&self, limit: Duration) -> bool {
         let deadline = Instant::now() + limit;
+        self.runtime.block_on(async { self.peer.start_scrubber(SCRUB) });
         while self.peer.failure().is_none() && Instant::now() < deadline {
-            let (is_clean, status) = (self.runtime.block_on(self.peer.scrub(&SCRUB)), self.status());
-            if is_clean && status.final_height == status.applied_height {
+            let status = self.status();
+            if status.scrub_pass_nano > 0 && status.final_height == status.applied_height {
                 return true;
             }
             std::thread::sleep(Duration::from_millis(20));

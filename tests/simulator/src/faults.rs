@@ -94,24 +94,45 @@ impl Simulation {
         Ok(())
     }
 
+    fn voters(&self) -> Vec<usize> {
+        let config = self.clients.anchor.newest();
+        config
+            .voters()
+            .filter_map(|(_, peer)| members::actor_at(&peer.address))
+            .collect()
+    }
+
+    /// Whether each voter knows that the last change is final. Until then, one of them may have the only quorum certificate of it.
+    fn is_change_known(&self) -> bool {
+        let (statuses, from) = (self.clients.statuses.lock(), self.clients.anchor.newest_from());
+        self.voters()
+            .iter()
+            .all(|voter| statuses[*voter].final_height + 1 >= from)
+    }
+
+    /// Keeps as many voters down as the finality policy allows, unless a change is under way. The rest must be enough.
+    pub(crate) fn leave_only_a_quorum(&mut self) -> Result<()> {
+        if self.administrator.is_done()? && self.is_change_known() {
+            let mut voters = self.voters();
+            self.random.shuffle(&mut voters);
+            for absent in voters.split_off(self.clients.anchor.newest().quorum()) {
+                self.cut_power(absent)?;
+                self.machines[absent].down_until = Duration::MAX;
+                self.report.count("voters that stay down");
+            }
+        }
+        Ok(())
+    }
+
     /// Gives an actor a vote, takes it, or destroys its disk and replaces its peer. Returns `None` if none of that is possible now.
     fn change_voters(&mut self, victim: usize) -> Result<Option<&'static str>> {
         if !self.administrator.is_done()? {
             return Ok(None);
         }
         let (config, actor) = (self.clients.anchor.newest(), members::actor(victim));
-        let votes = |number: &usize| {
-            config
-                .voters()
-                .any(|(voter, _)| voter.name == members::actor(*number))
-        };
-        let voters = Vec::from_iter((0..self.machines.len()).filter(votes));
-        // Until each voter knows that the last change is final, the victim may have the only quorum certificate of it.
-        let knows_change = |voter: &usize| {
-            self.clients.statuses.lock()[*voter].final_height + 1 >= self.clients.anchor.newest_from()
-        };
-        let may_lose_key = config.quorum() < voters.len() && voters.iter().all(knows_change);
-        let (proposer, change, name) = if !votes(&victim) {
+        let voters = self.voters();
+        let may_lose_key = config.quorum() < voters.len() && self.is_change_known();
+        let (proposer, change, name) = if !voters.contains(&victim) {
             (voters[0], Change::Vote { actor, votes: true }, "new voters")
         } else if voters.len() > MIN_VOTERS && (self.random.bool() || !may_lose_key) {
             (victim, Change::Vote { actor, votes: false }, "leaving voters")

@@ -11,9 +11,11 @@
 //! No contract is deployed, so each event is recorded as a failed call. No peer lies: that is the model check's work.
 //!
 //! For some seconds there are crashes, power cuts that lose unsynced writes, partitions, delay, loss, slow disks, destroyed disks
-//! and changes of the voters. Then the faults end, and every batch must become final within [`RECOVERY_LIMIT`].
+//! and changes of the voters. Then the faults end, and every batch must become final within [`RECOVERY_LIMIT`], even if
+//! only a quorum of the voters runs.
 //!
-//! A crash comes between two jobs of a peer, never within one. Resumes, TLS and HTTP/2 are left to the tests with real processes.
+//! A crash comes between two jobs of a peer, never within one, and the disk takes the store's word for what it has synced.
+//! Resumes, TLS and HTTP/2 are left to the tests with real processes.
 
 mod checker;
 mod clients;

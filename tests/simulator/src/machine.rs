@@ -155,6 +155,8 @@ impl Machine {
             skew_nano: random.i64(-MAX_SKEW_NANO..=MAX_SKEW_NANO),
             random: Arc::new(Mutex::new(random.fork())),
         };
+        // It takes long, so only some starts have it look for damage.
+        let scrubs = random.u8(..8) == 0;
         let run = async move {
             let mut peer = Peer::open(&options, CurrentIdentity::new(identity), Arc::new(platform))?;
             if let Some(why) = peer.restoring() {
@@ -162,6 +164,9 @@ impl Machine {
             }
             peer.connect().await?;
             peer.start().await?;
+            if scrubs {
+                peer.start_scrubber(options.scrub.clone());
+            }
             network.listen(number, peer.routes());
             bail!(peer.until_failed().await)
         };

@@ -83,11 +83,8 @@ impl Simulation {
         let genesis = members::genesis(actors, random.usize(MIN_VOTERS..=actors), finality)?;
         std::fs::write(files.path().join("genesis.json"), serde_json::to_vec(&genesis)?)?;
         // With a short Raft log, peers that were away get snapshots.
-        let (keep, scrubbed) = (1 << random.u8(..8), if random.u8(..8) == 0 { 50 } else { 0 });
-        let settings = format!(
-            "raft = {{ keep = {keep}, purge_after = {} }}\nscrub.blocks_per_second = {scrubbed}\n",
-            2 * keep
-        );
+        let keep = 1 << random.u8(..8);
+        let settings = format!("raft = {{ keep = {keep}, purge_after = {} }}", 2 * keep);
         tracing::warn!(actors, voters = genesis.genesis.config.voters().count(), %finality, keep);
 
         let network = Network::new(random.fork());
@@ -143,9 +140,10 @@ impl Simulation {
         tracing::warn!("the faults end");
         self.network
             .conditions(|conditions| *conditions = Conditions::default());
-        self.machines
-            .iter_mut()
-            .for_each(|machine| machine.down_until = Duration::ZERO);
+        self.start_all();
+        self.leave_only_a_quorum()?;
+        self.step_until(Self::are_clients_done)?;
+        self.start_all();
         self.step_until(Self::has_recovered)?;
         self.report.recovery = self.network.now() - self.fault_time;
 
@@ -157,6 +155,12 @@ impl Simulation {
         (self.report.blocks, self.report.trace) =
             (self.clients.checker.lock().final_height(), self.network.trace());
         Ok(self.report)
+    }
+
+    fn start_all(&mut self) {
+        self.machines
+            .iter_mut()
+            .for_each(|machine| machine.down_until = Duration::ZERO);
     }
 
     fn step(&mut self) -> Result<()> {
@@ -191,13 +195,14 @@ impl Simulation {
         Ok(())
     }
 
-    /// Whether every batch is acknowledged, the last change is in force, and every peer has proven the newest final block.
+    /// Whether every batch is acknowledged, and the last change is in force.
+    fn are_clients_done(&mut self) -> Result<bool> {
+        let mut tasks = self.collectors.iter_mut().chain([&mut self.administrator]);
+        tasks.try_fold(true, |are_done, task| Ok(are_done && task.is_done()?))
+    }
+
+    /// Whether every peer has proven the newest final block.
     fn has_recovered(&mut self) -> Result<bool> {
-        for task in self.collectors.iter_mut().chain([&mut self.administrator]) {
-            if !task.is_done()? {
-                return Ok(false);
-            }
-        }
         let height = self.clients.checker.lock().final_height();
         Ok(self
             .clients

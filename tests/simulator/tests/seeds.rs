@@ -57,6 +57,7 @@ fn nothing_final_is_lost_and_the_network_recovers() {
         "destroyed disks",
         "leaving voters",
         "new voters",
+        "voters that stay down",
         "losses of unsynced writes",
     ];
     assert!(

@@ -183,8 +183,9 @@ impl StoreSettings {
     }
 }
 
+/// openraft logs errors at every normal start and change of the configuration. The peer itself logs what needs attention.
 fn default_log() -> String {
-    "info,openraft=warn".to_owned()
+    "info,openraft=off".to_owned()
 }
 
 /// Settings of Raft; times in milliseconds.

@@ -26,7 +26,7 @@ pub use open_ledger::{OpenLedger, Opening};
 pub use repair::Repairer;
 pub use restore::restore;
 pub use resume::{Pending, Step};
-pub use scrubber::{Scrubber, scrub};
+pub use scrubber::scrub;
 
 use crate::base::Process;
 use crate::chain::Chain;

@@ -14,8 +14,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// After so many rounds the log says again that this peer waits.
 const ROUNDS_BETWEEN_NOTES: u64 = 20;
 
-/// Fetches blocks until a majority of the voters has no more, and the Raft log continues the ledger. That takes as long as it takes:
-/// without the others there is nothing to serve. A peer that claims more than it proves is not waited for.
+/// Fetches blocks from all voters until one of them has no more, and the Raft log continues the ledger. That takes as long as it
+/// takes: without the others there is nothing to serve. One is enough, because the rest may be restoring too, and then do not answer.
 ///
 /// # Errors
 /// This peer's own store or engine failed.
@@ -27,7 +27,7 @@ pub async fn restore(peers: &Arc<Peers>, log: &RaftLog, why: String) -> Result<(
         fetch_new(peers).await?;
         let height = peers.chain.newest().header.height;
         claims.retain(|_, claimed| *claimed <= height);
-        if claims.len() >= peers.chain.majority_of_others() && reaches_log(&peers.chain, log) {
+        if claims.len() >= peers.chain.majority_of_others().min(1) && reaches_log(&peers.chain, log) {
             break claims;
         }
         round += 1;

@@ -73,7 +73,7 @@ pub async fn scrub(integrity: Arc<Integrity>, executor: ExecutorThread, options:
 }
 
 /// Walks over a ledger.
-pub struct Scrubber {
+struct Scrubber {
     integrity: Arc<Integrity>,
     executor: ExecutorThread,
     pace: Interval,

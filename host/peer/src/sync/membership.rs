@@ -157,7 +157,7 @@ fn is_needed(peers: &Peers) -> bool {
     is_answered || (unreachable > 0 && links.len() - unreachable < 2)
 }
 
-/// Fetches the final blocks that Raft does not bring to a voter. Runs until the process ends.
+/// Fetches the final blocks that Raft does not bring to a voter. Runs until the process ends. A failure stops the peer.
 pub async fn keep_up(peers: Arc<Peers>, leadership: watch::Receiver<Leadership>) {
     loop {
         tokio::select! {
@@ -168,8 +168,10 @@ pub async fn keep_up(peers: Arc<Peers>, leadership: watch::Receiver<Leadership>)
         if peers.chain.is_voter()
             && let Err(error) = fetch_new(&peers).await
         {
-            tracing::error!(%error, "what became final without this peer cannot be executed");
-            return;
+            return peers
+                .process
+                .shutdown
+                .demand(format!("a fetched block cannot be executed: {error}"));
         }
         // A liar can name an unknown group in every message.
         tokio::time::sleep(TICK).await;

@@ -21,9 +21,6 @@ use crate::signature::Signer;
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How far one resume may raise the epoch. Each unfinished resume uses a number up.
-const MAX_EPOCH_STEP: u64 = 1024;
-
 /// What the actors agree on.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Resume {
@@ -256,7 +253,7 @@ impl Resume {
         if self.base.next_config_root != before.root() || self.time_nano < self.base.time_nano {
             return Err(InvalidResume::Form);
         }
-        if !(1..=MAX_EPOCH_STEP).contains(&self.epoch.saturating_sub(before.epoch)) {
+        if self.epoch <= before.epoch {
             return forbidden(format!(
                 "epoch {} cannot follow epoch {}",
                 self.epoch, before.epoch

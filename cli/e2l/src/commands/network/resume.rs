@@ -146,6 +146,7 @@ fn report(session: &Session, peer: &Path, address: Option<String>, out: &Path) -
         None => "its ledger is lost or empty".to_owned(),
     };
     writeln!(std::io::stdout(), "{}: {ledger}", file.actor)?;
+    session.note(&format!("from {}", shell_quote(peer)));
     session.note("next: keep the peer stopped, and exchange the reports.");
     session.note("Then run `e2l network resume sign` with all of them.");
     Ok(())

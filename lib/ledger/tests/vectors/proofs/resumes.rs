@@ -250,7 +250,7 @@ impl Vectors {
         // Each block brings the configuration that its resume would determine.
         let old_key = self.peers()[2].signing_key().public_key();
         type Edit<'a> = &'a dyn Fn(&mut Resume, &mut InForce);
-        let edits: [(&str, Edit<'_>, &str); 4] = [
+        let edits: [(&str, Edit<'_>, &str); 3] = [
             (
                 "one signer only",
                 &|resume, next| {
@@ -263,11 +263,6 @@ impl Vectors {
             (
                 "the epoch stays",
                 &|resume, next| (resume.epoch, next.epoch) = (0, 0),
-                "cannot follow",
-            ),
-            (
-                "the epoch rises too far",
-                &|resume, next| (resume.epoch, next.epoch) = (1025, 1025),
                 "cannot follow",
             ),
             (

@@ -9,7 +9,7 @@ use crate::output::{quoted, stamp};
 use e2l_core::{BlockId, Configuration, Group, Key, choose_base};
 use e2l_ledger::governance::{Resume, ResumeSigner};
 use e2l_ledger::proof::{Anchor, Report};
-use e2l_ledger::{Digest, Genesis, Header, InForce, PeerPlace};
+use e2l_ledger::{Digest, Genesis, Header, InForce, Member, PeerPlace};
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::sync::Arc;
@@ -74,7 +74,7 @@ impl<'a> Verified<'a> {
         self.anchor.config_at(height.saturating_add(1))
     }
 
-    fn signer(&self, before: &InForce) -> CliResult<ResumeSigner> {
+    fn signer(&self, before: &InForce, configs: &Anchor) -> CliResult<ResumeSigner> {
         let actor = &self.file.actor;
         let (_, old) = before
             .voters()
@@ -85,6 +85,23 @@ impl<'a> Verified<'a> {
                     "leave its report out",
                 )
             })?;
+        if let Some(peer) = self
+            .report
+            .peer
+            .as_ref()
+            .filter(|peer| was_replaced(peer, before, configs))
+        {
+            return Err(CliError::refused(
+                format!(
+                    "{actor} reports its peer `{}`, which `{}` has replaced",
+                    peer.name, old.name
+                ),
+                format!(
+                    "{actor} must report again, with the --peer-config of `{}`",
+                    old.name
+                ),
+            ));
+        }
         let name = self.report.peer.as_ref().map_or(&old.name, |peer| &peer.name);
         Ok(ResumeSigner {
             newest: self.newest().map(|block| (block.height, block.digest)),
@@ -131,7 +148,7 @@ impl Draft {
             epoch = epoch.max(one.report.epoch).max(config.epoch);
             time_nano = time_nano.max(one.report.time_nano);
             revoked.extend(config.revoked_since(0));
-            signers.insert(actor.clone(), one.signer(&before)?);
+            signers.insert(actor.clone(), one.signer(&before, configs)?);
             let common = one.chain.keys().rfind(|block| chain.contains_key(*block));
             shared.insert(actor.clone(), common.map(|block| block.height));
         }
@@ -159,8 +176,15 @@ impl Draft {
         })
     }
 
-    /// Refuses a resume that would move the ledger's time into the future. One false report is enough for that.
+    /// Refuses a resume that would move the ledger's time into the future, or leave no epoch for the next attempt. One false report is
+    /// enough for either. The clock, in seconds, bounds the epoch: it is the same for all signers, and it always leaves room later.
     pub fn check_time(&self, now_nano: i64) -> CliResult<()> {
+        if i128::from(self.resume.epoch) > i128::from(now_nano / 1_000_000_000) {
+            return Err(CliError::refused(
+                format!("a report names the impossible epoch {}", self.resume.epoch - 1),
+                "check this machine's clock, or leave out that report",
+            ));
+        }
         let drift_ms = i64::try_from(self.before.limits.clock_drift_ms).unwrap_or(i64::MAX);
         let latest = now_nano.saturating_add(drift_ms.saturating_mul(1_000_000));
         // A quorum may have dated the ledger ahead already.
@@ -176,6 +200,15 @@ impl Draft {
             "synchronise all clocks and report again, or leave out the report that is ahead",
         ))
     }
+}
+
+/// Whether a member was its actor's peer before the base, and is not any more. Its certificate is probably revoked.
+fn was_replaced(peer: &Member, before: &InForce, configs: &Anchor) -> bool {
+    let mut earlier = configs
+        .versions()
+        .into_iter()
+        .take_while(|version| version.config.root() != before.root());
+    before.peer_of(peer).is_none() && earlier.any(|version| version.config.peer_of(peer).is_some())
 }
 
 /// Verifies the reports, and sorts them by actor.

@@ -11,7 +11,7 @@ pub fn of(draft: &Draft, digest: Digest) -> String {
     let (resume, base) = (&draft.resume, &draft.resume.base);
     let mut lines = vec![
         format!("Epoch {} goes on from block {}", resume.epoch, base.height),
-        format!("  digest {}", base.digest()),
+        format!("  header {}", base.digest()),
         format!("  time   {} UTC", stamp(base.time_nano)),
         "Signers:".to_owned(),
     ];
@@ -36,7 +36,7 @@ pub fn of(draft: &Draft, digest: Digest) -> String {
         false => "Keys that are revoked:".to_owned(),
     });
     lines.extend(resume.revoked.iter().map(|key| format!("  {key}")));
-    lines.push(format!("Resume {digest}"));
+    lines.push(format!("Digest {digest}"));
     let lines = lines
         .iter()
         .map(|line| wrapped(&sanitise(line), WIDTH, "    ") + "\n");

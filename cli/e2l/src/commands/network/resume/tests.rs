@@ -249,6 +249,26 @@ fn too_few_repeated_and_false_reports_are_refused() {
 }
 
 #[test]
+fn the_report_of_a_replaced_peer_is_refused() {
+    let network = Network::new();
+    let (mut chain, mut next) = (network.chain(2), network.genesis.in_force());
+    next.actors[2].peer.as_mut().unwrap().name = "peer-2".to_owned();
+    chain[2].next_config_root = next.root();
+    let mut reports = [
+        network.report("developer", &chain, 2),
+        network.report("user", &chain[..1], 0),
+    ];
+    let change = ConfigChange::new(&network.genesis.in_force(), &next, network.certify(&chain[2]));
+    reports[0].report.0.changes.push(change);
+    let mut draft_with = |name| {
+        reports[1].report.0.peer = Some(e2l_ledger::Member::peer("user", name));
+        network.draft(&reports)
+    };
+    assert_fails(draft_with("peer"), "which `peer-2` has replaced");
+    assert!(draft_with("peer-2").is_ok() && draft_with("peer-3").is_ok());
+}
+
+#[test]
 fn a_report_cannot_date_the_ledger_ahead() {
     let network = Network::new();
     let (now, mut chain) = (network.genesis.created_nano, network.chain(2));
@@ -263,6 +283,29 @@ fn a_report_cannot_date_the_ledger_ahead() {
     };
     assert_fails(check(1), "ahead");
     check(2).unwrap();
+}
+
+#[test]
+fn a_report_cannot_use_up_the_epochs() {
+    let network = Network::new();
+    let (now, chain) = (network.genesis.created_nano, network.chain(2));
+    let mut reports = ["developer", "user"].map(|actor| network.report(actor, &chain, 2));
+    reports[1].report.0.epoch = u64::MAX;
+    assert_fails(
+        network.draft(&reports).unwrap().check_time(now),
+        "impossible epoch",
+    );
+
+    // The highest epoch that signers accept leaves room for another attempt, a second later.
+    reports[1].report.0.epoch = u64::try_from(now / 1_000_000_000).unwrap() - 1;
+    let first = network.draft(&reports).unwrap();
+    first.check_time(now).unwrap();
+    reports[1].report.0.epoch = first.resume.epoch;
+    network
+        .draft(&reports)
+        .unwrap()
+        .check_time(now + 1_000_000_000)
+        .unwrap();
 }
 
 #[test]
