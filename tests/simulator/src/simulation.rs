@@ -203,7 +203,9 @@ impl Simulation {
 
     /// Whether every peer has proven the newest final block.
     fn has_recovered(&mut self) -> Result<bool> {
-        let height = self.clients.checker.lock().final_height();
+        // The clients may have the proof of a change before any peer has reported the block that makes it.
+        let last_change = self.clients.anchor.newest_from().saturating_sub(1);
+        let height = self.clients.checker.lock().final_height().max(last_change);
         Ok(self
             .clients
             .statuses
