@@ -7,7 +7,7 @@ SHELL := /bin/bash
 export PATH := $(PATH):$(HOME)/.cargo/bin
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 
-.PHONY: help setup build chaincode interfaces demo build-tests test test-long fuzz check fmt bench instructions
+.PHONY: help setup build chaincode interfaces demo build-tests test test-long fuzz check fmt bench instructions dist images
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -17,6 +17,12 @@ setup: ## install what building needs (Debian packages, Rust toolchain, WebAssem
 
 build: ## build the programs into bin/ (the first time up to 41 minutes on two cores)
 	@scripts/build.sh
+
+dist: ## pack bin/, as `make test` or `make build` has left it, into dist/: archive, Debian packages, SBOM
+	@scripts/dist.sh bin dist
+
+images: dist ## build the container images from dist/, and save them there
+	@scripts/images.sh dist
 
 chaincode: ## write chaincode/eventdb.wasm and billing.wasm again, after a change of their source
 	cargo build --workspace --locked --bin e2l-chaincode-builder

@@ -66,13 +66,16 @@ find_missing() {
     has_tool clang++ || need clang "compiles RocksDB in two thirds of g++'s time"
     has_libclang || need libclang-dev "generates the Rust bindings of RocksDB"
     has_tool pkg-config || need pkg-config "finds system libraries during the build"
+    has_tool python3 || need python3 "lists a release's components; second implementation of the formats"
     [ "$with_tests" = yes ] || return 0
-    has_tool python3 || need python3 "second implementation of the formats"
     can_make_venv || need python3-venv "blake3 and cryptography from PyPI for it (scripts/python.sh)"
     has_tool ip || need iproute2 "network namespaces of the Swarm test"
     has_tool iptables || need iptables "Docker engines of the Swarm test"
     is_static_busybox || need busybox-static "image of the test containers; no registry is used"
     { has_tool chromium && has_tool chromedriver; } || { need chromium "the console's tests use it"; need chromium-driver "the same"; }
+    { has_tool prometheus && has_tool promtool; } || need prometheus "checks metrics, alerts and the dashboard's queries"
+    has_tool docker-compose || need docker-compose "runs deploy/compose"
+    has_tool systemd-analyze || need systemd "rates the units' hardening"
     has_tool podman || need podman "the collector's tests read it"
     { has_tool containerd && has_tool ctr; } || need containerd "the collector's tests read it"
     has_tool runc || need runc "runs the containers of podman and containerd"

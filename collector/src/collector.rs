@@ -1,6 +1,7 @@
 //! A collector, put together.
 
 use crate::clock::now_nano;
+use crate::enrolment::{enrol_if_needed, keep_renewed, read_token};
 use crate::error::CollectorError;
 use crate::followers::{follow_configuration, follow_seals, rotate};
 use crate::gap;
@@ -21,12 +22,13 @@ use crate::source::{
 use crate::spool::{BatchLimits, Directory, Opening, Owner, Spool, Verdict};
 use crate::stats::SharedStats;
 use crate::submit::{Asks, SubmitError, Submitter, newest_place, settled_place};
-use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress, serve_metrics};
+use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress, check_writable, serve_metrics};
 use e2l_identity::{
-    CurrentIdentity, ExpectedPeer, Expiry, Wanted, client_config, introduction_config, watch_expiry,
+    CurrentIdentity, ExpectedPeer, Expiry, IdentityError, Wanted, client_config, introduction_config,
+    read_genesis, watch_expiry,
 };
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{Digest, GenesisFile, NetworkConfig, Role, Signer};
+use e2l_ledger::{CertificateError, Digest, NetworkConfig, Role, Signer};
 use e2l_reader::SenderPlace;
 use std::collections::VecDeque;
 use std::future::Future;
@@ -75,8 +77,17 @@ impl Collector {
     pub async fn open(options: CollectorOptions) -> Result<Self, CollectorError> {
         // Before anything that takes time: what happens meanwhile is fetched from the engine's memory.
         let started_nano = now_nano();
+        check_writable(&options.spool_dir)?;
+        // A collector that has never worked ends at a missing engine. One that has worked waits for it, and reports that on the ledger.
+        let stats = SharedStats::default();
+        let source = make_source(&options, &stats);
+        let is_new = !Spool::exists(&options.spool_dir);
+        if is_new {
+            source.probe().await?;
+        }
+        enrol_if_needed(&options, &*source).await?;
         let genesis = read_genesis(&options.genesis)?;
-        let origin = options.identity_origin().map_err(CollectorError::NoIdentity)?;
+        let origin = options.identity_origin();
         let wanted = Wanted {
             network: genesis.genesis.config.network.clone(),
             role: Role::Collector,
@@ -88,12 +99,10 @@ impl Collector {
         let config = genesis.genesis.config;
         keep_first(&config.labels);
         let member = identity.member().clone();
-        if member.role != Role::Collector || identity.network() != config.network {
+        if member.role != Role::Collector {
             return Err(CollectorError::NotACollector {
                 origin: origin.to_string(),
                 member: member.to_string(),
-                network: identity.network().to_owned(),
-                expected: config.network,
             });
         }
         let tls = client_config(&identity, anchor.clone(), ExpectedPeer::Any)?;
@@ -103,8 +112,23 @@ impl Collector {
         let introduction = introduction_config(&identity, &config.network)?;
         let introduction = Introduction::new(introduction, anchor.clone())
             .preferring(prefer)
-            .with_contacts(options.contacts.clone());
+            .with_contacts(contacts(&options));
         let client = LedgerClient::following(peers, &tls, ClientOptions::default(), introduction)?;
+        let own = identity.get();
+        if own.certificate().check_issued(&anchor.newest()).is_err() && is_new {
+            // Its actor, or its authority, may be younger than the genesis.
+            client.find_peers().await;
+        }
+        match own.certificate().check_issued(&anchor.newest()) {
+            Err(error) if is_new || matches!(error, CertificateError::OtherNetwork { .. }) => {
+                return Err(CollectorError::from(IdentityError::OtherGenesis {
+                    path: options.genesis.clone(),
+                    member: member.to_string(),
+                    why: format!("{error}, and no peer proves a later change"),
+                }));
+            }
+            _ => {}
+        }
         // The start can wait for peers that refuse the present certificate.
         let mut followers = JoinSet::new();
         followers.spawn(rotate(
@@ -113,7 +137,14 @@ impl Collector {
             anchor.clone(),
             new_identities,
         ));
-        let stats = SharedStats::default();
+        if options.identity.is_none() {
+            followers.spawn(keep_renewed(
+                client.clone(),
+                identity.clone(),
+                anchor.clone(),
+                options.clone(),
+            ));
+        }
         stats.certificate_ends(Expiry::of(identity.get().certificate()));
         let owner = Owner {
             network,
@@ -179,7 +210,6 @@ impl Collector {
             stats.executable = executable.to_string();
         });
         tracing::info!(component = %code_name(component), %executable, "what records, and by what");
-        let source = make_source(&options, &stats);
         serve_metrics(&options.metrics, Arc::new(Watched(stats.clone()))).await?;
         Ok(Self {
             options,
@@ -476,7 +506,7 @@ fn peers_in_order(config: &NetworkConfig, named: &[String]) -> Vec<PeerAddress> 
     peers
 }
 
-fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Box<dyn Source> {
+pub(crate) fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Box<dyn Source> {
     let engine = EngineOptions {
         reconcile_every: options.reconcile_every(),
         memory_max_bytes: options.memory_max_bytes,
@@ -497,15 +527,13 @@ fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Box<dyn Sourc
     }
 }
 
-fn read_genesis(path: &Path) -> Result<GenesisFile, CollectorError> {
-    let fail = |why: String| CollectorError::Genesis {
-        path: path.to_owned(),
-        why,
-    };
-    let text = std::fs::read_to_string(path).map_err(|error| fail(error.to_string()))?;
-    let genesis: GenesisFile = serde_json::from_str(&text).map_err(|error| fail(error.to_string()))?;
-    genesis.check().map_err(|error| fail(error.to_string()))?;
-    Ok(genesis)
+/// Addresses of peers besides those in the genesis. A token has the own peer's.
+pub(crate) fn contacts(options: &CollectorOptions) -> Vec<String> {
+    let of_token = read_token(&options.token_file)
+        .ok()
+        .flatten()
+        .map(|token| token.address);
+    options.contacts.iter().cloned().chain(of_token).collect()
 }
 
 /// A file that cannot be written now may be later: the last write tells.

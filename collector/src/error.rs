@@ -8,31 +8,20 @@ use std::path::PathBuf;
 /// See the variants; each says what to do next.
 #[derive(Debug, thiserror::Error)]
 pub enum CollectorError {
-    /// The genesis cannot be read.
-    #[error("cannot use the genesis {path}: {why}; get the file again from another actor")]
-    Genesis {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong.
-        why: String,
-    },
+    /// It cannot enrol.
+    #[error(transparent)]
+    Enrolment(#[from] crate::enrolment::EnrolmentError),
+    /// Its directory is not writable.
+    #[error(transparent)]
+    Unwritable(#[from] e2l_client::Unwritable),
     /// The identity does not fit.
-    #[error(
-        "{origin} gives the certificate of {member} in network `{network}`: use a collector's of `{expected}`"
-    )]
+    #[error("{origin} gives the certificate of {member}: use a collector's")]
     NotACollector {
         /// Where it comes from.
         origin: String,
         /// Whose it is.
         member: String,
-        /// For which network.
-        network: String,
-        /// The genesis's network.
-        expected: String,
     },
-    /// The configuration names no identity.
-    #[error("the configuration does not say who this collector is: {0}")]
-    NoIdentity(&'static str),
     /// Certificate or key cannot be used.
     #[error(transparent)]
     Identity(#[from] e2l_identity::IdentityError),

@@ -2,12 +2,14 @@
 
 use anyhow::Result;
 use clap::Parser;
-use e2l_client::start_log;
+use e2l_client::{ask_health, exit_code, start_log};
 use e2l_collector::privileges::{become_user, is_root};
 use e2l_collector::recording::compile_into;
 use e2l_collector::source::{ReplayPace, SourceSpec};
-use e2l_collector::{CollectorOptions, collect};
+use e2l_collector::{CollectorOptions, collect, doctor};
+use std::io::Write;
 use std::path::PathBuf;
+use std::process::ExitCode;
 
 /// Many small objects are made on one thread and dropped on another, which the system's allocator is slow at.
 #[global_allocator]
@@ -15,15 +17,12 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 /// Reads a container engine's events, signs them and brings them to the ledger.
 #[derive(Parser)]
-#[command(name = "e2l-collector", version)]
+#[command(name = "e2l-collector", version, max_term_width = 100)]
 struct Arguments {
-    /// Configuration file.
-    #[arg(
-        long,
-        value_name = "FILE",
-        env = "E2L_COLLECTOR_CONFIG",
-        required_unless_present = "compile_into"
-    )]
+    #[command(subcommand)]
+    tool: Option<Tool>,
+    /// Settings; the variables E2L_COLLECTOR_* override them [default: collector.toml, if there is one]
+    #[arg(long, global = true, value_name = "FILE", env = "E2L_COLLECTOR_CONFIG")]
     config: Option<PathBuf>,
     /// Where events come from: docker, podman or containerd, each also with :PATH of a socket, replay:FILE or synthetic
     /// [default: as configured].
@@ -43,12 +42,33 @@ struct Arguments {
     compile_into: Option<PathBuf>,
 }
 
-fn main() -> Result<()> {
-    let arguments = Arguments::parse();
+/// What it does besides.
+#[derive(clap::Subcommand)]
+enum Tool {
+    /// Ask the running collector whether it is healthy; needs `metrics.listen`
+    Health,
+    /// Check settings, disk, the container engine, token or certificate, the peers and the clock
+    Doctor,
+}
+
+fn main() -> ExitCode {
+    exit_code(run(Arguments::parse()))
+}
+
+fn run(arguments: Arguments) -> Result<()> {
     if let Some(directory) = &arguments.compile_into {
         return Ok(compile_into(directory)?);
     }
-    let mut options = CollectorOptions::load(&arguments.config.unwrap_or_default())?;
+    let config = arguments.config.as_deref();
+    match arguments.tool {
+        Some(Tool::Doctor) => return doctor(config),
+        Some(Tool::Health) => {
+            let answer = ask_health(&CollectorOptions::load(config)?.metrics).map_err(anyhow::Error::msg)?;
+            return Ok(writeln!(std::io::stdout(), "{answer}")?);
+        }
+        None => {}
+    }
+    let mut options = CollectorOptions::load(config)?;
     options.source = arguments.source.unwrap_or(options.source);
     options.replay_pace = arguments.replay_pace.unwrap_or(options.replay_pace);
     options.exit_when_done |= arguments.exit_when_done;

@@ -2,11 +2,7 @@
 
 use crate::clock::now_nano;
 use crate::stats::{SharedStats, Stats};
-use e2l_client::Monitored;
-use prometheus_client::encoding::text::encode;
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
-use prometheus_client::registry::Registry;
+use e2l_client::{Metrics, Monitored, Series};
 use std::collections::BTreeMap;
 
 /// A collector as monitoring sees it.
@@ -26,153 +22,68 @@ impl Monitored for Watched {
     }
 }
 
-type OfKind = Family<[(&'static str, String); 1], Gauge>;
-
-fn of_kind(kind: &'static str, counts: &BTreeMap<String, u64>) -> OfKind {
-    let family = OfKind::default();
-    for (name, count) in counts {
-        let gauge = family.get_or_create(&[(kind, name.clone())]).clone();
-        gauge.set(i64::try_from(*count).unwrap_or(i64::MAX));
-    }
-    family
+fn labelled(counts: &BTreeMap<String, u64>) -> impl Iterator<Item = Series<1>> {
+    counts.iter().map(|(name, count)| ([name.clone()], *count as f64))
 }
 
 fn text(stats: &Stats) -> Result<String, String> {
-    let mut registry = Registry::with_prefix("e2l_collector");
-    let mut gauge = |name: &str, help: &str, value: i64| {
-        let gauge = Gauge::<i64>::default();
-        gauge.set(value);
-        registry.register(name, help, gauge);
-    };
-    let count = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
-    let seconds = |nano: i64| nano / 1_000_000_000;
-    gauge(
-        "healthy",
-        "1 if nothing keeps it from recording",
-        i64::from(stats.troubles.is_empty()),
-    );
-    gauge(
-        "taken",
-        "Events taken into the spool, since the start",
-        count(stats.taken),
-    );
-    gauge(
-        "events",
-        "Events that became final, since the start",
-        count(stats.events),
-    );
-    gauge(
-        "batches",
-        "Batches that became final, since the start",
-        count(stats.batches),
-    );
-    gauge("spooled", "Events that are not final yet", count(stats.spooled));
-    gauge(
-        "lag_milliseconds",
-        "How long the oldest event that is not final has waited",
-        stats.lag_nano(now_nano()) / 1_000_000,
-    );
-    gauge(
-        "repeats",
-        "Events that came again and were left out",
-        count(stats.repeats),
-    );
-    gauge(
-        "inferred",
-        "Events inferred from the engine's state",
-        count(stats.inferred),
-    );
-    gauge(
-        "witnessed",
-        "Events of services that another manager reported first",
-        count(stats.witnessed),
-    );
-    gauge("gaps", "Gaps recorded, since the start", count(stats.gaps));
-    gauge(
-        "reconnects",
-        "Streams to peers beyond the first",
-        count(stats.reconnects),
-    );
-    gauge(
-        "engine_ahead_milliseconds",
-        "How far the engine's clock is ahead",
-        stats.engine_ahead_ms,
-    );
-    gauge(
-        "peers_ahead_milliseconds",
-        "How far the clock of the peers' leader is ahead",
-        stats.peers_ahead_ms,
-    );
-    gauge(
-        "last_final_seconds",
-        "When a batch last became final, Unix time; 0 before",
-        seconds(stats.last_final_nano),
-    );
-    gauge(
-        "certificate_expires_seconds",
-        "When this collector's certificate ends, Unix time",
-        stats.certificate_expires,
-    );
-    gauge(
-        "latency_p50_microseconds",
-        "From reading an event until it was known to be final, half of the events",
-        stats.latency_us.p50 as i64,
-    );
-    gauge(
-        "latency_p99_microseconds",
-        "From reading an event until it was known to be final, 99 of 100 events",
-        stats.latency_us.p99 as i64,
-    );
-    gauge(
-        "left_out",
-        "Events that the component in force does not record, since the start",
-        count(stats.left_out),
-    );
-    gauge(
-        "skipped",
-        "Events of throttled containers that were only counted, since the start",
-        count(stats.skipped),
-    );
-    gauge(
-        "quota_used_percent",
-        "How much of their quota the actor's collectors have used; throttling begins above 50",
-        count(stats.quota_used_percent),
-    );
-    gauge(
-        "component_failures",
-        "Events that the component in force gave no answer about, since the start",
-        count(stats.component_failures),
-    );
-    gauge(
-        "recorded_anew",
-        "Events that were recorded anew, because peers did not take what was signed, since the start",
-        count(stats.recorded_anew),
-    );
-    gauge(
-        "brought_again",
-        "Events brought again, or named in a gap, because the ledger did not execute them, since the start",
-        count(stats.brought_again),
-    );
-    let code = Family::<[(&'static str, String); 2], Gauge>::default();
-    let names = [
-        ("component", stats.component.clone()),
-        ("executable", stats.executable.clone()),
+    let mut metrics = Metrics::new("e2l_collector");
+    #[rustfmt::skip]
+    let counters = [
+        ("taken_events_total", "Events written to the spool", stats.taken),
+        ("final_events_total", "Events that became final", stats.events),
+        ("final_batches_total", "Batches that became final", stats.batches),
+        ("repeated_events_total", "Duplicates that were dropped", stats.repeats),
+        ("inferred_events_total", "Events inferred from the container engine's state", stats.inferred),
+        ("witnessed_events_total", "Events of services that another manager reported first", stats.witnessed),
+        ("skipped_events_total", "Events of throttled containers that were only counted", stats.skipped),
+        ("left_out_events_total", "Events that the collector contract does not record", stats.left_out),
+        ("component_failures_total", "Events on which the collector contract failed", stats.component_failures),
+        ("recorded_anew_events_total", "Events resent because peers refused their batch", stats.recorded_anew),
+        ("brought_again_events_total", "Events resent, or named in a gap, because peers did not execute them", stats.brought_again),
+        ("gaps_total", "Gaps recorded", stats.gaps),
+        ("reconnects_total", "Reconnections to peers", stats.reconnects),
     ];
-    code.get_or_create(&names).set(1);
-    registry.register("code", "What records, and by what: always 1", code);
-    registry.register(
-        "refused_codes",
-        "Final events that are not in force, by validation code",
-        of_kind("code", &stats.refused_codes),
+    for (name, help, value) in counters {
+        metrics.counter(name, help, value);
+    }
+    #[rustfmt::skip]
+    let gauges = [
+        ("healthy", "1 if /healthz answers 200", f64::from(stats.troubles.is_empty())),
+        ("spooled_events", "Events that are not final yet", stats.spooled as f64),
+        ("lag_seconds", "Age of the oldest event that is not final", stats.lag_nano(now_nano()) as f64 / 1e9),
+        ("latency_p50_seconds", "Median time from reading an event until it is final", stats.latency_us.p50 / 1e6),
+        ("latency_p99_seconds", "99th percentile of that time", stats.latency_us.p99 / 1e6),
+        ("engine_ahead_seconds", "How far the container engine's clock is ahead", stats.engine_ahead_ms as f64 / 1e3),
+        ("peers_ahead_seconds", "How far the leader's clock is ahead", stats.peers_ahead_ms as f64 / 1e3),
+        ("last_final_timestamp_seconds", "When a batch last became final; 0 for never", stats.last_final_nano as f64 / 1e9),
+        ("certificate_expiry_timestamp_seconds", "End of this collector's certificate", stats.certificate_expires as f64),
+        ("quota_used_ratio", "Use of the actor's quota; throttling begins above 0.5", stats.quota_used_percent as f64 / 100.0),
+    ];
+    for (name, help, value) in gauges {
+        metrics.gauge(name, help, value);
+    }
+    let code = [([stats.component.clone(), stats.executable.clone()], 1.0)];
+    metrics.gauges(
+        "code_info",
+        "The recording rules, and this program's digest",
+        ["component", "executable"],
+        code,
     );
-    registry.register(
-        "refusals",
-        "Batches that a peer refused, by reason; most are sent again",
-        of_kind("reason", &stats.refusals),
+    let (events, batches) = (labelled(&stats.refused_codes), labelled(&stats.refusals));
+    metrics.counters(
+        "refused_events_total",
+        "Final events that were not executed",
+        ["code"],
+        events,
     );
-    let mut text = String::new();
-    encode(&mut text, &registry).map_err(|error| error.to_string())?;
-    Ok(text)
+    metrics.counters(
+        "refused_batches_total",
+        "Batches that a peer refused; most are sent again",
+        ["reason"],
+        batches,
+    );
+    metrics.text()
 }
 
 #[cfg(test)]
@@ -192,9 +103,9 @@ mod tests {
         stats.trouble("the spool is full", true);
         let text = watched.metrics().unwrap();
         for line in [
-            "e2l_collector_taken 7",
-            "e2l_collector_engine_ahead_milliseconds -3",
-            "e2l_collector_refusals{reason=\"BUSY\"} 2",
+            "e2l_collector_taken_events_total 7",
+            "e2l_collector_engine_ahead_seconds -0.003",
+            "e2l_collector_refused_batches_total{reason=\"BUSY\"} 2",
             "e2l_collector_healthy 0",
         ] {
             assert!(text.lines().any(|found| found == line), "no `{line}` in {text}");

@@ -1,7 +1,7 @@
-//! `collector.toml`.
+//! A collector's settings: `collector.toml`, and the variables `E2L_COLLECTOR_*`.
 
 use crate::source::{ContainerdOptions, ReplayPace, SourceSpec, SyntheticOptions, TaskOptions};
-use e2l_client::MetricsOptions;
+use e2l_client::{MetricsOptions, SettingsError, load_settings};
 use e2l_identity::{IdentityOrigin, WorkloadOptions};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -9,89 +9,100 @@ use std::time::Duration;
 
 /// Settings of a collector. Relative paths start at the directory of the file.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct CollectorOptions {
     /// The network's genesis.
     pub genesis: PathBuf,
     /// This collector's certificate. A new one that is put in its place is taken while the collector runs.
-    #[serde(default)]
-    pub certificate: Option<PathBuf>,
-    /// Its key; mode 0600.
-    #[serde(default)]
-    pub key: Option<PathBuf>,
+    pub certificate: PathBuf,
+    /// Its key.
+    pub key: PathBuf,
     /// Instead of both: a SPIFFE Workload API.
-    #[serde(default)]
     pub identity: Option<WorkloadOptions>,
+    /// A file with an enrolment token. A collector that has no certificate, or one that the peers refuse, enrols with it, and writes key, genesis and certificate.
+    pub token_file: PathBuf,
+    /// The name under which it enrols; by default that of its container engine's host.
+    pub name: Option<String>,
     /// Who to become, if root has started it.
-    #[serde(default)]
     pub user: Option<String>,
     /// Directory for what is not final yet. On a disk, and no other collector's.
     pub spool_dir: PathBuf,
     /// Bytes at which the spool takes no more. A source that can wait waits; an engine cannot: a gap is recorded.
-    #[serde(default = "default_spool_max_bytes")]
     pub spool_max_bytes: u64,
     /// Bytes of memory for an engine's events that wait for the spool. Beyond, they are lost and a gap says how many; the
     /// reading never waits.
-    #[serde(default = "default_memory_max_bytes")]
     pub memory_max_bytes: usize,
     /// Seconds between two comparisons of the engine's state with what was recorded; 0: only when a connection to it begins.
-    #[serde(default = "default_reconcile_every_s")]
     pub reconcile_every_s: u64,
     /// Seconds between two heartbeats on the ledger, which tell the actors that this collector still watches its engine; 0:
     /// only one at the start, which promises no other. Sources that are no engine have none.
-    #[serde(default = "default_heartbeat_every_s")]
     pub heartbeat_every_s: u64,
     /// Seconds between two inventories on the ledger, each right after a comparison: which containers ran. At most what the
     /// actors have agreed on (`inventory_interval_ms`), which 0 is, too.
-    #[serde(default)]
     pub inventory_every_s: u64,
     /// Seconds between two looks at a Swarm's tasks, where the engine manages one: new ones are put on the ledger, so that what
     /// labels claim can be compared; 0: none.
-    #[serde(default = "default_tasks_every_s")]
     pub tasks_every_s: u64,
     /// Where events come from: `docker`, `podman` or `containerd`, each also with `:PATH` of a socket, `replay:FILE` or
     /// `synthetic`.
-    #[serde(default)]
     pub source: SourceSpec,
     /// How fast a recording is replayed.
-    #[serde(default)]
     pub replay_pace: ReplayPace,
     /// Actors whose peers are asked first, in this order; its own if none is named. The others follow.
-    #[serde(default)]
     pub peers: Vec<String>,
     /// Addresses of peers, as `host:port`, besides those in the genesis. A new collector needs one if the peers have moved since.
-    #[serde(default)]
     pub contacts: Vec<String>,
     /// File for measurements, written every second and at the end.
-    #[serde(default)]
     pub stats_file: Option<PathBuf>,
     /// Whether to end once the source has ended and everything is final. A `synthetic` source with an end does
     /// that in any case.
-    #[serde(default)]
     pub exit_when_done: bool,
     /// Metrics and health for monitoring.
-    #[serde(default)]
     pub metrics: MetricsOptions,
     /// Log filter, as `RUST_LOG` has it.
-    #[serde(default = "default_log")]
     pub log: String,
     /// Bounds of batches.
-    #[serde(default)]
     pub batch: BatchOptions,
     /// What of a containerd is read.
-    #[serde(default)]
     pub containerd: ContainerdOptions,
     /// What the source `synthetic` invents.
-    #[serde(default)]
     pub synthetic: SyntheticOptions,
+}
+
+impl Default for CollectorOptions {
+    fn default() -> Self {
+        Self {
+            genesis: "genesis.json".into(),
+            certificate: "collector.pem".into(),
+            key: "collector.key".into(),
+            identity: None,
+            token_file: "token".into(),
+            name: None,
+            user: None,
+            spool_dir: "spool".into(),
+            spool_max_bytes: 4 << 30,
+            memory_max_bytes: 32 << 20,
+            reconcile_every_s: 60,
+            heartbeat_every_s: 600,
+            inventory_every_s: 0,
+            tasks_every_s: 10,
+            source: SourceSpec::default(),
+            replay_pace: ReplayPace::default(),
+            peers: Vec::new(),
+            contacts: Vec::new(),
+            stats_file: None,
+            exit_when_done: false,
+            metrics: MetricsOptions::default(),
+            log: "info".to_owned(),
+            batch: BatchOptions::default(),
+            containerd: ContainerdOptions::default(),
+            synthetic: SyntheticOptions::default(),
+        }
+    }
 }
 
 /// Smallest `spool_max_bytes`: a few segments, since only whole ones are freed.
 const MIN_SPOOL_BYTES: u64 = 32 << 20;
-
-fn default_spool_max_bytes() -> u64 {
-    4 << 30
-}
 
 /// Longest interval, seconds.
 const MAX_EVERY_S: u64 = 31_536_000;
@@ -99,26 +110,6 @@ const MAX_EVERY_S: u64 = 31_536_000;
 const RESTATE_TASKS: Duration = Duration::from_secs(3600);
 /// Smallest `memory_max_bytes`.
 const MIN_MEMORY_BYTES: usize = 1 << 20;
-
-fn default_memory_max_bytes() -> usize {
-    32 << 20
-}
-
-fn default_reconcile_every_s() -> u64 {
-    60
-}
-
-fn default_heartbeat_every_s() -> u64 {
-    600
-}
-
-fn default_tasks_every_s() -> u64 {
-    10
-}
-
-fn default_log() -> String {
-    "info".to_owned()
-}
 
 /// Bounds of batches; the network's limits hold besides.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -171,65 +162,34 @@ impl Default for BatchOptions {
     }
 }
 
-/// Why the options cannot be used.
-#[derive(Debug, thiserror::Error)]
-pub enum OptionsError {
-    /// The file cannot be read.
-    #[error("cannot read {path}: {source}; name a configuration with --config FILE")]
-    Read {
-        /// The file.
-        path: PathBuf,
-        /// Why.
-        source: std::io::Error,
-    },
-    /// It is not what is expected.
-    #[error("{path} is not a collector configuration: {message}")]
-    Parse {
-        /// The file.
-        path: PathBuf,
-        /// Where and why.
-        message: String,
-    },
-}
-
 impl CollectorOptions {
-    /// Reads a file and resolves its paths.
+    /// Reads the named file, or else `collector.toml` if there is one, and the environment. Resolves the paths.
     ///
     /// # Errors
-    /// It cannot be read, is not TOML, holds a field that is not known, or a value that makes no sense.
-    pub fn load(path: &Path) -> Result<Self, OptionsError> {
-        let text = std::fs::read_to_string(path).map_err(|source| OptionsError::Read {
-            path: path.to_owned(),
-            source,
+    /// As [`load_settings`], or a value is out of its range.
+    pub fn load(file: Option<&Path>) -> Result<Self, SettingsError> {
+        let (mut options, base) = load_settings::<Self>("collector", file)?;
+        options.check().map_err(|message| SettingsError::Invalid {
+            place: file.map_or("the settings".to_owned(), |file| file.display().to_string()),
+            message: message.to_owned(),
         })?;
-        let parse = |message: String| OptionsError::Parse {
-            path: path.to_owned(),
-            message,
-        };
-        let mut options: Self = toml::from_str(&text).map_err(|error| parse(error.to_string()))?;
-        options.check().map_err(|message| parse(message.to_owned()))?;
-        let base = path.parent().unwrap_or(Path::new("."));
-        for field in [&mut options.genesis, &mut options.spool_dir] {
-            *field = base.join(&field);
+        let paths = [
+            &mut options.genesis,
+            &mut options.certificate,
+            &mut options.key,
+            &mut options.token_file,
+            &mut options.spool_dir,
+        ];
+        for path in paths.into_iter().chain(&mut options.stats_file) {
+            *path = base.join(&path);
         }
-        for field in [&mut options.certificate, &mut options.key] {
-            *field = field.take().map(|path| base.join(path));
-        }
-        options.stats_file = options.stats_file.map(|file| base.join(file));
-        options.source = options.source.within(base);
+        options.source = options.source.within(&base);
         Ok(options)
     }
 
     /// Where this collector's identity comes from.
-    ///
-    /// # Errors
-    /// It names none, or two.
-    pub fn identity_origin(&self) -> Result<IdentityOrigin, &'static str> {
-        IdentityOrigin::of(
-            self.certificate.as_ref(),
-            self.key.as_ref(),
-            self.identity.as_ref(),
-        )
+    pub fn identity_origin(&self) -> IdentityOrigin {
+        IdentityOrigin::of(&self.certificate, &self.key, self.identity.as_ref())
     }
 
     /// Between two comparisons of the engine's state with what was recorded; `None`: only at each connection.
@@ -262,7 +222,13 @@ impl CollectorOptions {
     }
 
     fn check(&self) -> Result<(), &'static str> {
-        self.identity_origin()?;
+        if self
+            .name
+            .as_deref()
+            .is_some_and(|name| e2l_ledger::validate_name(name).is_err())
+        {
+            return Err("`name` has 1 to 63 lower-case letters, digits and hyphens");
+        }
         if self.batch.max_events == 0 || self.batch.window == 0 {
             return Err("`batch.max_events` and `batch.window` must be at least 1");
         }

@@ -81,7 +81,7 @@ pub fn is_root() -> bool {
     geteuid().is_root()
 }
 
-/// The group that may open the engine's socket, unless that is root's.
+/// The group that may open the engine's socket. With Docker Desktop and containerd that is root's.
 fn socket_group(source: &SourceSpec) -> Option<Gid> {
     let socket = match source {
         SourceSpec::Docker => Path::new(DOCKER),
@@ -90,6 +90,5 @@ fn socket_group(source: &SourceSpec) -> Option<Gid> {
         | SourceSpec::Containerd(Some(socket)) => socket,
         _ => return None,
     };
-    let group = std::fs::metadata(socket).ok()?.gid();
-    (group != 0).then(|| Gid::from_raw(group))
+    Some(Gid::from_raw(std::fs::metadata(socket).ok()?.gid()))
 }

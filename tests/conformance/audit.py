@@ -113,10 +113,7 @@ class Audit:
         config = b"\1" + self.in_force.encoding
         self.state.put(state_key(0, b"config", b""), config)
         self.look_at_contracts()
-        empty = digest("merkle empty", b"")
-        genesis = (anchor.network + struct.pack("<Q", 0) + bytes(32) + anchor.network + empty + struct.pack("<I", 0)
-                   + self.state.root() + 2 * self.in_force.root + struct.pack("<qQ", created, 0))
-        self.tip = dict(height=0, time=created, proposal=anchor.network, digest=digest("header", b"\1" + genesis))
+        self.tip = dict(height=0, time=created, proposal=anchor.network, digest=digest("header", b"\1" + anchor.header))
 
     @property
     def config(self):

@@ -664,6 +664,9 @@ def is_point(key):
     return key[0] == 4 and x < Q and y < Q and (y * y - x * x * x + 3 * x - b) % Q == 0
 
 
+COLLECTORS_ONLY = bytes.fromhex("060355040b0c0f") + b"collectors only"
+
+
 @functools.cache
 def authority(der):
     """An actor's authority; raises what assertions raise."""
@@ -708,8 +711,11 @@ class Certificate:
     def check_issued(self, config):
         check(self.network == config["network"], "Certificate")
         actors = [actor for actor in config["actors"] if actor["name"] == self.member[0]]
-        issued = lambda der: self.x509.is_issued_by(authority(bytes.fromhex(der)))
-        check(actors and any(map(issued, actors[0]["authorities"])), "Certificate")
+        check(actors and any(self.is_issued_by(authority(bytes.fromhex(der))) for der in actors[0]["authorities"]), "Certificate")
+
+    def is_issued_by(self, issuer):
+        may_issue = ROLES[self.member[1]] == "collector" or COLLECTORS_ONLY not in issuer.subject
+        return may_issue and self.x509.is_issued_by(issuer)
 
     def check_issued_ever(self, anchor):
         """Under any configuration that is known."""
@@ -866,6 +872,10 @@ class Anchor:
         self.versions = [first]
         created = file["genesis"]["created_nano"]
         self.network = digest("genesis", b"\1" + struct.pack("<q", created) + first.encoding)
+        config = digest("map key", state_key(0, b"config", b"")), digest("value", b"\1" + first.encoding)
+        # The encoding of block 0's header.
+        self.header = (self.network + struct.pack("<Q", 0) + bytes(32) + self.network + merkle([]) + struct.pack("<I", 0)
+                       + map_root([config]) + 2 * first.root + struct.pack("<qQ", created, 0))
         approval, approved = digest("genesis approval", self.network), set()
         for given in file["approvals"]:
             found = Certificate(bytes.fromhex(given["certificate"]))
@@ -926,9 +936,11 @@ def verify_final_header(proof, anchor):
         check(header["config_root"] == anchor.at(height).root, "Configuration")
         check(not anchor.resumes_at(height) or header["next_config_root"] == anchor.at(height + 1).root, "Configuration")
     signers = anchor.at(top + anchor.resumes_at(top))
-    check_quorum(proof, signers)
+    is_genesis = encoded == anchor.header and not proof["descendants"] and not proof["signatures"]
+    if not is_genesis:
+        check_quorum(proof, signers)
     return first, dict(height=first["height"], digest=digest("header", b"\1" + encoded).hex(),
-                       endorsed_by=list(proof["signatures"]), voters=len(signers.voters))
+                       endorsed_by=list(signers.voters if is_genesis else proof["signatures"]), voters=len(signers.voters))
 
 
 def check_inclusion(proof, leaf, count, root):

@@ -110,6 +110,8 @@ fn a_collector_that_falls_silent_is_noticed_by_every_actor() {
 #[test]
 fn a_collector_that_does_not_see_its_engine_says_so_on_the_ledger() {
     let network = Network::start(1);
+    // Only a collector that has worked before waits for its engine.
+    CollectorProcess::synthetic(&network, 1).stop(&network);
     let collector = CollectorProcess::of_engine(&network, 1, Path::new("/nonexistent/docker.sock"));
     let found = wait_until("the ledger has its trouble", PATIENCE, || {
         let found = network.json("user", &["collectors"])[0].clone();
@@ -176,23 +178,16 @@ fn an_engine_behind_tls_is_read_and_no_other_is_taken_for_it() {
         TlsEngine::before(&engine.socket()),
     );
     let collector = CollectorProcess::of_environment(&network, 1, behind.environment());
-    let misled = CollectorProcess::of_environment(&network, 2, behind.environment_of_a_stranger(&other));
+    let mut misled = std::process::Command::new(e2l_tests::binary("e2l-collector"));
+    misled
+        .current_dir(network.collector_home(2))
+        .envs(behind.environment_of_a_stranger(&other));
+    let why = e2l_tests::Background::start(&mut misled).failure();
+    assert!(why.contains("invalid peer certificate"), "{why}");
     let id = engine.run(&["create", engine.image(), "/bin/sleep", "1"]);
     engine.run(&["rm", &id]);
-    let events = wait_for_removal(&network, &id);
-    // The other one says that it is there, and no more.
-    let mut of_containers = events.iter().filter(|event| event["type"] == "container");
-    assert!(
-        of_containers.all(|event| event["collector"] == "provider/collector-1"),
-        "{events:?}"
-    );
-    let log = wait_until("the other collector says what is wrong", PATIENCE, || {
-        let log = network.collector_log(2);
-        log.contains("connecting again").then_some(log)
-    });
-    assert!(log.contains("invalid peer certificate"), "{log}");
+    wait_for_removal(&network, &id);
     collector.stop(&network);
-    misled.stop(&network);
 }
 
 #[test]

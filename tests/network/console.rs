@@ -25,7 +25,10 @@ pub(crate) struct Console {
 
 impl Console {
     pub(crate) fn open(network: &Network, arguments: &[&str]) -> Self {
-        let mut command = network.e2l_command("user", &[&["console", "--port", "0"], arguments].concat());
+        let mut command = network.e2l_command(
+            "user",
+            &[&["console", "--listen", "127.0.0.1:0"], arguments].concat(),
+        );
         let mut process = command.stderr(Stdio::piped()).spawn().unwrap();
         let mut said = BufReader::new(process.stderr.take().unwrap()).lines();
         let entrance = said.find_map(|line| {

@@ -2,12 +2,13 @@
 
 use e2l_store::{Intruder, RawRecord};
 use e2l_tests::{
-    CollectorProcess, Members, Network, PATIENCE, PrivateEngine, event, free_ports, http_get, metric,
-    wait_until,
+    Background, CollectorProcess, Members, Network, PATIENCE, PrivateEngine, event, free_ports, http_get,
+    metric, repository, succeed, wait_until,
 };
+use std::process::Command;
 
 #[test]
-fn metrics_show_progress_and_damage_on_loopback_only() {
+fn metrics_show_progress_and_damage() {
     let mut network = Network::start(1);
     let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
     let runtime = tokio::runtime::Runtime::new().unwrap();
@@ -24,10 +25,6 @@ fn metrics_show_progress_and_damage_on_loopback_only() {
         std::fs::write(&config, format!("{plain}\n[metrics]\nlisten = \"{listen}\"\n")).unwrap();
     };
 
-    configure("0.0.0.0:9464");
-    let log = network.try_start_peer("user", &[]).unwrap_err();
-    assert!(log.contains("is not a loopback address"), "{log}");
-
     let intruder = Intruder::open(&home.join("data/ledger")).unwrap();
     let mut records = intruder.records("transactions").unwrap();
     records[0].value[20] ^= 1;
@@ -35,26 +32,25 @@ fn metrics_show_progress_and_damage_on_loopback_only() {
     drop(intruder);
     let [port] = free_ports();
     let address = format!("127.0.0.1:{port}");
-    configure(&address);
+    configure(&format!("0.0.0.0:{port}"));
     network.start_peer("user");
 
     let text = wait_until("the damage is found and mended", PATIENCE, || {
         let (status, text) = http_get(&address, "/metrics");
         assert_eq!(status, 200);
         let mended =
-            metric(&text, "e2l_peer_incidents") == 1 && metric(&text, "e2l_peer_incidents_open") == 0;
+            metric(&text, "e2l_peer_incidents") == 1.0 && metric(&text, "e2l_peer_incidents_open") == 0.0;
         mended.then_some(text)
     });
-    assert_eq!(metric(&text, "e2l_peer_transactions"), 3);
+    assert_eq!(metric(&text, "e2l_peer_transactions_total"), 3.0);
     assert!(
         network
             .peer_log("user")
             .contains("not served until it is repaired")
     );
     wait_until("the alarm ends with the repair", PATIENCE, || {
-        (metric(&http_get(&address, "/metrics").1, "e2l_peer_alarms") == 0).then_some(())
+        (metric(&http_get(&address, "/metrics").1, "e2l_peer_alarms") == 0.0).then_some(())
     });
-    assert!(text.ends_with("# EOF\n"), "OpenMetrics ends so");
     assert!(text.contains("e2l_peer_linked{actor=\"provider\"}"), "{text}");
     wait_until("it is healthy", PATIENCE, || {
         (http_get(&address, "/healthz").0 == 200).then_some(())
@@ -87,11 +83,11 @@ fn metrics_show_progress_and_damage_on_loopback_only() {
         let both = noted.contains("and 1 more");
         let (status, text) = http_get(&address, "/metrics");
         assert_eq!(status, 200, "{text}");
-        (both && metric(&text, "e2l_peer_incidents_open") == 0).then_some(text)
+        (both && metric(&text, "e2l_peer_incidents_open") == 0.0).then_some(text)
     });
     assert_eq!(
         metric(&text, "e2l_peer_evidence"),
-        0,
+        0.0,
         "what convicts nobody is no evidence"
     );
     let noted = network.json("user", &["incidents"]);
@@ -163,14 +159,14 @@ fn it_is_told_who_is_away_who_leads_and_that_the_ledger_stands_still() {
     });
     assert!(told[0].contains("user is away"), "{told:?}");
     let (_, text) = http_get(&address, "/metrics");
-    assert_eq!(metric(&text, "e2l_peer_alarms"), 1);
+    assert_eq!(metric(&text, "e2l_peer_alarms"), 1.0);
     let series = r#"e2l_peer_alarms{code="unreachable",severity="warning"} 1"#;
     assert!(text.contains(series), "{text}");
     let shown = network.run("provider", &["peer", "status"]);
     for part in ["WARNING", "[unreachable]", "docs/how-to/alarms.md#unreachable"] {
         assert!(shown.contains(part), "{shown}");
     }
-    assert_eq!(metric(&text, "e2l_peer_healthy"), 1);
+    assert_eq!(metric(&text, "e2l_peer_healthy"), 1.0);
     assert!(text.contains("e2l_peer_linked{actor=\"user\"} 0"), "{text}");
 
     network.start_peer("user");
@@ -196,13 +192,10 @@ fn a_collectors_numbers_and_health_follow_its_engine() {
     let text = wait_until("its events are final", PATIENCE, || {
         let (status, text) = http_get(&address, "/metrics");
         assert_eq!(status, 200, "{text}");
-        (metric(&text, "e2l_collector_events") >= 2).then_some(text)
+        (metric(&text, "e2l_collector_final_events_total") >= 2.0).then_some(text)
     });
-    assert_eq!(metric(&text, "e2l_collector_healthy"), 1);
-    assert!(
-        metric(&text, "e2l_collector_latency_p99_microseconds") > 0,
-        "{text}"
-    );
+    assert_eq!(metric(&text, "e2l_collector_healthy"), 1.0);
+    assert!(metric(&text, "e2l_collector_latency_p99_seconds") > 0.0, "{text}");
 
     engine.kill();
     wait_until("it is not well without an engine", PATIENCE, || {
@@ -212,4 +205,91 @@ fn a_collectors_numbers_and_health_follow_its_engine() {
     engine.restart();
     wait_until("it is well again", PATIENCE, || healthy().then_some(()));
     collector.stop(&network);
+}
+
+/// Asks Prometheus, and returns the series of the answer.
+fn query(prometheus: &str, expression: &str) -> Vec<serde_json::Value> {
+    let mut command = Command::new("promtool");
+    let output = command
+        .args([
+            "query",
+            "instant",
+            "-o",
+            "json",
+            &format!("http://{prometheus}"),
+            expression,
+        ])
+        .output();
+    serde_json::from_slice(&output.unwrap().stdout).unwrap_or_default()
+}
+
+#[test]
+fn prometheus_accepts_the_metrics_and_answers_every_query_of_alerts_and_dashboard() {
+    let [peer, collector, prometheus] = e2l_tests::free_addresses();
+    let mut network = Network::laid_out(&e2l_tests::free_addresses(), 1, &[]);
+    network.configure_peer("provider", |text| {
+        format!("{text}\n[metrics]\nlisten = \"{peer}\"\n")
+    });
+    network.configure_collector(1, |text| format!("{text}\n[metrics]\nlisten = \"{collector}\"\n"));
+    network.start_peers();
+    let _collector = CollectorProcess::synthetic(&network, 1);
+    let (files, directory) = (repository().join("deploy/prometheus"), network.root());
+    let read = |name| std::fs::read_to_string(files.join(name)).unwrap();
+    succeed(
+        Command::new("promtool")
+            .args(["test", "rules", "alerts.test.yaml"])
+            .current_dir(&files),
+    );
+    for address in [&peer, &collector] {
+        let answer = http_get(address, "/metrics").1;
+        std::fs::write(
+            directory.join("scraped"),
+            answer.split_once("\r\n\r\n").unwrap().1,
+        )
+        .unwrap();
+        let scraped = std::fs::File::open(directory.join("scraped")).unwrap();
+        succeed(Command::new("promtool").args(["check", "metrics"]).stdin(scraped));
+    }
+
+    let settings = read("prometheus.yaml")
+        .replace("127.0.0.1:9464", &peer)
+        .replace("127.0.0.1:9465", &collector);
+    std::fs::write(directory.join("prometheus.yaml"), settings.replace("15s", "1s")).unwrap();
+    std::fs::write(directory.join("alerts.yaml"), read("alerts.yaml")).unwrap();
+    let mut command = Command::new("prometheus");
+    command.args([
+        "--config.file=prometheus.yaml",
+        "--storage.tsdb.path=tsdb",
+        "--web.listen-address",
+        &prometheus,
+    ]);
+    let _prometheus = Background::start(command.current_dir(&directory));
+    let dashboard: serde_json::Value = serde_json::from_str(&read("dashboard.json")).unwrap();
+    let targets = dashboard["panels"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .flat_map(|panel| panel["targets"].as_array().unwrap());
+    let mut queries = Vec::from_iter(targets.map(|target| target["expr"].as_str().unwrap().to_owned()));
+    // Without its comparison, each rule must find a series. With it, none fires.
+    for rule in read("alerts.yaml")
+        .lines()
+        .filter_map(|line| line.trim().strip_prefix("expr: "))
+    {
+        let rule = rule.trim_matches('\'');
+        let (series, _) = [" == ", " > ", " < "]
+            .iter()
+            .find_map(|operator| rule.split_once(operator))
+            .unwrap();
+        queries.push(format!("({series}) unless ({rule})"));
+    }
+    assert!(queries.len() > 20);
+    for expression in queries {
+        let expression = expression
+            .replace("$__rate_interval", "1m")
+            .replace("$__range", "1h");
+        wait_until(&expression, PATIENCE, || {
+            (!query(&prometheus, &expression).is_empty()).then_some(())
+        });
+    }
 }

@@ -100,7 +100,7 @@ fn peers_that_refuse_together_stop_it_and_are_named() {
     let log = network.collector_log(1);
     assert_eq!(ended.code(), Some(1), "{log}");
     // A backtrace may follow.
-    let error = log.lines().find(|line| line.starts_with("Error: "));
+    let error = log.lines().find(|line| line.starts_with("error: "));
     let error = error.unwrap_or_else(|| panic!("no error is named:\n{log}"));
     for (actor, reason) in Network::actors().into_iter().zip(reasons) {
         let named = error

@@ -66,7 +66,8 @@ export const numbers = (all) =>
   h("div", { class: "numbers" }, all.map(([value, what, kind]) => h("div", {}, h("b", { class: kind }, value), what)));
 
 export function command(text) {
-  const copy = ({ target }) => navigator.clipboard.writeText(text).then(
+  // A page has no clipboard over plain HTTP, except on loopback.
+  const copy = ({ target }) => (navigator.clipboard?.writeText(text) ?? Promise.reject()).then(
     () => (target.textContent = "Copied"),
     () => getSelection().selectAllChildren(target.previousSibling),
   );

@@ -5,6 +5,7 @@ use crate::commands::bench::BenchArgs;
 use crate::commands::cert::CertCommand;
 use crate::commands::chaincode::ChaincodeCommand;
 use crate::commands::console::ConsoleArgs;
+use crate::commands::doctor::DoctorArgs;
 use crate::commands::events::EventsArgs;
 use crate::commands::evidence::EvidenceArgs;
 use crate::commands::export::ExportArgs;
@@ -16,6 +17,7 @@ use crate::commands::proposal::ProposalCommand;
 use crate::commands::receipt::ReceiptArgs;
 use crate::commands::statement::{ReconcileArgs, StatementCommand};
 use crate::commands::tariff::TariffCommand;
+use crate::commands::token::TokenCommand;
 use crate::commands::usage::UsageArgs;
 use crate::commands::verify::VerifyArgs;
 use crate::demo::DemoArgs;
@@ -52,7 +54,7 @@ pub struct Cli {
 pub enum Command {
     /// Start three actors' peers and a collector on this machine, and show what they record
     Demo(DemoArgs),
-    /// Make a network, join one, or resume its ledger
+    /// Found a network, join one, or resume its ledger
     #[command(subcommand)]
     Network(NetworkCommand),
     /// See what ran, in a browser that verifies it itself
@@ -85,7 +87,7 @@ pub enum Command {
     Collectors,
     /// See what damage a peer has found in its own database, and from whom it repaired it
     Incidents(IncidentsArgs),
-    /// See how peers are; have actors join and leave
+    /// See how peers are, back one up, have actors join and leave
     #[command(subcommand)]
     Peer(PeerCommand),
     /// Change the network together: propose, approve, see what is proposed
@@ -97,6 +99,11 @@ pub enum Command {
     /// Issue certificates
     #[command(subcommand)]
     Cert(CertCommand),
+    /// Let collectors enrol: create, list and withdraw tokens
+    #[command(subcommand)]
+    Token(TokenCommand),
+    /// Check settings, certificates, clocks, ports, disks and the container engine, and say what to do
+    Doctor(DoctorArgs),
     /// Measure throughput, latency, CPU, memory and disk on a private network
     Bench(BenchArgs),
     /// Write a completion script for a shell to standard output

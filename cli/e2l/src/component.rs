@@ -155,10 +155,13 @@ pub async fn component_bytes(session: &Session, digest: &Digest) -> CliResult<Op
         .or_else(|| built_in(digest)))
 }
 
-/// The events contract of this release, if it is the one that is meant.
+/// The contract of this release that has this digest.
 fn built_in(digest: &Digest) -> Option<Vec<u8>> {
-    let bytes = ContractFile::BuiltIn.bytes().ok()?;
-    (Domain::Chaincode.hash(&bytes) == *digest).then(|| bytes.into_owned())
+    let mut all = ContractFile::OF_RELEASE
+        .into_iter()
+        .filter_map(|file| file.bytes().ok());
+    all.find(|bytes| Domain::Chaincode.hash(bytes) == *digest)
+        .map(Into::into)
 }
 
 /// What cannot be read there, or was altered, is as good as missing: others have it too.

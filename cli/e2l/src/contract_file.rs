@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 const EVENTS_CONTRACT: &[u8] = include_bytes!("../../../chaincode/eventdb.wasm");
 
 /// The contract that keeps tariffs and statements, likewise.
-pub const BILLING_CONTRACT: &[u8] = include_bytes!("../../../chaincode/billing.wasm");
+const BILLING_CONTRACT: &[u8] = include_bytes!("../../../chaincode/billing.wasm");
 
 /// Whether this program brings this component.
 pub fn is_built_in(component: &[u8]) -> bool {
@@ -23,9 +23,25 @@ pub enum ContractFile {
     Named(PathBuf),
     /// The events contract that this program brings.
     BuiltIn,
+    /// The billing contract that this program brings.
+    Billing,
 }
 
 impl ContractFile {
+    /// The contracts that this program brings.
+    pub const OF_RELEASE: [Self; 2] = [Self::BuiltIn, Self::Billing];
+
+    /// The contracts of a genesis: the named ones, else the events contract as [`find`](Self::find) has it, and the billing contract.
+    ///
+    /// # Errors
+    /// What is named is no file.
+    pub fn of_genesis(named: &[PathBuf]) -> CliResult<Vec<Self>> {
+        match named {
+            [] => Ok(vec![Self::find(None)?, Self::Billing]),
+            _ => named.iter().map(|path| Self::find(Some(path))).collect(),
+        }
+    }
+
     /// The component as it is named, else that of `$E2L_CHAINCODE`, else the one that this program brings.
     ///
     /// # Errors
@@ -52,6 +68,7 @@ impl ContractFile {
     pub fn bytes(&self) -> CliResult<Cow<'static, [u8]>> {
         match self {
             Self::BuiltIn => Ok(EVENTS_CONTRACT.into()),
+            Self::Billing => Ok(BILLING_CONTRACT.into()),
             Self::Named(path) => std::fs::read(path)
                 .map(Cow::from)
                 .map_err(|error| CliError::file("read the chaincode component", path, &error)),
@@ -65,6 +82,7 @@ impl ContractFile {
     pub fn load(&self) -> CliResult<Component> {
         let place = match self {
             Self::BuiltIn => "the events contract of this release".to_owned(),
+            Self::Billing => "the billing contract of this release".to_owned(),
             Self::Named(path) => path.display().to_string(),
         };
         Component::admit(self.bytes()?.into_owned(), &place)
@@ -75,15 +93,13 @@ impl ContractFile {
     /// # Errors
     /// It cannot be written.
     pub fn path(&self, directory: &Path) -> CliResult<PathBuf> {
-        match self {
-            Self::Named(path) => Ok(path.clone()),
-            Self::BuiltIn => {
-                let path = directory.join("eventdb.wasm");
-                std::fs::write(&path, EVENTS_CONTRACT)
-                    .map_err(|error| CliError::file("write", &path, &error))?;
-                Ok(path)
-            }
-        }
+        let path = match self {
+            Self::Named(path) => return Ok(path.clone()),
+            Self::BuiltIn => directory.join("eventdb.wasm"),
+            Self::Billing => directory.join("billing.wasm"),
+        };
+        std::fs::write(&path, self.bytes()?).map_err(|error| CliError::file("write", &path, &error))?;
+        Ok(path)
     }
 }
 
@@ -95,7 +111,7 @@ mod tests {
     fn the_program_brings_a_contract_that_peers_run() {
         let component = ContractFile::BuiltIn.load().unwrap();
         assert_eq!(component.name, "eventdb");
-        let billing = Component::admit(BILLING_CONTRACT.to_vec(), "billing").unwrap();
+        let billing = ContractFile::Billing.load().unwrap();
         assert_eq!(billing.name, e2l_billing::CHAINCODE);
         assert!(
             component

@@ -5,34 +5,27 @@ use crate::collector_file::CollectorFile;
 use crate::component::engine;
 use crate::contract_file::ContractFile;
 use crate::error::{CliError, CliResult};
-use crate::network_dir::{NEW_ACTOR_FILE, NetworkDir, NetworkFile, write_toml};
+use crate::network_dir::{ActorFile, NEW_ACTOR_FILE, NetworkDir, NetworkFile, write_json, write_toml};
 use crate::profile::{JoinedPeer, Profile};
 use e2l_client::PeerAddress;
 use e2l_identity::{
-    ActorPlan, ChaincodePlan, IdentityError, JoinPlan, NetworkPlan, SIGNING_KEY_FILE, create_network,
-    create_signer_file, prepare_actor,
+    ActorPlan, ChaincodePlan, IdentityError, Terms, create_network, create_signer_file, prepare_actor,
 };
-use e2l_ledger::governance::NewActor;
-use e2l_ledger::{ChaincodeDefinition, Domain, GenesisFile, Limits, Policy, Role};
+use e2l_ledger::{ChaincodeDefinition, Domain, Limits, Policy, Role};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::path::Path;
 use time::OffsetDateTime;
 
 /// A peer's data directory, relative to its `peer.toml`.
 const DATA_DIR: &str = "data";
 
-/// A network to be.
+/// What founders agree on, as a command names it.
 #[derive(Debug, Clone)]
-pub struct NetworkOptions {
-    /// Its name.
+pub struct TermsOptions {
+    /// The network's name.
     pub name: String,
-    /// Its actors; the first is the default one.
-    pub actors: Vec<String>,
-    /// Their peers' addresses, in the same order.
-    pub addresses: Vec<String>,
-    /// Collectors by actor.
-    pub collectors: BTreeMap<String, u32>,
     /// How many voters must sign a header to make it final.
     pub finality: Policy,
     /// Approvals that change the network.
@@ -41,152 +34,158 @@ pub struct NetworkOptions {
     pub limits: Limits,
     /// Keys of labels by which containers are to be found.
     pub labels: BTreeSet<String>,
-    /// Component that is active from the first block on, if any.
-    pub chaincode: Option<ContractFile>,
+    /// Contracts that are active from the first block on.
+    pub chaincodes: Vec<ContractFile>,
+}
+
+impl TermsOptions {
+    /// The default terms of a network with this name and these contracts.
+    pub fn new(name: &str, chaincodes: Vec<ContractFile>) -> Self {
+        Self {
+            name: name.to_owned(),
+            finality: Policy::TwoThirds,
+            lifecycle: Policy::All,
+            limits: Limits::default(),
+            labels: BTreeSet::new(),
+            chaincodes,
+        }
+    }
+
+    /// Reads the contracts, and adds this release's engine.
+    ///
+    /// # Errors
+    /// A contract cannot be read, or peers would refuse it.
+    pub fn load(&self) -> CliResult<Terms> {
+        let load = |file: &ContractFile| {
+            let component = file.load()?;
+            component.fits(&self.limits)?;
+            Ok(ChaincodePlan {
+                name: component.name,
+                version: component.version,
+                component: component.bytes,
+            })
+        };
+        Ok(Terms {
+            network: self.name.clone(),
+            limits: self.limits.clone(),
+            labels: self.labels.clone(),
+            finality: self.finality,
+            lifecycle: self.lifecycle,
+            chaincodes: self.chaincodes.iter().map(load).collect::<CliResult<_>>()?,
+            engine: engine(),
+        })
+    }
+}
+
+/// A network whose keys are all made here.
+#[derive(Debug, Clone)]
+pub struct NetworkOptions {
+    /// Its name, policies, limits and contracts.
+    pub terms: TermsOptions,
+    /// Its actors; the first is the default one.
+    pub actors: Vec<String>,
+    /// Their peers' addresses, in the same order.
+    pub addresses: Vec<String>,
+    /// Collectors by actor.
+    pub collectors: BTreeMap<String, u32>,
     /// Whether it is the demo's: see [`CollectorFile::of_demo`].
     pub is_demo: bool,
 }
 
-/// `peer.toml`. The peer's own crate reads it and refuses what it does not know; a test compares the two.
+/// `peer.toml`. The peer's defaults name the other files in its directory.
 #[derive(Debug, Serialize)]
-struct PeerFile<'a> {
-    genesis: &'a str,
-    certificate: &'a str,
-    key: &'a str,
-    signing_key: &'a str,
-    chaincode_dir: &'a str,
-    data_dir: &'a str,
-    listen: &'a str,
-    log: &'a str,
+struct PeerFile {
+    listen: String,
 }
 
 /// Makes the directory. It is not there, or empty.
 ///
 /// # Errors
-/// Names or addresses make no sense, the actors are too few for a policy, the component cannot be read, or files cannot be
+/// Names or addresses make no sense, the actors are too few for a policy, a component cannot be read, or files cannot be
 /// written.
 pub fn create(directory: &Path, options: &NetworkOptions) -> CliResult<NetworkDir> {
-    let component = options.chaincode.as_ref().map(ContractFile::load).transpose()?;
-    let limits = &options.limits;
-    if let Some(component) = &component {
-        component.fits(limits)?;
-    }
-    let actors = options
-        .actors
-        .iter()
-        .zip(&options.addresses)
-        .map(|(name, address)| ActorPlan {
-            name: name.clone(),
-            peer_address: address.clone(),
-            collectors: options.collectors.get(name).map_or(0, |count| *count as usize),
-        });
-    let plan = NetworkPlan {
-        network: options.name.clone(),
-        actors: actors.collect(),
-        limits: limits.clone(),
-        labels: options.labels.clone(),
-        finality: options.finality,
-        lifecycle: options.lifecycle,
-        chaincode: component.map(|component| ChaincodePlan {
-            name: component.name,
-            version: component.version,
-            component: component.bytes,
-        }),
-        engine: engine(),
-        now: OffsetDateTime::now_utc(),
-    };
-    create_network(directory, &plan).map_err(refuse)?;
+    let actors = Vec::from_iter(
+        options
+            .actors
+            .iter()
+            .zip(&options.addresses)
+            .map(|(name, address)| ActorPlan {
+                name: name.clone(),
+                peer_address: Some(address.clone()),
+                votes: true,
+                collectors: options.collectors.get(name).map_or(0, |count| *count as usize),
+            }),
+    );
+    create_network(
+        directory,
+        &options.terms.load()?,
+        &actors,
+        OffsetDateTime::now_utc(),
+    )
+    .map_err(refuse)?;
     let file = NetworkFile {
-        network: options.name.clone(),
+        network: options.terms.name.clone(),
         actors: options.actors.clone(),
     };
     NetworkDir::write_order(directory, &file)?;
-    let network = NetworkDir::open(directory)?;
-    for (actor, address) in options.actors.iter().zip(&options.addresses) {
-        write_configurations(&network, actor, address, options.is_demo)?;
+    for actor in &actors {
+        write_configurations(directory, actor, None, options.is_demo)?;
     }
-    Ok(network)
+    NetworkDir::open(directory)
 }
 
-/// An actor that is to join a network.
-#[derive(Debug, Clone)]
-pub struct JoinOptions {
-    /// Its name.
-    pub actor: String,
-    /// Its peer's address.
-    pub address: String,
-    /// How many collectors it gets.
-    pub collectors: u32,
-    /// Whether it asks for a vote.
-    pub votes: bool,
-    /// Components of the genesis's contracts.
-    pub chaincodes: Vec<ContractFile>,
-}
-
-/// Makes the directory of an actor that is to join the network of a genesis, with the file that the network's actors need
-/// to agree to it. Also returns the content of that file.
+/// Makes the directory of one actor, without a genesis. `joins` says that the genesis will not name it.
 ///
 /// # Errors
-/// The name makes no sense, a component of the genesis is missing, or files cannot be written.
-pub fn prepare_to_join(
-    directory: &Path,
-    genesis: GenesisFile,
-    options: &JoinOptions,
-) -> CliResult<(NetworkDir, NewActor)> {
-    let mut components = Vec::new();
-    for definition in &genesis.genesis.config.chaincodes {
-        components.push(find_component(definition, &options.chaincodes)?);
-    }
-    let network = genesis.genesis.config.network.clone();
-    let plan = JoinPlan {
-        genesis,
-        actor: ActorPlan {
-            name: options.actor.clone(),
-            peer_address: options.address.clone(),
-            collectors: options.collectors as usize,
-        },
-        votes: options.votes,
-        components,
-        now: OffsetDateTime::now_utc(),
+/// A name makes no sense, or files cannot be written.
+pub fn prepare(directory: &Path, network: &str, plan: &ActorPlan, joins: bool) -> CliResult<ActorFile> {
+    let now = OffsetDateTime::now_utc();
+    let file = ActorFile {
+        version: ActorFile::VERSION,
+        network: network.to_owned(),
+        prepared: now.unix_timestamp(),
+        actor: prepare_actor(directory, network, plan, now).map_err(refuse)?,
     };
-    let new_actor = prepare_actor(directory, &plan).map_err(refuse)?;
-    let file = NetworkFile {
-        network,
-        actors: vec![options.actor.clone()],
+    write_configurations(directory, plan, file.peer().filter(|_| joins), false)?;
+    write_json(
+        &directory.join("actors").join(&plan.name).join(NEW_ACTOR_FILE),
+        &file,
+    )?;
+    let order = NetworkFile {
+        network: network.to_owned(),
+        actors: vec![plan.name.clone()],
     };
-    NetworkDir::write_order(directory, &file)?;
-    let network = NetworkDir::open(directory)?;
-    let path = network.actor_dir(&options.actor).join(NEW_ACTOR_FILE);
-    let json = serde_json::to_vec_pretty(&new_actor).map_err(|error| {
-        CliError::usage(
-            format!("cannot write {} as JSON: {error}", path.display()),
-            "report this as a defect",
-        )
-    })?;
-    std::fs::write(&path, json).map_err(|error| CliError::file("write", &path, &error))?;
-    write_configurations(&network, &options.actor, &options.address, false)?;
-    Ok((network, new_actor))
+    NetworkDir::write_order(directory, &order)?;
+    Ok(file)
 }
 
-/// The component that a definition names by its digest, among files.
-fn find_component(definition: &ChaincodeDefinition, files: &[ContractFile]) -> CliResult<Vec<u8>> {
-    for file in files {
-        let bytes = file.bytes()?;
-        if Domain::Chaincode.hash(&bytes) == definition.digest {
-            return Ok(bytes.into_owned());
-        }
-    }
-    Err(CliError::usage(
-        format!(
-            "the genesis has chaincode `{}` with digest {}, and no file that is named has it",
-            definition.name, definition.digest
-        ),
-        "get the component from another actor (it lies in the directory `chaincode` of its peer), and name it with \
-         --chaincode FILE",
-    ))
+/// The components that a genesis names by their digests: those of this release, or these files.
+///
+/// # Errors
+/// A file cannot be read, or none has one of the digests.
+pub fn find_components(
+    definitions: &[ChaincodeDefinition],
+    files: &[ContractFile],
+) -> CliResult<Vec<Vec<u8>>> {
+    let files = files.iter().chain(&ContractFile::OF_RELEASE);
+    let known = files.map(ContractFile::bytes).collect::<CliResult<Vec<_>>>()?;
+    let find = |ChaincodeDefinition { name, digest, .. }: &ChaincodeDefinition| {
+        let found = known
+            .iter()
+            .find(|bytes| Domain::Chaincode.hash(bytes) == *digest);
+        found.map(|bytes| bytes.to_vec()).ok_or_else(|| {
+            CliError::usage(
+                format!("the genesis has chaincode `{name}` with digest {digest}, and no file that is named has it"),
+                "get the component from another actor (it lies in the directory `chaincode` of its peer), and name it with \
+                 --chaincode FILE",
+            )
+        })
+    };
+    definitions.iter().map(find).collect()
 }
 
-fn refuse(error: IdentityError) -> CliError {
+/// For `map_err` of what makes a network's files.
+pub(crate) fn refuse(error: IdentityError) -> CliError {
     match error {
         IdentityError::Write { path, source } => CliError::file("write", &path, &source),
         IdentityError::NotEmpty(path) => CliError::usage(
@@ -197,42 +196,50 @@ fn refuse(error: IdentityError) -> CliError {
     }
 }
 
-fn write_configurations(network: &NetworkDir, actor: &str, address: &str, is_demo: bool) -> CliResult<()> {
-    let home = network.actor_dir(actor);
-    let peer = PeerFile {
-        genesis: "genesis.json",
-        certificate: "peer.pem",
-        key: "peer.key",
-        signing_key: SIGNING_KEY_FILE,
-        chaincode_dir: "chaincode",
-        data_dir: DATA_DIR,
-        listen: address,
-        log: "info,openraft=off",
-    };
-    write_toml(
-        &home.join("peer").join("peer.toml"),
-        &format!(
-            "{actor}'s peer: e2l-peer --config peer.toml\n# If you change data_dir before the first start, move data/signer there."
-        ),
-        &peer,
-    )?;
-    write_signer_file(&home.join("peer"))?;
-    let joined = network.joined_peer(actor, Role::Admin)?;
-    for role in [Role::Client, Role::Admin] {
-        write_profile(&home.join(role.as_str()), actor, role, joined.clone())?;
-    }
-    for directory in network.collector_dirs(actor)? {
-        let file = match is_demo {
-            true => CollectorFile::of_demo(actor),
-            false => CollectorFile::new(actor),
-        };
-        write_collector_file(
-            &directory.join("collector.toml"),
-            actor,
-            &file.with_contact(joined.as_ref()),
+/// `joined` is the actor's peer, if the genesis does not name it.
+fn write_configurations(
+    directory: &Path,
+    actor: &ActorPlan,
+    joined: Option<PeerAddress>,
+    is_demo: bool,
+) -> CliResult<()> {
+    let (name, home) = (&actor.name, directory.join("actors").join(&actor.name));
+    if let Some(address) = &actor.peer_address {
+        write_toml(
+            &home.join("peer/peer.toml"),
+            &format!(
+                "{name}'s peer: e2l-peer --config peer.toml\n# If you set data_dir before the first start, move data/signer there."
+            ),
+            &PeerFile {
+                listen: listen_address(address),
+            },
         )?;
+        write_signer_file(&home.join("peer"))?;
+    }
+    for role in [Role::Client, Role::Admin] {
+        write_profile(&home.join(role.as_str()), name, role, joined.clone())?;
+    }
+    for number in 1..=actor.collectors {
+        let file = match is_demo {
+            true => CollectorFile::of_demo(name),
+            false => CollectorFile::new(name),
+        };
+        let path = home.join(format!("collector-{number}/collector.toml"));
+        write_collector_file(&path, name, &file.with_contact(joined.as_ref()))?;
     }
     Ok(())
+}
+
+/// Where a peer with this public address listens. That may be a router's, or a container's host's, so it takes all interfaces. A loopback
+/// address stays as it is.
+fn listen_address(address: &str) -> String {
+    let (host, port) = address.rsplit_once(':').unwrap_or_default();
+    match address.parse::<SocketAddr>() {
+        Ok(known) if known.ip().is_loopback() => address.to_owned(),
+        Ok(SocketAddr::V6(_)) => format!("[::]:{port}"),
+        _ if host == "localhost" => address.to_owned(),
+        _ => format!("0.0.0.0:{port}"),
+    }
 }
 
 /// Creates the empty signer file in the directory of a peer that gets a new signing key.

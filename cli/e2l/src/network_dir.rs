@@ -1,4 +1,4 @@
-//! A directory that `e2l network init` made: every actor's keys, certificates and configurations.
+//! A network's directory: the genesis, and the keys, certificates and configurations of one actor or of all.
 
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
@@ -6,13 +6,64 @@ use crate::profile::Profile;
 use crate::strict_json;
 use e2l_client::PeerAddress;
 use e2l_ledger::governance::NewActor;
-use e2l_ledger::{GenesisFile, Role};
+use e2l_ledger::{GenesisFile, Role, check_address, validate_name};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Name of the file that an actor which is to join gives to the others.
+/// Name of an actor's own copy of its [`ActorFile`], in its directory.
 pub const NEW_ACTOR_FILE: &str = "actor.json";
+
+/// What `e2l network prepare` writes for the other actors. It holds no secret.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ActorFile {
+    /// Form of the file: [`ActorFile::VERSION`].
+    pub version: u32,
+    /// The name of the network that the keys are for.
+    pub network: String,
+    /// When they were made, seconds since the Unix epoch.
+    pub prepared: i64,
+    /// The actor's name, authorities and peer.
+    pub actor: NewActor,
+}
+
+impl ActorFile {
+    /// The form that this release reads and writes.
+    pub const VERSION: u32 = 1;
+
+    /// Reads one.
+    ///
+    /// # Errors
+    /// It cannot be read, has another form, or has a name or address that cannot be used.
+    pub fn read(path: &Path) -> CliResult<Self> {
+        let text = std::fs::read_to_string(path).map_err(|error| CliError::file("read", path, &error))?;
+        let refuse = |why: &dyn std::fmt::Display| {
+            CliError::usage(
+                format!("{} does not describe an actor: {}", path.display(), quoted(why)),
+                "get the file that `e2l network prepare` has written on that actor's machine",
+            )
+        };
+        let file: Self = serde_json::from_str(&text).map_err(|error| refuse(&error))?;
+        if file.version != Self::VERSION {
+            return Err(refuse(&"another release has written it"));
+        }
+        validate_name(&file.actor.name).map_err(|why| refuse(&why))?;
+        if let Some(peer) = &file.actor.peer {
+            check_address(&peer.address).map_err(|why| refuse(&why))?;
+        }
+        Ok(file)
+    }
+
+    /// Where its peer is, if it runs one.
+    pub fn peer(&self) -> Option<PeerAddress> {
+        self.actor.peer.as_ref().map(|peer| PeerAddress {
+            actor: self.actor.name.clone(),
+            name: peer.name.clone(),
+            address: peer.address.clone(),
+        })
+    }
+}
 
 /// `network.toml`: what a directory has to say about itself.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,7 +101,7 @@ impl NetworkDir {
         if !path.is_dir() {
             return Err(CliError::usage(
                 format!("{} is not a directory", path.display()),
-                "name one that `e2l network init DIR` or `e2l demo --dir DIR` made",
+                "name one that `e2l network prepare DIR`, `e2l network init DIR` or `e2l demo --dir DIR` made",
             ));
         }
         if !Self::exists(path) {
@@ -60,7 +111,14 @@ impl NetworkDir {
                     path.display(),
                     Self::GENESIS
                 ),
-                "name a directory that `e2l network init DIR` or `e2l demo --dir DIR` made",
+                match path.join(Self::NETWORK_FILE).exists() {
+                    true => {
+                        "found the network first: `e2l network assemble DIR`, then `e2l network finish DIR`"
+                    }
+                    false => {
+                        "name a directory that `e2l network prepare DIR`, `e2l network init DIR` or `e2l demo --dir DIR` made"
+                    }
+                },
             ));
         }
         let genesis = read_genesis(&path.join(Self::GENESIS))?;
@@ -105,7 +163,7 @@ impl NetworkDir {
     pub fn write_order(path: &Path, file: &NetworkFile) -> CliResult<()> {
         write_toml(
             &path.join(Self::NETWORK_FILE),
-            "A network made by `e2l network init`. The first actor is the default of --actor.",
+            "The actors whose keys are here. The first actor is the default of --actor.",
             file,
         )
     }
@@ -159,21 +217,11 @@ impl NetworkDir {
             return Ok(Some(peer.into()));
         }
         let path = self.actor_dir(actor).join(NEW_ACTOR_FILE);
-        if !path.exists() {
-            return Ok(None);
+        let is_founder = self.genesis.genesis.config.actor(actor).is_some();
+        match path.exists() && !is_founder {
+            true => Ok(ActorFile::read(&path)?.peer()),
+            false => Ok(None),
         }
-        let text = std::fs::read_to_string(&path).map_err(|error| CliError::file("read", &path, &error))?;
-        let actor: NewActor = serde_json::from_str(&text).map_err(|error| {
-            CliError::usage(
-                format!("{} does not say who joins: {error}", path.display()),
-                "make the directory anew with `e2l network join`",
-            )
-        })?;
-        Ok(actor.peer.map(|peer| PeerAddress {
-            actor: actor.name,
-            name: peer.name,
-            address: peer.address,
-        }))
     }
 
     /// Certificate and key with which an actor's admin or client acts.
@@ -234,4 +282,14 @@ pub fn write_toml<T: Serialize>(path: &Path, about: &str, value: &T) -> CliResul
         )
     })?;
     std::fs::write(path, format!("# {about}\n{text}")).map_err(|error| CliError::file("write", path, &error))
+}
+
+/// Writes a public file as JSON, in the place of an older one.
+///
+/// # Errors
+/// It cannot be written.
+pub fn write_json(path: &Path, value: &impl Serialize) -> CliResult<()> {
+    let json =
+        serde_json::to_vec_pretty(value).map_err(|error| CliError::file("write", path, &error.into()))?;
+    e2l_identity::replace_file(path, &json, 0o644).map_err(crate::deploy::refuse)
 }

@@ -5,8 +5,8 @@ use crate::commands::cert::CertCommand;
 use crate::commands::chaincode::{ChaincodeCommand, DeveloperCommand, DiffArgs};
 use crate::commands::network::NetworkCommand;
 use crate::commands::{
-    audit, bench, cert, chaincode, collectors, console, events, evidence, export, history, incidents,
-    network, peer, proposal, receipt, shell, statement, tariff, usage, verify,
+    audit, bench, cert, chaincode, collectors, console, doctor, events, evidence, export, history, incidents,
+    network, peer, proposal, receipt, shell, statement, tariff, token, usage, verify,
 };
 use crate::demo;
 use crate::error::{CliError, CliResult, Exit};
@@ -103,7 +103,18 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         Command::Completions { shell } => shell::completions(*shell),
         Command::Man { directory } => shell::man(directory),
         Command::Network(NetworkCommand::Init(args)) => network::init(args, cli.global.format(&around)?),
-        Command::Network(NetworkCommand::Join(args)) => network::join(args),
+        Command::Network(NetworkCommand::Prepare(args)) => {
+            network::found::prepare(args, cli.global.actor(&around))
+        }
+        Command::Network(NetworkCommand::Assemble(args)) => network::found::assemble(args),
+        Command::Network(NetworkCommand::Finish(args)) => network::found::finish(args),
+        Command::Token(command) => {
+            with_session(settings()?, Role::Admin, async |s| token::run(s, command).await)
+        }
+        Command::Doctor(args) => block_on(doctor::run(
+            args,
+            cli.global.names_a_network(&around).then(settings),
+        )),
         Command::Network(NetworkCommand::Resume(args)) => {
             let settings = settings()?;
             let peer = args.peer_config(&settings)?;
@@ -196,7 +207,7 @@ fn with_session(
     block_on(async move {
         let session = Session::open(settings, role)?;
         run(&session).await?;
-        if let Some(peer) = session.client().passed_over() {
+        if let Some(peer) = session.passed_over() {
             session.note(&format!(
                 "{}'s peer at {} does not answer, or lags: another actor's peer answered",
                 peer.actor, peer.address

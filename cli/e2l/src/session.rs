@@ -6,8 +6,13 @@ use crate::network_dir::read_genesis;
 use crate::output::{Format, Style, Terminal, sanitise_message};
 use crate::say;
 use crate::settings::{Place, Settings};
-use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events, wire};
-use e2l_identity::{EndsIn, ExpectedPeer, Expiry, Identity, client_config, introduction_config, unix_now};
+use e2l_client::{
+    AdministrationClient, ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events,
+    wire,
+};
+use e2l_identity::{
+    EndsIn, ExpectedPeer, Expiry, Identity, client_config, introduction_config, read_certificate, unix_now,
+};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Certificate, Digest, GenesisFile, Header, InForce, Role, Signer};
 use e2l_reader::{Budget, ReadLimit};
@@ -30,6 +35,9 @@ pub struct Session {
     chaincode_dir: Option<PathBuf>,
     checkpoint: Option<PathBuf>,
     read_limit: ReadLimit,
+    /// Actors whose peers are asked first.
+    prefer: Vec<String>,
+    timeout: Duration,
 }
 
 impl Session {
@@ -77,6 +85,8 @@ impl Session {
             read_limit: settings.read_limit,
             identity: Arc::new(identity),
             format: settings.format,
+            prefer: material.prefer,
+            timeout: settings.timeout,
             chaincode_dir,
             checkpoint: settings.checkpoint,
         })
@@ -249,6 +259,63 @@ impl Session {
         Ok(self.client.with_peers(peers)?)
     }
 
+    /// Waits until some peer answers, or until the timeout. For commands that are started together with the peers.
+    pub async fn wait_for_peers(&self) {
+        self.wait_until(async || self.current_config().await.is_ok())
+            .await;
+    }
+
+    /// After the timeout, the next call says what is wrong.
+    async fn wait_until(&self, holds: impl AsyncFn() -> bool) {
+        let waiting = async {
+            while !holds().await {
+                tokio::time::sleep(Duration::from_millis(250)).await;
+            }
+        };
+        let _ = tokio::time::timeout(self.timeout, waiting).await;
+    }
+
+    /// A client of what the caller's own peer does for its actor. It waits for that peer until the timeout, because it may be starting.
+    ///
+    /// # Errors
+    /// No peer answers, or the actor has none.
+    pub async fn own_peer(&self) -> CliResult<AdministrationClient> {
+        let actor = &self.identity.certificate().member().actor;
+        let is_up = async || {
+            let Ok(config) = self.current_config().await else {
+                return false;
+            };
+            match config
+                .actor(actor)
+                .and_then(|own| Some(PeerAddress::of(own, own.peer.as_ref()?)))
+            {
+                Some(peer) => self.client.certificate_of(&peer).await.is_some(),
+                None => true,
+            }
+        };
+        self.wait_until(is_up).await;
+        self.client
+            .administration(&*self.current_config().await?, actor)
+            .ok_or_else(|| {
+                CliError::usage(
+                    format!("{actor} has no peer, so neither tokens nor a ledger to back up"),
+                    "give a collector its certificate with `e2l cert issue --role collector`",
+                )
+            })
+    }
+
+    /// The peer that was to be asked first, if another has answered in its place. An actor without a peer prefers none.
+    pub fn passed_over(&self) -> Option<PeerAddress> {
+        self.client
+            .passed_over()
+            .filter(|peer| self.prefer.contains(&peer.actor))
+    }
+
+    /// The caller's certificate with its key.
+    pub fn identity(&self) -> &Identity {
+        &self.identity
+    }
+
     /// File of the last checkpoint, if one is named.
     pub fn checkpoint(&self) -> Option<&Path> {
         self.checkpoint.as_deref()
@@ -328,7 +395,13 @@ impl Material {
         };
         let config = &material.genesis.genesis.config;
         let has_joined = |actor: &str| material.joined.as_ref().is_some_and(|peer| peer.actor == actor);
-        let is_unknown = |actor: &&String| config.actor(actor).is_none() && !has_joined(actor);
+        // An actor without a peer may have joined, too.
+        let own = read_certificate(&material.certificate)
+            .ok()
+            .and_then(|der| Certificate::parse(&der).ok());
+        let is_own = |actor: &str| own.as_ref().is_some_and(|own| own.member().actor == actor);
+        let is_unknown =
+            |actor: &&String| config.actor(actor).is_none() && !has_joined(actor) && !is_own(actor);
         match material.prefer.iter().find(is_unknown) {
             None => Ok(material),
             Some(unknown) => {

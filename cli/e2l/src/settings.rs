@@ -57,7 +57,7 @@ pub struct Surroundings<'a> {
 /// Where identities and addresses come from.
 #[derive(Debug, Clone)]
 pub enum Place {
-    /// A directory with every actor's material, as `e2l network init` makes it.
+    /// A network's directory.
     Network(NetworkDir),
     /// One identity.
     Profile(Profile),
@@ -93,13 +93,18 @@ impl Global {
         let format = self.format_or(around, profile.and_then(|profile| profile.output))?;
         let timeout = self.timeout_or(around, profile.and_then(|profile| profile.timeout.as_deref()))?;
         Ok(Settings {
-            actor: self.actor.clone().or_else(|| set(around, "E2L_ACTOR")),
+            actor: self.actor(around),
             format: format.unwrap_or_default(),
             timeout,
             checkpoint: self.checkpoint(around, profile),
             read_limit: self.read_limit(around)?,
             place,
         })
+    }
+
+    /// The actor that the flag or the environment names.
+    pub fn actor(&self, around: &Surroundings<'_>) -> Option<String> {
+        self.actor.clone().or_else(|| set(around, "E2L_ACTOR"))
     }
 
     /// Whether a network is named, by a flag, by the environment or by a demo's directory beside the caller.

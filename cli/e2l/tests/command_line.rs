@@ -88,11 +88,6 @@ fn every_command_has_help() {
 }
 
 #[test]
-fn commands_of_later_issues_are_absent() {
-    fails(&here(&["doctor"]), 2, &["unrecognized subcommand"]);
-}
-
-#[test]
 fn without_a_network_the_next_step_is_the_demo() {
     fails(
         &here(&["events"]),
@@ -218,7 +213,7 @@ fn a_policy_that_cannot_be_met_is_refused_before_anything_is_written() {
         ("--lifecycle", "-1", "a number of actors from 1 on"),
         ("--lifecycle", "most", "all, two-thirds, majority"),
         ("--lifecycle", "4294967296", "a number of actors"),
-        ("--lifecycle", "4", "wants 4 actors, and --actors names 3"),
+        ("--lifecycle", "4", "wants 4 actors, and only 3 vote"),
         ("--finality", "most", "two-thirds, majority or all"),
         ("--finality", "2", "With a fixed number"),
     ] {
@@ -335,11 +330,23 @@ fn messages_that_cannot_be_written_change_no_exit_code() {
         [Some(2); 2]
     );
     let init = ["network", "init", "n", "--actors", "a", "--without-chaincode"];
-    assert_eq!(
-        ends_unheard(directory.path(), &init),
-        [Some(0), Some(2)],
-        "the second finds it made"
-    );
+    assert_eq!(ends_unheard(directory.path(), &init), [Some(0); 2]);
+}
+
+#[test]
+fn a_trial_network_is_made_once_and_never_changed() {
+    let directory = tempfile::tempdir().unwrap();
+    let init = |more: &[&str]| {
+        run(
+            directory.path(),
+            &[&["network", "init", "n", "--without-chaincode"], more].concat(),
+        )
+    };
+    let [first, again] = [(); 2].map(|()| init(&["--actors", "a,b"]));
+    assert!(again.status.success() && err(&again) == err(&first) && err(&first).contains("For trials only"));
+    for other in [&["--actors", "a"][..], &["--actors", "a,b", "--label", "team"]] {
+        fails(&init(other), 2, &["is not empty"]);
+    }
 }
 
 #[test]

@@ -13,13 +13,13 @@ fn root() -> PathBuf {
 
 fn documents() -> Vec<(PathBuf, String)> {
     let mut found = Vec::new();
-    let mut directories = vec![root(), root().join("docs")];
+    let mut directories = vec![root(), root().join("docs"), root().join("deploy")];
     while let Some(directory) = directories.pop() {
         for entry in std::fs::read_dir(&directory).unwrap() {
             let path = entry.unwrap().path();
             if path.extension().is_some_and(|extension| extension == "md") {
                 found.push((path.clone(), std::fs::read_to_string(&path).unwrap()));
-            } else if path.is_dir() && directory.ends_with("docs") {
+            } else if path.is_dir() && directory != root() {
                 directories.push(path);
             }
         }

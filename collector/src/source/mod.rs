@@ -164,6 +164,17 @@ pub enum SourceError {
         /// What is wrong.
         why: String,
     },
+    /// The engine does not answer.
+    #[error(
+        "cannot reach the container engine at {address} ({source}): {}",
+        remedy(source)
+    )]
+    Unreachable {
+        /// Its address.
+        address: String,
+        /// Why.
+        source: std::io::Error,
+    },
     /// A recording cannot be read.
     #[error("cannot read the recording {path}: {source}")]
     Read {
@@ -187,6 +198,13 @@ pub enum SourceError {
         /// What is wrong.
         source: LineError,
     },
+}
+
+fn remedy(error: &std::io::Error) -> &'static str {
+    match error.kind() {
+        std::io::ErrorKind::PermissionDenied => "add the collector's user to the socket's group",
+        _ => "start the engine, mount its socket into the collector's container, or correct `source`",
+    }
 }
 
 /// Gives events until it has none left or nobody takes them.
@@ -221,7 +239,7 @@ pub enum SourceError {
 /// [`crate::reconcile::RunMark::Start`] tells apart.
 ///
 /// Recordings and inventions have no engine: 3 and 9 hold for them, they give no state, and they wait for the ledger.
-pub trait Source: Send {
+pub trait Source: Send + Sync {
     /// Its name; a recording's progress is kept under it.
     fn name(&self) -> String;
 
@@ -234,6 +252,11 @@ pub trait Source: Send {
     /// Whether a thread of its own reads it, so that no task of the runtime holds the reading up.
     fn is_read_apart(&self) -> bool {
         false
+    }
+
+    /// Checks that its container engine answers. Returns the name of that engine's host, if the engine tells it.
+    fn probe(&self) -> BoxFuture<'_, Result<Option<String>, SourceError>> {
+        Box::pin(async { Ok(None) })
     }
 
     /// Sends events until its end.

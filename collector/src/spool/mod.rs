@@ -127,6 +127,11 @@ impl Spool {
         recovery::open(directory, owner)
     }
 
+    /// Whether a spool was begun in a directory, or that cannot be told.
+    pub fn exists(path: &std::path::Path) -> bool {
+        path.exists() && !segment::list(path).is_ok_and(|segments| segments.is_empty())
+    }
+
     /// Begins a spool.
     ///
     /// # Errors

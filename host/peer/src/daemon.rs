@@ -9,7 +9,9 @@ use crate::releases::until_change_is_handed_on;
 use crate::sync::rotate;
 use crate::watch::Watched;
 use anyhow::{Context, Result};
-use e2l_client::{TlsIncoming, asked_to_stop, raise_open_file_limit, say_ready, serve_metrics};
+use e2l_client::{
+    TlsIncoming, asked_to_stop, check_writable, raise_open_file_limit, say_ready, serve_metrics,
+};
 use e2l_consensus::System;
 use e2l_identity::{CurrentIdentity, Wanted, server_config};
 use e2l_ledger::Role;
@@ -89,13 +91,12 @@ async fn run(options: &PeerOptions, mut stop: impl Future<Output = ()> + Unpin) 
 
 async fn start(options: &PeerOptions) -> Result<(Peer, TlsIncoming)> {
     let open_files = raise_open_file_limit().unwrap_or(usize::MAX);
-    let origin = options.identity_origin().map_err(anyhow::Error::msg)?;
+    check_writable(&options.data_dir)?;
     let wanted = Wanted {
         network: read_genesis(&options.genesis)?.config.network,
         role: Role::Peer,
     };
-    let opened = origin.open(wanted).await;
-    let (identity, source) = opened.with_context(|| format!("this peer's identity {origin}"))?;
+    let (identity, source) = options.identity_origin().open(wanted).await?;
     let identity = CurrentIdentity::new(identity);
 
     let mut peer = Peer::open(options, identity.clone(), Arc::new(System))?;
@@ -117,9 +118,9 @@ async fn start(options: &PeerOptions) -> Result<(Peer, TlsIncoming)> {
     let (address, configs) = (listener.local_addr()?.to_string(), &peer.chain.configs);
     let incoming = TlsIncoming::following(
         listener,
-        server_config(&identity, configs.clone())?,
+        server_config(&identity, peer.enrolment.clone())?,
         options.connections.limits().within_open_files(open_files),
-        configs.clone(),
+        peer.enrolment.clone(),
         configs.watch_trusted(),
     )?;
     let watched = Watched {

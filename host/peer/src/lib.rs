@@ -11,6 +11,8 @@ mod api;
 mod base;
 mod chain;
 mod daemon;
+mod doctor;
+mod enrolment;
 mod evidence;
 mod intake;
 mod integrity;

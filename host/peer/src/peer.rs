@@ -1,10 +1,11 @@
 //! Puts the rooms together.
 
-use crate::api::{LedgerApi, PeeringApi};
+use crate::api::{AdministrationApi, LedgerApi, PeeringApi};
 use crate::base::{ComponentDirectory, PeerOptions, Platform, ScrubOptions, read_genesis};
 use crate::chain::{BlockExecutor, Chain, ExecutorThread};
+use crate::enrolment::Enrolment;
 use crate::intake::{Intake, drop_expired, forward};
-use crate::integrity::{Damage, Integrity, OpenLedger, Opening, Pending, Repairer, restore, scrub};
+use crate::integrity::{Backups, Damage, Integrity, OpenLedger, Opening, Pending, Repairer, restore, scrub};
 use crate::ordering::{Groups, Ordering, watch_reach};
 use crate::reading::Reader;
 use crate::releases::tell_engines;
@@ -14,9 +15,12 @@ use crate::sync::{
 };
 use crate::watch::{Monitor, look_out, tell_expiry, watch_silence};
 use anyhow::{Result, bail};
+use e2l_client::wire::administration_server::AdministrationServer;
 use e2l_client::{ledger_server, peering_server};
-use e2l_identity::{CurrentIdentity, ExpectedPeer, client_config, introduction_config, read_signing_key};
-use e2l_ledger::Signer;
+use e2l_identity::{
+    CurrentIdentity, ExpectedPeer, IdentityError, client_config, introduction_config, read_signing_key,
+};
+use e2l_ledger::{Certificate, Genesis, Member, NetworkConfig, PublicKey, Signer};
 use e2l_store::RaftLog;
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -33,6 +37,7 @@ pub struct Peer {
     integrity: Arc<Integrity>,
     reader: Arc<Reader>,
     pub(crate) monitor: Arc<Monitor>,
+    pub(crate) enrolment: Arc<Enrolment>,
     log: RaftLog,
     /// For the repairer, until that runs.
     damage_reports: Option<mpsc::Receiver<Damage>>,
@@ -54,11 +59,21 @@ impl Peer {
         identity: Arc<CurrentIdentity>,
         platform: Arc<dyn Platform>,
     ) -> Result<Self> {
+        let (genesis, signing_key) = (
+            read_genesis(&options.genesis)?,
+            read_signing_key(&options.signing_key)?,
+        );
+        check_genesis(
+            options,
+            &genesis,
+            identity.get().certificate(),
+            signing_key.public_key(),
+        )?;
         let opening = Opening {
             options,
-            genesis: &read_genesis(&options.genesis)?,
+            genesis: &genesis,
             identity: identity.clone(),
-            signing_key: read_signing_key(&options.signing_key)?,
+            signing_key,
             platform: platform.clone(),
             runtime: Arc::new(options.engine.runtime()?),
             components: Arc::new(ComponentDirectory::new(options.chaincode_dir.clone())),
@@ -107,6 +122,7 @@ impl Peer {
             options: options.clone(),
             reader: Reader::new(integrity.clone(), executor, queries),
             monitor: Monitor::new(peers.clone(), intake.clone(), ordering.clone(), integrity.clone()),
+            enrolment: Enrolment::open(chain.clone(), options)?,
             chain,
             peers,
             intake,
@@ -210,7 +226,7 @@ impl Peer {
         join(&self.peers, check_key).await
     }
 
-    /// The services `Ledger` and `Peering`. Each request must have its caller's verified `Certificate` among its extensions.
+    /// The services `Ledger`, `Peering` and `Administration`. Each request must have its caller's verified `Certificate` among its extensions.
     pub fn routes(&self) -> Routes {
         let (peers, intake, integrity) = (self.peers.clone(), self.intake.clone(), self.integrity.clone());
         let peering = PeeringApi::new(
@@ -227,7 +243,14 @@ impl Peer {
             intake,
             peers,
         };
-        Routes::new(ledger_server(ledger)).add_service(peering_server(peering))
+        let administration = AdministrationApi {
+            chain: self.chain.clone(),
+            enrolment: self.enrolment.clone(),
+            backups: Backups::new(self.chain.clone(), &self.options),
+        };
+        Routes::new(ledger_server(ledger))
+            .add_service(peering_server(peering))
+            .add_service(AdministrationServer::new(administration))
     }
 
     /// Begins to check the whole ledger in the background, again and again.
@@ -265,16 +288,51 @@ impl Peer {
     }
 }
 
+/// Checks that the genesis is of this peer's network, before a ledger is created from it.
+///
+/// # Errors
+/// It has another name, or a new ledger would begin with another signing key for this peer.
+pub fn check_genesis(
+    options: &PeerOptions,
+    genesis: &Genesis,
+    own: &Certificate,
+    key: PublicKey,
+) -> Result<()> {
+    if genesis.config.network != own.network() {
+        bail!(IdentityError::OtherGenesis {
+            path: options.genesis.clone(),
+            member: own.member().to_string(),
+            why: format!(
+                "it names `{}`, and the certificate `{}`",
+                genesis.config.network,
+                own.network()
+            ),
+        });
+    }
+    if options.data_dir.join("ledger").exists() || Pending::read(&options.data_dir)?.is_some() {
+        return Ok(());
+    }
+    check_key_in(&genesis.config, own.member(), key, options)
+}
+
 /// Checks that the configuration has this peer's signing key, if it has this peer.
 fn check_signing_key(chain: &Chain, options: &PeerOptions) -> Result<()> {
-    let (config, key) = (chain.config(), chain.agreement.key().public_key());
-    match config.peer_of(chain.me.member()) {
+    check_key_in(
+        &chain.config(),
+        chain.me.member(),
+        chain.agreement.key().public_key(),
+        options,
+    )
+}
+
+fn check_key_in(config: &NetworkConfig, me: &Member, key: PublicKey, options: &PeerOptions) -> Result<()> {
+    match config.peer_of(me) {
         Some((_, peer)) if peer.signing_key != key => bail!(
-            "{} is not the signing key of {}, which is {}: put the right file there. If that is lost, replace the peer with \
-             `e2l peer replace`",
+            "{} is not the signing key {} of {me} in the network of {}: put the right key or genesis there, or run `e2l peer replace` if \
+             the key is lost",
             options.signing_key.display(),
-            chain.me.member(),
-            peer.signing_key
+            peer.signing_key,
+            options.genesis.display(),
         ),
         _ => Ok(()),
     }

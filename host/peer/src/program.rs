@@ -2,16 +2,18 @@
 
 use crate::base::{Engine, PeerOptions};
 use crate::daemon::{Ended, GRACE, serve};
+use crate::doctor::doctor;
 use crate::integrity::Step;
 use crate::offline::{read_ledger, replay};
 use crate::releases::take_over;
 use anyhow::{Context, Result};
 use clap::Parser;
-use e2l_client::start_log;
+use e2l_client::{ask_health, exit_code, start_log};
 use e2l_store::wait_until_closed;
 use std::ffi::{OsStr, OsString};
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 use std::sync::Arc;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
@@ -21,18 +23,13 @@ const TOOL_STACK: usize = e2l_runtime::REQUIRED_STACK_BYTES;
 
 /// Orders, executes, endorses and serves the ledger for one actor.
 #[derive(Parser)]
-#[command(name = "e2l-peer", version, args_conflicts_with_subcommands = true)]
+#[command(name = "e2l-peer", version, max_term_width = 100)]
 struct Arguments {
     #[command(subcommand)]
     tool: Option<Tool>,
-    /// Configuration file.
-    #[arg(
-        long,
-        value_name = "FILE",
-        env = "E2L_PEER_CONFIG",
-        default_value = "peer.toml"
-    )]
-    config: PathBuf,
+    /// Settings; the variables E2L_PEER_* override them [default: peer.toml, if there is one]
+    #[arg(long, global = true, value_name = "FILE", env = "E2L_PEER_CONFIG")]
+    config: Option<PathBuf>,
     /// Stop when standard input closes, so that no peer outlives the program that started it.
     #[arg(long)]
     exit_with_parent: bool,
@@ -45,7 +42,8 @@ struct Arguments {
 impl Arguments {
     /// The options that also hold for a release that takes over.
     fn lasting(&self) -> Vec<OsString> {
-        let mut options = vec!["--config".into(), self.config.clone().into_os_string()];
+        let config = self.config.iter();
+        let mut options = Vec::from_iter(config.flat_map(|file| ["--config".into(), file.into()]));
         options.extend(
             self.exit_with_parent
                 .then(|| OsString::from("--exit-with-parent")),
@@ -67,6 +65,10 @@ fn parse_time(text: &str) -> Result<i64, &'static str> {
 /// What it does besides.
 #[derive(clap::Subcommand)]
 enum Tool {
+    /// Ask the running peer whether it is healthy; needs `metrics.listen`
+    Health,
+    /// Check settings, keys, certificate, disk, ports, the other peers and the clock
+    Doctor,
     /// Print the engine that this release executes contracts with
     Engine,
     /// Write the blocks of a stopped peer's ledger to standard output
@@ -87,20 +89,21 @@ enum Tool {
     },
     /// Do a stopped peer's part in one step of `e2l network resume`
     #[command(hide = true)]
-    Resume {
-        step: Step,
-        #[arg(long)]
-        config: PathBuf,
-    },
+    Resume { step: Step },
 }
 
 impl Tool {
-    fn run(self, engine: &Engine) -> Result<()> {
+    fn run(self, config: Option<&Path>, engine: &Engine) -> Result<()> {
         let mut output = std::io::BufWriter::new(std::io::stdout().lock());
         match self {
+            Self::Health => {
+                let answer = ask_health(&PeerOptions::load(config)?.metrics);
+                Ok(writeln!(output, "{}", answer.map_err(anyhow::Error::msg)?)?)
+            }
+            Self::Doctor => doctor(config),
             Self::Engine => Ok(writeln!(output, "{}", serde_json::to_string(engine.profile())?)?),
-            Self::Resume { step, config } => step.run(
-                &PeerOptions::load(&config)?,
+            Self::Resume { step } => step.run(
+                &PeerOptions::load(config)?,
                 &mut std::io::stdin().lock(),
                 &mut output,
             ),
@@ -118,23 +121,25 @@ impl Tool {
     }
 }
 
-/// Runs `e2l-peer` with an engine, as its command line says.
-///
-/// # Errors
-/// The peer cannot start, or had to stop because going on could lose or falsify something.
-pub fn program(engine: Engine) -> Result<()> {
+/// Runs `e2l-peer` with an engine, as its command line says. It fails if the peer cannot start, or had to stop because going on could
+/// lose or falsify something.
+pub fn program(engine: Engine) -> ExitCode {
+    exit_code(run(engine))
+}
+
+fn run(engine: Engine) -> Result<()> {
     e2l_runtime::serve_trials();
     let (arguments, engine) = (Arguments::parse(), Arc::new(engine));
     if let Some(tool) = arguments.tool {
         // Contracts need a deep stack.
         let thread = std::thread::Builder::new()
             .stack_size(TOOL_STACK)
-            .spawn(move || tool.run(&engine))?;
+            .spawn(move || tool.run(arguments.config.as_deref(), &engine))?;
         let done = thread.join().map_err(|_| anyhow::anyhow!("the tool panicked"))?;
         wait_until_closed(GRACE);
         return done;
     }
-    let mut options = PeerOptions::load(&arguments.config)?;
+    let mut options = PeerOptions::load(arguments.config.as_deref())?;
     options.engine = engine.clone();
     options.accept_time_nano = arguments.accept_time;
     let log = start_log(&options.log)?;

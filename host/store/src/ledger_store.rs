@@ -5,6 +5,7 @@ use crate::database::Database;
 use crate::error::StoreError;
 use crate::memory::StoreMemory;
 use crate::options::StoreOptions;
+use crate::reason::Reason;
 use crate::records::Skeleton;
 use crate::seal::seal;
 use crate::skeleton_cache::SkeletonCache;
@@ -14,6 +15,7 @@ use crate::write::BlockWrite;
 use e2l_ledger::{Canonical, Digest, Genesis, Header, StateKey};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use rocksdb::WriteBatch;
+use rocksdb::checkpoint::Checkpoint;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -94,6 +96,20 @@ impl LedgerStore {
             skeletons,
             database,
         })))
+    }
+
+    /// Writes a consistent copy of the ledger into a new directory, while blocks are written. Table files are hard links, if both are on
+    /// one file system.
+    ///
+    /// # Errors
+    /// The directory exists, or cannot be written.
+    pub fn checkpoint(&self, into: &Path) -> Result<(), StoreError> {
+        let written =
+            Checkpoint::new(self.0.database.db()).and_then(|checkpoint| checkpoint.create_checkpoint(into));
+        written.map_err(|error| StoreError::Open {
+            dir: into.to_owned(),
+            why: Reason::of_database(&error, into),
+        })
     }
 
     /// Writes the genesis, its state and the header of block 0 into an empty ledger; durable on return. In

@@ -51,7 +51,7 @@ pub use ledger_store::{LedgerStore, Tip};
 pub use log_node::LogNode;
 pub use log_run::{LogItem, LogRun, LogValue};
 pub use memory::StoreMemory;
-pub use offline::copy_for_reading;
+pub use offline::{copy_for_reading, is_in_use};
 pub use open_databases::wait_until_closed;
 pub use options::StoreOptions;
 pub use raft_log::RaftLog;

@@ -18,7 +18,7 @@ pub fn copy_for_reading(dir: &Path, into: &Path) -> Result<(), StoreError> {
         dir: dir.to_owned(),
         why: Reason::of_file(&error, dir),
     };
-    if is_locked(dir).map_err(failed)? {
+    if is_in_use(dir).map_err(failed)? {
         return Err(StoreError::Open {
             dir: dir.to_owned(),
             why: Reason::in_use(),
@@ -42,7 +42,10 @@ pub fn copy_for_reading(dir: &Path, into: &Path) -> Result<(), StoreError> {
 }
 
 /// Whether another process has the database open.
-fn is_locked(dir: &Path) -> std::io::Result<bool> {
+///
+/// # Errors
+/// Its lock file cannot be read.
+pub fn is_in_use(dir: &Path) -> std::io::Result<bool> {
     let file = match File::open(dir.join("LOCK")) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
         file => file?,

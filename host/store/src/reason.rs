@@ -138,7 +138,7 @@ impl Reason {
             Cause::Descriptors => {
                 "raise the number of files that the peer may open (`ulimit -n`, or LimitNOFILE in its systemd unit)"
             }
-            Cause::Space => "free some space on its disk (docs/how-to/network.md says what a peer needs)",
+            Cause::Space => "free some space on its disk (docs/how-to/found.md says what a peer needs)",
             Cause::Memory => "give the machine more memory, or end what takes it",
             Cause::Permission => "let the user that the peer runs as own and write all files there",
             Cause::NotMounted => "mount the disk that it is on, or make the directory there",

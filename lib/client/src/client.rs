@@ -1,5 +1,6 @@
 //! The `Ledger` service over several peers.
 
+use crate::administration::AdministrationClient;
 use crate::error::ClientError;
 use crate::events::EventStream;
 use crate::failover::{Failover, Failure, Wait};
@@ -12,6 +13,7 @@ use crate::target::Target;
 use crate::wire;
 use bytes::Bytes;
 use e2l_identity::Trust;
+use e2l_ledger::{Member, NetworkConfig};
 use std::sync::Arc;
 use tokio_rustls::rustls::ClientConfig;
 
@@ -111,6 +113,15 @@ impl LedgerClient {
     pub async fn certificate_of(&self, peer: &PeerAddress) -> Option<e2l_ledger::Certificate> {
         let target = Target::new(&peer.address, Arc::clone(&self.tls)).ok()?;
         target.expecting(peer.member()).certificate().await
+    }
+
+    /// A client of what an actor's peer in this configuration does for that actor. `None` if it has no peer.
+    pub fn administration(&self, config: &NetworkConfig, actor: &str) -> Option<AdministrationClient> {
+        let peer = config.actor(actor)?.peer.as_ref()?;
+        let target = Target::new(&peer.address, Arc::clone(&self.tls)).ok()?;
+        Some(AdministrationClient::new(
+            target.expecting(Member::peer(actor, &peer.name)),
+        ))
     }
 
     /// The preferred peer, if it has failed a moment ago, so that others are asked in its place.

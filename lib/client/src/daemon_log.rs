@@ -3,9 +3,11 @@
 
 use crate::log_lines::{Log, LogLines};
 use std::collections::HashMap;
+use std::error::Error;
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Write;
+use std::process::ExitCode;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tracing::{Event, Level, Subscriber};
@@ -80,6 +82,23 @@ pub fn say_ready(known: &str) {
     if let Err(error) = writeln!(output, "{}", line.trim_end()).and_then(|()| output.flush()) {
         tracing::warn!(%error, "standard output cannot be written");
     }
+}
+
+/// How a daemon ends. An error is one line on standard error, with each cause that it does not name yet.
+pub fn exit_code(result: Result<(), impl AsRef<dyn Error>>) -> ExitCode {
+    let Err(error) = result else {
+        return ExitCode::SUCCESS;
+    };
+    let causes = std::iter::successors(error.as_ref().source(), |cause| (*cause).source());
+    let mut line = error.as_ref().to_string();
+    for cause in causes.map(ToString::to_string) {
+        if !line.contains(&cause) {
+            line = format!("{line}: {cause}");
+        }
+    }
+    // Nobody is left to tell if this fails.
+    let _ = writeln!(std::io::stderr(), "error: {line}");
+    ExitCode::FAILURE
 }
 
 /// Writes lines as they come, but few of those that are alike. Debug output is written whole: who asks for it wants all.

@@ -9,7 +9,8 @@ pub(crate) fn has_streamed_question(path: &str) -> bool {
 
 /// Whether the answer to a call of this path may have many messages.
 pub(crate) fn has_streamed_answer(path: &str) -> bool {
-    has_streamed_question(path) || matches!(path.rsplit('/').next(), Some("Events" | "FetchBlocks"))
+    has_streamed_question(path)
+        || matches!(path.rsplit('/').next(), Some("Events" | "FetchBlocks" | "Backup"))
 }
 
 /// Where a body stands. Each message has a flag byte, a length of four bytes, and that many bytes.

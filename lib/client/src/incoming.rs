@@ -287,6 +287,10 @@ impl Door {
             .admit(member)
             .map_err(|why| Refused::new("connections", why))?;
         let distrust = match (&certificate, &self.followed) {
+            // A token's holder has one short call to make.
+            (Some(certificate), Some(followed)) if followed.trust.is_token(certificate) => {
+                sleep(self.handshake_timeout).boxed()
+            }
             (Some(certificate), Some(followed)) => {
                 caller_distrusted(certificate.clone(), followed.config.clone()).boxed()
             }

@@ -1,6 +1,6 @@
-//! A plain HTTP/1 server for loopback: metrics, and the console.
+//! A plain HTTP/1 server: metrics, and the console.
 //!
-//! Every local user can connect to it. So connections are limited, and so are the size and the time of a request's header.
+//! Strangers may be able to connect to it. So connections are limited, and so are the size and the time of a request's header.
 //! `axum::serve` has no such limits.
 
 use axum::Router;

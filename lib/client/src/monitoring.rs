@@ -1,4 +1,4 @@
-//! Metrics and health over HTTP, for monitoring on the same machine: no secrets, no authentication, so loopback only.
+//! Metrics and health over HTTP, without authentication. They hold no secret, no event and no container's name.
 
 use crate::local_http::serve_http;
 use axum::Router;
@@ -7,42 +7,37 @@ use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use serde::{Deserialize, Serialize};
-use std::net::{IpAddr, SocketAddr};
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::net::TcpListener;
 
-const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
+/// Longest wait for a health check's connection, and for its answer.
+const HEALTH_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Settings of a program's metrics.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct MetricsOptions {
-    /// `address:port` to listen on, a loopback address; none turns metrics off.
-    pub listen: Option<String>,
+    /// `address:port` to listen on; none turns metrics and health off.
+    pub listen: Option<SocketAddr>,
 }
 
-/// Why metrics cannot be served.
+/// The system refuses the address for metrics.
 #[derive(Debug, thiserror::Error)]
-pub enum MetricsError {
-    /// The text is not an address, or the address is not on loopback.
-    #[error(
-        "[metrics] listen = \"{0}\" is not a loopback address with a port, such as 127.0.0.1:9464: metrics need no \
-             certificate, so nobody else may reach them"
-    )]
-    NotLoopback(String),
-    /// The system refuses it.
-    #[error("cannot listen on {address} for metrics: {source}; is another process there?")]
-    Listen {
-        /// The address.
-        address: SocketAddr,
-        /// Why.
-        source: std::io::Error,
-    },
+#[error(
+    "cannot listen on {address} for metrics: {source}; stop what listens there, or change `metrics.listen`"
+)]
+pub struct MetricsError {
+    address: SocketAddr,
+    source: std::io::Error,
 }
 
 /// A program that tells how it is.
 pub trait Monitored: Send + Sync + 'static {
-    /// OpenMetrics text. May block for as long as a database takes to answer.
+    /// The text of its [`Metrics`](crate::Metrics). May block for as long as a database takes to answer.
     ///
     /// # Errors
     /// What cannot be read, in one sentence.
@@ -60,7 +55,7 @@ pub trait Monitored: Send + Sync + 'static {
     }
 }
 
-/// Serves `/metrics` (OpenMetrics text) and `/healthz` (200, or 503 and why; then notes) until the process ends, if an address is set.
+/// Serves `/metrics` and `/healthz` (200, or 503 and why; then notes) until the process ends, if an address is set.
 ///
 /// # Errors
 /// The address cannot be used.
@@ -68,22 +63,42 @@ pub async fn serve_metrics(
     options: &MetricsOptions,
     monitored: Arc<dyn Monitored>,
 ) -> Result<(), MetricsError> {
-    let Some(listen) = &options.listen else {
+    let Some(address) = options.listen else {
         return Ok(());
     };
-    let address: SocketAddr = listen
-        .parse()
-        .ok()
-        .filter(|address: &SocketAddr| IpAddr::is_loopback(&address.ip()))
-        .ok_or_else(|| MetricsError::NotLoopback(listen.clone()))?;
     let listener = TcpListener::bind(address).await;
-    let listener = listener.map_err(|source| MetricsError::Listen { address, source })?;
+    let listener = listener.map_err(|source| MetricsError { address, source })?;
     let router = Router::new()
         .route("/metrics", get(metrics))
         .route("/healthz", get(health))
         .with_state(monitored);
     tokio::spawn(serve_http(listener, router));
     Ok(())
+}
+
+/// Asks the daemon with these settings for `/healthz`, and returns its answer. It blocks.
+///
+/// # Errors
+/// Why it is not healthy, or does not answer.
+pub fn ask_health(options: &MetricsOptions) -> Result<String, String> {
+    let address = options
+        .listen
+        .ok_or("health is not served: set `metrics.listen`, such as 127.0.0.1:9464")?;
+    let ask = || {
+        // Linux takes the unspecified address for loopback.
+        let mut stream = TcpStream::connect_timeout(&address, HEALTH_TIMEOUT)?;
+        stream.set_read_timeout(Some(HEALTH_TIMEOUT))?;
+        stream.write_all(b"GET /healthz HTTP/1.0\r\n\r\n")?;
+        std::io::read_to_string(stream.take(1 << 16))
+    };
+    let answer = ask().map_err(|error| {
+        format!("no answer at {address} ({error}): it does not run, or still starts; see its log")
+    })?;
+    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
+    match head.split(' ').nth(1) {
+        Some("200") => Ok(body.trim_end().to_owned()),
+        _ => Err(body.trim_end().to_owned()),
+    }
 }
 
 async fn health(State(monitored): State<Arc<dyn Monitored>>) -> (StatusCode, String) {

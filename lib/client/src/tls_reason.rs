@@ -78,7 +78,7 @@ fn refusal_reason(alert: AlertDescription) -> Option<&'static str> {
              if it is new, compare the clocks of both machines"
         }
         AlertDescription::CertificateRevoked => {
-            "our key is reported as revoked: get a new one with `e2l cert renew`"
+            "our key is reported as revoked: get a new one (docs/how-to/revoke.md)"
         }
         AlertDescription::UnknownCA => {
             "the authority of our certificate is not known there: use an identity of this network"

@@ -1,14 +1,14 @@
-//! An actor's certificate authority.
+//! An actor's certificate authorities. The main one stays offline. The enrolment authority is kept by the actor's peer, and the ledger
+//! accepts only collectors' certificates from it.
 
 use crate::error::IdentityError;
-use crate::files::{replace, write_public, write_secret};
-use e2l_ledger::{Member, validate_name};
+use crate::files::{replace_file, write_public, write_secret};
+use crate::identity::{read_certificate, read_key};
+use e2l_ledger::{Member, is_enrolment_authority, validate_name};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
-    KeyPair, KeyUsagePurpose, PKCS_ED25519, SanType, string::Ia5String,
+    KeyPair, KeyUsagePurpose, PKCS_ED25519, PublicKeyData, SanType, SignatureAlgorithm, string::Ia5String,
 };
-use rustls_pki_types::CertificateDer;
-use rustls_pki_types::pem::PemObject;
 use std::net::IpAddr;
 use std::path::Path;
 use time::{Duration, OffsetDateTime};
@@ -65,8 +65,8 @@ impl Issued {
     /// # Errors
     /// A file cannot be written.
     pub fn replace(&self, certificate: &Path, key: &Path) -> Result<(), IdentityError> {
-        replace(key, self.key_pem.as_bytes(), 0o600)?;
-        replace(certificate, self.certificate_pem.as_bytes(), 0o644)
+        replace_file(key, self.key_pem.as_bytes(), 0o600)?;
+        replace_file(certificate, self.certificate_pem.as_bytes(), 0o644)
     }
 }
 
@@ -74,32 +74,38 @@ impl Issued {
 pub struct Authority {
     actor: String,
     key: KeyPair,
-    certificate_pem: String,
     certificate_der: Vec<u8>,
 }
 
 impl Authority {
-    /// Makes a new authority with an Ed25519 key.
+    /// Makes a new main authority with an Ed25519 key.
     ///
     /// # Errors
     /// The name cannot be used, or there is no randomness.
     pub fn create(actor: &str, validity: Validity) -> Result<Self, IdentityError> {
-        let key = KeyPair::generate_for(&PKCS_ED25519).map_err(|error| issue_error(actor, &error))?;
-        Self::certified(actor, key, validity)
+        Self::certified(actor, new_key(actor)?, validity, false)
     }
 
-    /// The authority that has this key, PKCS #8 PEM of Ed25519: the same key and validity give the same certificate.
+    /// Makes a new enrolment authority with an Ed25519 key.
+    ///
+    /// # Errors
+    /// As for [`create`](Self::create).
+    pub fn create_for_enrolment(actor: &str, validity: Validity) -> Result<Self, IdentityError> {
+        Self::certified(actor, new_key(actor)?, validity, true)
+    }
+
+    /// The main authority that has this key, PKCS #8 PEM of Ed25519: the same key and validity give the same certificate.
     ///
     /// # Errors
     /// The name cannot be used, or the text is no such key.
     pub fn with_key(actor: &str, key_pem: &str, validity: Validity) -> Result<Self, IdentityError> {
         let key = KeyPair::from_pem(key_pem).map_err(|error| issue_error(actor, &error))?;
-        Self::certified(actor, key, validity)
+        Self::certified(actor, key, validity, false)
     }
 
-    fn certified(actor: &str, key: KeyPair, validity: Validity) -> Result<Self, IdentityError> {
+    fn certified(actor: &str, key: KeyPair, validity: Validity, enrols: bool) -> Result<Self, IdentityError> {
         validate_name(actor)?;
-        let mut params = authority_params(actor);
+        let mut params = authority_params(actor, enrols);
         params.not_before = validity.not_before;
         params.not_after = validity.not_after;
         let certificate = params
@@ -108,7 +114,6 @@ impl Authority {
         Ok(Self {
             actor: actor.to_owned(),
             key,
-            certificate_pem: certificate.pem(),
             certificate_der: certificate.der().to_vec(),
         })
     }
@@ -118,38 +123,27 @@ impl Authority {
     /// # Errors
     /// A file cannot be read, the key is readable by others, or they do not belong together.
     pub fn load(actor: &str, directory: &Path) -> Result<Self, IdentityError> {
+        let (certificate, key) = (directory.join("ca.pem"), directory.join("ca.key"));
+        Self::among(actor, &[read_certificate(&certificate)?], &key)?
+            .ok_or(IdentityError::KeyMismatch { key, certificate })
+    }
+
+    /// The one of these certificates (DER) whose key is in a file. `None` if that is the key of none.
+    ///
+    /// # Errors
+    /// The file cannot be read, is readable by others, or holds no key.
+    pub fn among(actor: &str, certificates: &[Vec<u8>], key: &Path) -> Result<Option<Self>, IdentityError> {
         validate_name(actor)?;
-        let (certificate_path, key_path) = (directory.join("ca.pem"), directory.join("ca.key"));
-        let key_pem = crate::identity::read_key(&key_path)?;
-        let key = KeyPair::from_pem(&key_pem).map_err(|_| IdentityError::NotPem {
-            path: key_path.clone(),
-            what: "a PKCS #8 key",
-        })?;
-        let certificate_pem =
-            std::fs::read_to_string(&certificate_path).map_err(|source| IdentityError::Read {
-                path: certificate_path.clone(),
-                source,
-            })?;
-        let der = CertificateDer::from_pem_slice(certificate_pem.as_bytes()).map_err(|_| {
-            IdentityError::NotPem {
-                path: certificate_path.clone(),
-                what: "a certificate",
-            }
-        })?;
+        let key = read_key_pair(key)?;
         // The raw public key stands in the certificate's subject public key info.
         let raw = key.public_key_raw();
-        if !der.windows(raw.len()).any(|window| window == raw) {
-            return Err(IdentityError::KeyMismatch {
-                key: key_path,
-                certificate: certificate_path,
-            });
-        }
-        Ok(Self {
+        let mut certificates = certificates.iter();
+        let own = certificates.find(|der| der.windows(raw.len()).any(|window| window == raw));
+        Ok(own.map(|der| Self {
             actor: actor.to_owned(),
             key,
-            certificate_pem,
-            certificate_der: der.to_vec(),
-        })
+            certificate_der: der.clone(),
+        }))
     }
 
     /// Writes `ca.pem` and `ca.key` into a directory.
@@ -157,9 +151,16 @@ impl Authority {
     /// # Errors
     /// A file exists, or cannot be written.
     pub fn save(&self, directory: &Path) -> Result<(), IdentityError> {
-        let key = Zeroizing::new(self.key.serialize_pem());
-        write_secret(&directory.join("ca.key"), key.as_bytes())?;
-        write_public(&directory.join("ca.pem"), self.certificate_pem.as_bytes())
+        self.save_as(&directory.join("ca.pem"), &directory.join("ca.key"))
+    }
+
+    /// Writes its certificate, and its key with mode 0600.
+    ///
+    /// # Errors
+    /// A file exists, or cannot be written.
+    pub fn save_as(&self, certificate: &Path, key: &Path) -> Result<(), IdentityError> {
+        write_secret(key, Zeroizing::new(self.key.serialize_pem()).as_bytes())?;
+        write_public(certificate, certificate_pem(&self.certificate_der).as_bytes())
     }
 
     /// DER bytes of the authority's certificate, as the genesis holds them.
@@ -179,8 +180,7 @@ impl Authority {
         validity: Validity,
         addresses: &[String],
     ) -> Result<Issued, IdentityError> {
-        let key =
-            KeyPair::generate_for(&PKCS_ED25519).map_err(|error| issue_error(&member.to_string(), &error))?;
+        let key = new_key(&member.to_string())?;
         self.issue_for_key(
             &Zeroizing::new(key.serialize_pem()),
             network,
@@ -202,6 +202,37 @@ impl Authority {
         validity: Validity,
         addresses: &[String],
     ) -> Result<Issued, IdentityError> {
+        let key = KeyPair::from_pem(key_pem).map_err(|error| issue_error(&member.to_string(), &error))?;
+        let certificate_der = self.sign(&key, network, member, validity, addresses)?;
+        Ok(Issued {
+            certificate_pem: certificate_pem(&certificate_der),
+            certificate_der,
+            key_pem: Zeroizing::new(key.serialize_pem()),
+        })
+    }
+
+    /// Issues a certificate (DER) for an Ed25519 public key, whose private half stays with the member.
+    ///
+    /// # Errors
+    /// As for [`issue`](Self::issue).
+    pub fn certify(
+        &self,
+        key: [u8; 32],
+        network: &str,
+        member: &Member,
+        validity: Validity,
+    ) -> Result<Vec<u8>, IdentityError> {
+        self.sign(&Ed25519Public(key), network, member, validity, &[])
+    }
+
+    fn sign(
+        &self,
+        key: &impl PublicKeyData,
+        network: &str,
+        member: &Member,
+        validity: Validity,
+        addresses: &[String],
+    ) -> Result<Vec<u8>, IdentityError> {
         for name in [network, &member.actor, &member.name] {
             validate_name(name)?;
         }
@@ -210,7 +241,6 @@ impl Authority {
         if member.actor != self.actor {
             return Err(fail(&format!("the authority is that of actor `{}`", self.actor)));
         }
-        let key = KeyPair::from_pem(key_pem).map_err(|error| fail(&error))?;
         let mut params = CertificateParams::default();
         params.distinguished_name = distinguished_name(&member.name, &member.actor);
         params.not_before = validity.not_before;
@@ -231,19 +261,49 @@ impl Authority {
                 }
             });
         }
-        let issuer = Issuer::new(authority_params(&self.actor), &self.key);
-        let certificate = params.signed_by(&key, &issuer).map_err(|error| fail(&error))?;
-        Ok(Issued {
-            certificate_pem: certificate.pem(),
-            certificate_der: certificate.der().to_vec(),
-            key_pem: Zeroizing::new(key.serialize_pem()),
-        })
+        let enrols = is_enrolment_authority(&self.certificate_der);
+        let issuer = Issuer::new(authority_params(&self.actor, enrols), &self.key);
+        let certificate = params.signed_by(key, &issuer).map_err(|error| fail(&error))?;
+        Ok(certificate.der().to_vec())
     }
 }
 
-fn authority_params(actor: &str) -> CertificateParams {
+struct Ed25519Public([u8; 32]);
+
+impl PublicKeyData for Ed25519Public {
+    fn der_bytes(&self) -> &[u8] {
+        &self.0
+    }
+
+    fn algorithm(&self) -> &'static SignatureAlgorithm {
+        &PKCS_ED25519
+    }
+}
+
+/// A certificate (DER) as PEM.
+pub fn certificate_pem(der: &[u8]) -> String {
+    let config = pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF);
+    pem::encode_config(&pem::Pem::new("CERTIFICATE", der), config)
+}
+
+fn new_key(subject: &str) -> Result<KeyPair, IdentityError> {
+    KeyPair::generate_for(&PKCS_ED25519).map_err(|error| issue_error(subject, &error))
+}
+
+fn read_key_pair(path: &Path) -> Result<KeyPair, IdentityError> {
+    KeyPair::from_pem(&read_key(path)?).map_err(|_| IdentityError::NotPem {
+        path: path.to_owned(),
+        what: "a PKCS #8 key",
+    })
+}
+
+fn authority_params(actor: &str, enrols: bool) -> CertificateParams {
     let mut params = CertificateParams::default();
     params.distinguished_name = distinguished_name(&format!("{actor} authority"), actor);
+    if enrols {
+        let subject = &mut params.distinguished_name;
+        subject.push(DnType::OrganizationalUnitName, "collectors only");
+    }
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     params

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// A file cannot be read.
-    #[error("cannot read {path}: {source}")]
+    #[error("cannot read {path}: {source}; check the path, and who may read the file")]
     Read {
         /// The file.
         path: PathBuf,
@@ -23,8 +23,30 @@ pub enum IdentityError {
         /// Why.
         source: io::Error,
     },
+    /// The genesis cannot be read, or is not approved.
+    #[error("cannot use the genesis {path}: {why}; copy genesis.json from your actor's network directory")]
+    Genesis {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong.
+        why: String,
+    },
+    /// A genesis and a certificate do not belong together.
+    #[error(
+        "{path} is not the genesis of {member}'s network ({why}): copy genesis.json from your actor's network directory"
+    )]
+    OtherGenesis {
+        /// The genesis file.
+        path: PathBuf,
+        /// Whose certificate it is.
+        member: String,
+        /// How that shows.
+        why: String,
+    },
     /// A key that others can read.
-    #[error("the key {path} can be read by others (mode {mode:o}): run `chmod 600 {path}`")]
+    #[error(
+        "the key {path} can be read by others (mode {mode:o}): run `chmod 600 {path}`, or mount it with mode 0440"
+    )]
     KeyIsPublic {
         /// The file.
         path: PathBuf,

@@ -30,7 +30,10 @@ fn write(path: &Path, content: &[u8], mode: u32) -> Result<(), IdentityError> {
 }
 
 /// Puts a new file of this mode in the place of another, at once: whoever opens it sees the old one or the new one, whole.
-pub(crate) fn replace(path: &Path, content: &[u8], mode: u32) -> Result<(), IdentityError> {
+///
+/// # Errors
+/// It cannot be written.
+pub fn replace_file(path: &Path, content: &[u8], mode: u32) -> Result<(), IdentityError> {
     let replaced = beside(path, content, mode).and_then(|temporary| std::fs::rename(temporary, path));
     replaced
         .and_then(|()| File::open(parent(path))?.sync_all())
@@ -63,6 +66,8 @@ fn beside(path: &Path, content: &[u8], mode: u32) -> io::Result<PathBuf> {
         .ok_or(io::ErrorKind::InvalidInput)?
         .to_string_lossy();
     let temporary = parent(path).join(format!(".{name}.{}.new", std::process::id()));
+    // A crash can leave one behind, and in a container the process id is always the same.
+    let _ = std::fs::remove_file(&temporary);
     let mut file = OpenOptions::new()
         .write(true)
         .create_new(true)

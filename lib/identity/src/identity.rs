@@ -120,14 +120,14 @@ fn parse_key(algorithm: Algorithm, pkcs8: &[u8]) -> Option<(Key, Vec<u8>)> {
     }
 }
 
-/// Reads a key file that nobody else may read.
+/// Reads a key file that only its owner and its group may use. Orchestrators mount secrets for a group.
 pub(crate) fn read_key(path: &Path) -> Result<Zeroizing<String>, IdentityError> {
     let fail = |source| IdentityError::Read {
         path: path.to_owned(),
         source,
     };
     let mode = std::fs::metadata(path).map_err(fail)?.permissions().mode() & 0o777;
-    if mode & 0o077 != 0 {
+    if mode & 0o007 != 0 {
         return Err(IdentityError::KeyIsPublic {
             path: path.to_owned(),
             mode,

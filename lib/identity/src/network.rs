@@ -1,19 +1,22 @@
-//! A new network: every actor's authority and members, and the genesis that all of them approve.
+//! Founding: each actor prepares its keys, the public halves and the agreed terms make a genesis, and every actor installs that.
 
 use crate::authority::{Authority, Validity};
 use crate::error::IdentityError;
-use crate::files::write_public;
+use crate::files::replace_file;
 use crate::identity::Identity;
 use crate::signing_key::{SIGNING_KEY_FILE, create_signing_key};
 use e2l_ledger::governance::NewActor;
 use e2l_ledger::{
     ActorConfig, Approval, ChaincodeDefinition, Domain, EngineProfile, Genesis, GenesisFile, Limits, Member,
-    NetworkConfig, PeerConfig, PeerPlace, Policy, PublicKey, Role, Suffrage, validate_name,
+    NetworkConfig, PeerConfig, PeerPlace, Policy, Role, Suffrage, validate_name,
 };
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use time::OffsetDateTime;
+
+/// The enrolment authority's key in a peer's directory.
+pub const ENROLMENT_KEY_FILE: &str = "enrolment.key";
 
 /// How long an authority's certificate holds, days.
 const AUTHORITY_DAYS: i64 = 3650;
@@ -31,13 +34,15 @@ const PEER: &str = "peer";
 pub struct ActorPlan {
     /// Its name.
     pub name: String,
-    /// `host:port` of its peer.
-    pub peer_address: String,
+    /// `host:port` of its peer, if it runs one.
+    pub peer_address: Option<String>,
+    /// Whether its peer is to vote.
+    pub votes: bool,
     /// How many collectors it gets: `collector-1`, `collector-2`, ...
     pub collectors: usize,
 }
 
-/// The chaincode of the first block.
+/// A contract of the first block.
 #[derive(Debug, Clone)]
 pub struct ChaincodePlan {
     /// Name that calls use.
@@ -48,13 +53,11 @@ pub struct ChaincodePlan {
     pub component: Vec<u8>,
 }
 
-/// A network to be.
+/// What the founders agree on, besides who they are.
 #[derive(Debug, Clone)]
-pub struct NetworkPlan {
-    /// Its name: must be unique, for it is the trust domain of every certificate.
+pub struct Terms {
+    /// The network's name: the trust domain of every certificate.
     pub network: String,
-    /// Its actors.
-    pub actors: Vec<ActorPlan>,
     /// Bounds.
     pub limits: Limits,
     /// How many voters must sign a header to make it final.
@@ -63,20 +66,177 @@ pub struct NetworkPlan {
     pub lifecycle: Policy,
     /// Keys of labels by which containers are to be found.
     pub labels: BTreeSet<String>,
-    /// Chaincode that is active from the first block on; without one the actors deploy their first together.
-    pub chaincode: Option<ChaincodePlan>,
-    /// What executes it.
+    /// Contracts that are active from the first block on.
+    pub chaincodes: Vec<ChaincodePlan>,
+    /// What executes them.
     pub engine: EngineProfile,
-    /// Now.
-    pub now: OffsetDateTime,
 }
 
-/// Writes the directory of a new network and returns its genesis. The directory appears whole or not at all.
+impl Terms {
+    /// The genesis of these founders, at `created_nano` (nanoseconds since the Unix epoch). Their order does not matter, so each founder
+    /// computes the same one.
+    ///
+    /// # Errors
+    /// The configuration is not usable.
+    pub fn genesis(&self, founders: &[NewActor], created_nano: i64) -> Result<Genesis, IdentityError> {
+        let mut founders = founders.to_vec();
+        founders.sort_by(|a, b| a.name.cmp(&b.name));
+        let mut raft_id = 0;
+        let actors = Vec::from_iter(founders.into_iter().map(|actor| ActorConfig {
+            name: actor.name,
+            authorities: actor.authorities.into(),
+            suffrage: if actor.votes {
+                Suffrage::Voter
+            } else {
+                Suffrage::Nonvoter
+            },
+            peer: actor.peer.map(|peer| {
+                raft_id += 1;
+                PeerConfig {
+                    name: peer.name,
+                    raft_id,
+                    address: peer.address,
+                    signing_key: peer.signing_key,
+                }
+            }),
+        }));
+        let mut chaincodes = Vec::from_iter(self.chaincodes.iter().map(|chaincode| ChaincodeDefinition {
+            name: chaincode.name.clone(),
+            version: chaincode.version.clone(),
+            digest: Domain::Chaincode.hash(&chaincode.component),
+        }));
+        chaincodes.sort_by(|a, b| a.name.cmp(&b.name));
+        let config = NetworkConfig {
+            network: self.network.clone(),
+            epoch: 0,
+            actors,
+            revocations: Default::default(),
+            finality: self.finality,
+            lifecycle: self.lifecycle,
+            limits: self.limits.clone(),
+            chaincodes,
+            engine: self.engine.clone(),
+            next_raft_id: raft_id + 1,
+            executables: Default::default(),
+            replaced_collectors: Vec::new(),
+            labels: self.labels.clone().into(),
+        };
+        config.check()?;
+        Ok(Genesis { created_nano, config })
+    }
+}
+
+/// Writes the directory of a network with every actor's keys, and returns its genesis. The directory appears whole or not at all.
 ///
 /// # Errors
 /// The directory is not empty, a name or address cannot be used, or a file cannot be written.
-pub fn create_network(directory: &Path, plan: &NetworkPlan) -> Result<GenesisFile, IdentityError> {
-    make_whole(directory, |temporary| build(temporary, plan))
+pub fn create_network(
+    directory: &Path,
+    terms: &Terms,
+    actors: &[ActorPlan],
+    now: OffsetDateTime,
+) -> Result<GenesisFile, IdentityError> {
+    make_whole(directory, |directory| {
+        let founders = actors
+            .iter()
+            .enumerate()
+            .map(|actor| create_keys(directory, &terms.network, now, actor));
+        let founders = founders.collect::<Result<Vec<_>, _>>()?;
+        let created_nano = i64::try_from(now.unix_timestamp_nanos()).unwrap_or(i64::MAX);
+        let genesis = terms.genesis(&founders, created_nano)?;
+        let mut approvals = Vec::new();
+        for actor in &genesis.config.actors {
+            let admin = directory.join("actors").join(&actor.name).join("admin");
+            let identity = Identity::load(&admin.join("admin.pem"), &admin.join("admin.key"))?;
+            approvals.push(Approval::sign(&genesis, &identity));
+        }
+        let file = GenesisFile {
+            version: GenesisFile::VERSION,
+            genesis,
+            approvals,
+        };
+        let components = Vec::from_iter(
+            terms
+                .chaincodes
+                .iter()
+                .map(|chaincode| chaincode.component.clone()),
+        );
+        install_genesis(directory, &file, &components)?;
+        Ok(file)
+    })
+}
+
+/// Writes a directory with one actor's keys for the network of this name, and returns their public halves. The directory appears whole or
+/// not at all.
+///
+/// # Errors
+/// As [`create_network`].
+pub fn prepare_actor(
+    directory: &Path,
+    network: &str,
+    actor: &ActorPlan,
+    now: OffsetDateTime,
+) -> Result<NewActor, IdentityError> {
+    // It does not know the other actors, so its name staggers the ends of its certificates.
+    let place = actor.name.bytes().map(usize::from).sum();
+    make_whole(directory, |directory| {
+        create_keys(directory, network, now, (place, actor))
+    })
+}
+
+/// Gives each member in a network's directory its copy of the genesis, and each peer the components that the genesis names. It can be
+/// repeated. The directory's own `genesis.json` is written last.
+///
+/// # Errors
+/// A file cannot be read or written.
+pub fn install_genesis(
+    directory: &Path,
+    file: &GenesisFile,
+    components: &[Vec<u8>],
+) -> Result<(), IdentityError> {
+    let path = directory.join("genesis.json");
+    let json = serde_json::to_vec_pretty(file).map_err(|error| write_error(&path)(error.into()))?;
+    for home in subdirectories(&directory.join("actors"))? {
+        for member in subdirectories(&home)?.iter().filter(|path| !path.ends_with("ca")) {
+            replace_file(&member.join("genesis.json"), &json, 0o644)?;
+            for component in components.iter().filter(|_| member.ends_with(PEER)) {
+                let chaincodes = member.join("chaincode");
+                std::fs::create_dir_all(&chaincodes).map_err(write_error(&chaincodes))?;
+                let digest = Domain::Chaincode.hash(component);
+                replace_file(&chaincodes.join(format!("{digest}.wasm")), component, 0o644)?;
+            }
+        }
+    }
+    replace_file(&path, &json, 0o644)
+}
+
+/// Reads a genesis that every actor has approved.
+///
+/// # Errors
+/// The file cannot be read, is no genesis, or lacks an approval.
+pub fn read_genesis(path: &Path) -> Result<GenesisFile, IdentityError> {
+    let fail = |why: &dyn std::fmt::Display| IdentityError::Genesis {
+        path: path.to_owned(),
+        why: why.to_string(),
+    };
+    let text = std::fs::read_to_string(path).map_err(|error| fail(&error))?;
+    let file: GenesisFile = serde_json::from_str(&text).map_err(|error| fail(&error))?;
+    file.check().map_err(|error| fail(&error))?;
+    Ok(file)
+}
+
+fn subdirectories(path: &Path) -> Result<Vec<PathBuf>, IdentityError> {
+    let entries = std::fs::read_dir(path).map_err(|source| IdentityError::Read {
+        path: path.to_owned(),
+        source,
+    })?;
+    let paths = entries.flatten().map(|entry| entry.path());
+    Ok(paths.filter(|path| path.is_dir()).collect())
+}
+
+fn write_error(path: &Path) -> impl FnOnce(io::Error) -> IdentityError {
+    let path = path.to_owned();
+    |source| IdentityError::Write { path, source }
 }
 
 /// Makes a directory that appears whole or not at all.
@@ -87,15 +247,11 @@ fn make_whole<T>(
     if std::fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some()) {
         return Err(IdentityError::NotEmpty(directory.to_owned()));
     }
-    let fail = |path: &Path| {
-        let path = path.to_owned();
-        move |source: io::Error| IdentityError::Write { path, source }
-    };
     let parent = directory
         .parent()
         .filter(|parent| !parent.as_os_str().is_empty())
         .unwrap_or(Path::new("."));
-    std::fs::create_dir_all(parent).map_err(fail(parent))?;
+    std::fs::create_dir_all(parent).map_err(write_error(parent))?;
     let name = directory
         .file_name()
         .map(|name| name.to_string_lossy().into_owned())
@@ -110,118 +266,10 @@ fn make_whole<T>(
         }
     };
     if directory.exists() {
-        std::fs::remove_dir(directory).map_err(fail(directory))?;
+        std::fs::remove_dir(directory).map_err(write_error(directory))?;
     }
-    std::fs::rename(&temporary, directory).map_err(fail(directory))?;
+    std::fs::rename(&temporary, directory).map_err(write_error(directory))?;
     Ok(built)
-}
-
-/// An actor that is to join a network.
-#[derive(Debug, Clone)]
-pub struct JoinPlan {
-    /// The network's genesis, which the caller has checked.
-    pub genesis: GenesisFile,
-    /// The actor.
-    pub actor: ActorPlan,
-    /// Whether it asks for a vote.
-    pub votes: bool,
-    /// The components that the genesis names: its peer executes all from the first block on.
-    pub components: Vec<Vec<u8>>,
-    /// Now.
-    pub now: OffsetDateTime,
-}
-
-/// Writes the directory of an actor that is to join, and returns what the actors of the network have to agree to. The
-/// directory appears whole or not at all.
-///
-/// # Errors
-/// As [`create_network`].
-pub fn prepare_actor(directory: &Path, plan: &JoinPlan) -> Result<NewActor, IdentityError> {
-    validate_name(&plan.actor.name)?;
-    make_whole(directory, |directory| {
-        let network = &plan.genesis.genesis.config.network;
-        let place = plan.genesis.genesis.config.actors.len();
-        let (authority, signing_key) = members(directory, network, plan.now, (place, &plan.actor))?;
-        distribute(
-            directory,
-            std::slice::from_ref(&plan.actor),
-            &plan.components,
-            &plan.genesis,
-        )?;
-        Ok(NewActor {
-            name: plan.actor.name.clone(),
-            authorities: vec![authority.certificate_der().to_vec()],
-            peer: Some(PeerPlace {
-                name: PEER.to_owned(),
-                address: plan.actor.peer_address.clone(),
-                signing_key,
-            }),
-            votes: plan.votes,
-        })
-    })
-}
-
-fn build(directory: &Path, plan: &NetworkPlan) -> Result<GenesisFile, IdentityError> {
-    let mut actors: Vec<&ActorPlan> = plan.actors.iter().collect();
-    actors.sort_by(|a, b| a.name.cmp(&b.name));
-    let mut configs = Vec::new();
-    for ((place, actor), raft_id) in actors.iter().enumerate().zip(1..) {
-        let (authority, signing_key) = members(directory, &plan.network, plan.now, (place, *actor))?;
-        configs.push(ActorConfig {
-            name: actor.name.clone(),
-            authorities: vec![authority.certificate_der().to_vec()].into(),
-            peer: Some(PeerConfig {
-                name: PEER.to_owned(),
-                raft_id,
-                address: actor.peer_address.clone(),
-                signing_key,
-            }),
-            suffrage: Suffrage::Voter,
-        });
-    }
-    let definition = plan.chaincode.iter().map(|chaincode| ChaincodeDefinition {
-        name: chaincode.name.clone(),
-        version: chaincode.version.clone(),
-        digest: Domain::Chaincode.hash(&chaincode.component),
-    });
-    let created_nano = i64::try_from(plan.now.unix_timestamp_nanos()).unwrap_or(i64::MAX);
-    let genesis = Genesis {
-        created_nano,
-        config: NetworkConfig {
-            network: plan.network.clone(),
-            epoch: 0,
-            actors: configs,
-            revocations: Default::default(),
-            finality: plan.finality,
-            lifecycle: plan.lifecycle,
-            limits: plan.limits.clone(),
-            chaincodes: definition.collect(),
-            engine: plan.engine.clone(),
-            next_raft_id: actors.len() as u64 + 1,
-            executables: Default::default(),
-            replaced_collectors: Vec::new(),
-            labels: plan.labels.clone().into(),
-        },
-    };
-    genesis.config.check()?;
-    let mut approvals = Vec::new();
-    for actor in &actors {
-        let admin = directory.join("actors").join(&actor.name).join("admin");
-        let identity = Identity::load(&admin.join("admin.pem"), &admin.join("admin.key"))?;
-        approvals.push(Approval::sign(&genesis, &identity));
-    }
-    let file = GenesisFile {
-        version: GenesisFile::VERSION,
-        genesis,
-        approvals,
-    };
-    let components: Vec<Vec<u8>> = plan
-        .chaincode
-        .iter()
-        .map(|chaincode| chaincode.component.clone())
-        .collect();
-    distribute(directory, &plan.actors, &components, &file)?;
-    Ok(file)
 }
 
 /// How long the certificate of an actor's member holds, days. Certificates that all end in one second would stop the whole
@@ -232,36 +280,49 @@ fn member_days(place: usize, number: usize) -> i64 {
     MEMBER_DAYS - i64::try_from(earlier).unwrap_or_default()
 }
 
-/// Writes the keys and certificates of an actor's members. Returns its authority and its peer's public signing key. `place` is the
-/// actor's among the actors.
-fn members(
+/// Writes an actor's authorities, and its members' keys and certificates. `place` is the actor's among the actors.
+fn create_keys(
     directory: &Path,
     network: &str,
     now: OffsetDateTime,
     (place, actor): (usize, &ActorPlan),
-) -> Result<(Authority, PublicKey), IdentityError> {
+) -> Result<NewActor, IdentityError> {
+    validate_name(&actor.name)?;
     let home = directory.join("actors").join(&actor.name);
     let authority = Authority::create(&actor.name, Validity::days(now, AUTHORITY_DAYS))?;
     authority.save(&home.join("ca"))?;
-    let host = actor
-        .peer_address
-        .rsplit_once(':')
-        .map_or(actor.peer_address.as_str(), |(host, _)| host);
-    let host = host.trim_matches(['[', ']']).to_owned();
-    let mut wanted = vec![
-        (Role::Peer, PEER.to_owned(), PEER, vec![host]),
-        (Role::Admin, "admin".to_owned(), "admin", Vec::new()),
-        (Role::Client, "client".to_owned(), "client", Vec::new()),
-    ];
-    for number in 1..=actor.collectors {
-        wanted.push((
-            Role::Collector,
-            format!("collector-{number}"),
-            "collector",
-            Vec::new(),
+    let mut new = NewActor {
+        name: actor.name.clone(),
+        authorities: vec![authority.certificate_der().to_vec()],
+        peer: None,
+        votes: actor.votes && actor.peer_address.is_some(),
+    };
+    let mut members = Vec::new();
+    if let Some(address) = &actor.peer_address {
+        let host = address
+            .rsplit_once(':')
+            .map_or(address.as_str(), |(host, _)| host);
+        members.push((
+            Role::Peer,
+            PEER.to_owned(),
+            vec![host.trim_matches(['[', ']']).to_owned()],
         ));
+        let enrolment = Authority::create_for_enrolment(&actor.name, Validity::days(now, AUTHORITY_DAYS))?;
+        enrolment.save_as(
+            &home.join("ca/enrolment.pem"),
+            &home.join(PEER).join(ENROLMENT_KEY_FILE),
+        )?;
+        new.authorities.push(enrolment.certificate_der().to_vec());
+        new.peer = Some(PeerPlace {
+            name: PEER.to_owned(),
+            address: address.clone(),
+            signing_key: create_signing_key(&home.join(PEER).join(SIGNING_KEY_FILE))?,
+        });
     }
-    for (number, (role, name, stem, addresses)) in wanted.into_iter().enumerate() {
+    members.extend([Role::Admin, Role::Client].map(|role| (role, role.to_string(), Vec::new())));
+    let collectors = (1..=actor.collectors).map(|number| format!("collector-{number}"));
+    members.extend(collectors.map(|name| (Role::Collector, name, Vec::new())));
+    for (number, (role, name, addresses)) in members.into_iter().enumerate() {
         let member = Member {
             actor: actor.name.clone(),
             role,
@@ -269,37 +330,7 @@ fn members(
         };
         let validity = Validity::days(now, member_days(place, number));
         let issued = authority.issue(network, &member, validity, &addresses)?;
-        issued.write(&home.join(&member.name), stem)?;
+        issued.write(&home.join(&member.name), role.as_str())?;
     }
-    let signing_key = create_signing_key(&home.join(PEER).join(SIGNING_KEY_FILE))?;
-    Ok((authority, signing_key))
-}
-
-/// Gives every process its own copy of what it must know.
-fn distribute(
-    directory: &Path,
-    actors: &[ActorPlan],
-    components: &[Vec<u8>],
-    file: &GenesisFile,
-) -> Result<(), IdentityError> {
-    let path = directory.join("genesis.json");
-    let json = serde_json::to_vec_pretty(file).map_err(|error| IdentityError::Write {
-        path: path.clone(),
-        source: error.into(),
-    })?;
-    write_public(&path, &json)?;
-    for actor in actors {
-        let home = directory.join("actors").join(&actor.name);
-        let mut homes: Vec<PathBuf> = ["peer", "admin", "client"].map(|name| home.join(name)).into();
-        homes.extend((1..=actor.collectors).map(|number| home.join(format!("collector-{number}"))));
-        for home in &homes {
-            write_public(&home.join("genesis.json"), &json)?;
-        }
-        let chaincodes = home.join("peer").join("chaincode");
-        for component in components {
-            let digest = Domain::Chaincode.hash(component);
-            write_public(&chaincodes.join(format!("{digest}.wasm")), component)?;
-        }
-    }
-    Ok(())
+    Ok(new)
 }

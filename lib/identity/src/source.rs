@@ -4,7 +4,7 @@ use crate::error::IdentityError;
 use crate::identity::Identity;
 use crate::identity_files::IdentityFiles;
 use crate::workload::{Wanted, WorkloadApi, WorkloadOptions};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::sleep;
@@ -27,28 +27,14 @@ pub enum IdentityOrigin {
 }
 
 impl IdentityOrigin {
-    /// What a configuration names: both files, or the section `[identity]`.
-    ///
-    /// # Errors
-    /// It names both, or neither.
-    pub fn of(
-        certificate: Option<&PathBuf>,
-        key: Option<&PathBuf>,
-        workload: Option<&WorkloadOptions>,
-    ) -> Result<Self, &'static str> {
-        match (certificate, key, workload) {
-            (Some(certificate), Some(key), None) => Ok(Self::Files {
-                certificate: certificate.clone(),
-                key: key.clone(),
-            }),
-            (None, None, Some(workload)) => Ok(Self::Workload(workload.clone())),
-            (None, None, None) => {
-                Err("it names no identity: set `certificate` and `key`, or `spiffe` in `[identity]`")
-            }
-            (_, _, Some(_)) => {
-                Err("it names two identities: set `certificate` and `key`, or `[identity]`, and not both")
-            }
-            _ => Err("`certificate` and `key` belong together: set both"),
+    /// What a daemon's settings name: the agent if there is one, else the files.
+    pub fn of(certificate: &Path, key: &Path, agent: Option<&WorkloadOptions>) -> Self {
+        match agent {
+            Some(agent) => Self::Workload(agent.clone()),
+            None => Self::Files {
+                certificate: certificate.to_owned(),
+                key: key.to_owned(),
+            },
         }
     }
 
@@ -180,28 +166,6 @@ impl Refusals {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_configuration_names_exactly_one_identity() {
-        let (file, agent) = (
-            PathBuf::from("it"),
-            WorkloadOptions {
-                spiffe: "unix:///agent.sock".to_owned(),
-                spiffe_id: None,
-            },
-        );
-        assert!(IdentityOrigin::of(Some(&file), Some(&file), None).is_ok());
-        assert!(IdentityOrigin::of(None, None, Some(&agent)).is_ok());
-        for (certificate, key, agent) in [
-            (None, None, None),
-            (Some(&file), None, None),
-            (None, Some(&file), None),
-            (Some(&file), Some(&file), Some(&agent)),
-            (None, Some(&file), Some(&agent)),
-        ] {
-            assert!(IdentityOrigin::of(certificate, key, agent).is_err());
-        }
-    }
 
     #[test]
     fn a_refusal_is_said_when_it_lasts_and_once() {

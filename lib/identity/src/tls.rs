@@ -176,6 +176,7 @@ impl MemberVerifier {
         let seconds = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
         if let Some(trust) = &self.trust
             && let Err(error) = certificate.check(&trust.config(), seconds.saturating_mul(1_000_000_000))
+            && !trust.is_token(&certificate)
         {
             return Err(CertificateRefused::untrusted(&certificate, &error, seconds));
         }

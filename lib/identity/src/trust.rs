@@ -1,13 +1,19 @@
 //! What TLS trusts: the configuration in force, asked at every handshake.
 
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{InForce, Member};
+use e2l_ledger::{Certificate, InForce, Member};
 use std::sync::Arc;
 
 /// Knows the configuration in force.
 pub trait Trust: Send + Sync {
     /// The configuration now. A new handshake sees what governance has changed, without a restart.
     fn config(&self) -> Arc<InForce>;
+
+    /// Whether this certificate has the key of an enrolment [token](crate::Token). No authority vouches for it: its holder may connect,
+    /// but only to enrol.
+    fn is_token(&self, _certificate: &Certificate) -> bool {
+        false
+    }
 }
 
 /// The newest configuration that was proven.

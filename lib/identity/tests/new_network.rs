@@ -2,8 +2,8 @@
 
 use crate::support::{NETWORK, engine, files, identity, member, now, valid};
 use e2l_identity::{
-    ActorPlan, Authority, ChaincodePlan, Identity, IdentityError, NetworkPlan, SIGNING_KEY_FILE,
-    create_network, create_signer_file, create_signing_key, read_signing_key,
+    ActorPlan, Authority, ChaincodePlan, Identity, IdentityError, SIGNING_KEY_FILE, Terms,
+    create_signer_file, create_signing_key, read_signing_key,
 };
 use e2l_ledger::{Domain, GenesisFile, Limits, Policy, Role, Signer};
 use std::collections::BTreeSet;
@@ -12,27 +12,37 @@ use std::path::Path;
 
 const ACTORS: [&str; 3] = ["provider", "developer", "user"];
 
+struct NetworkPlan {
+    terms: Terms,
+    actors: Vec<ActorPlan>,
+}
+
 fn plan() -> NetworkPlan {
     let actor = |(port, name): (u16, &&str)| ActorPlan {
         name: (*name).to_owned(),
-        peer_address: format!("127.0.0.1:{port}"),
+        peer_address: Some(format!("127.0.0.1:{port}")),
+        votes: true,
         collectors: if *name == "provider" { 2 } else { 0 },
     };
-    NetworkPlan {
+    let terms = Terms {
         network: NETWORK.to_owned(),
-        actors: (7001..).zip(&ACTORS).map(actor).collect(),
         limits: Limits::default(),
         labels: Default::default(),
         finality: Policy::Majority,
         lifecycle: Policy::AtLeast(2),
-        chaincode: Some(ChaincodePlan {
+        chaincodes: vec![ChaincodePlan {
             name: "eventdb".to_owned(),
             version: "1".to_owned(),
             component: b"component".to_vec(),
-        }),
+        }],
         engine: engine(),
-        now: now(),
-    }
+    };
+    let actors = (7001..).zip(&ACTORS).map(actor).collect();
+    NetworkPlan { terms, actors }
+}
+
+fn create_network(directory: &Path, plan: &NetworkPlan) -> Result<GenesisFile, IdentityError> {
+    e2l_identity::create_network(directory, &plan.terms, &plan.actors, now())
 }
 
 fn load(home: &Path, role: Role) -> Result<Identity, IdentityError> {
@@ -57,28 +67,32 @@ fn every_actor_gets_an_authority_and_members_that_it_vouches_for() {
         (Policy::Majority, Policy::AtLeast(2))
     );
 
-    let authorities: Vec<&[u8]> = config
-        .actors
-        .iter()
-        .flat_map(|actor| actor.authorities.iter())
-        .map(Vec::as_slice)
-        .collect();
-    assert_eq!(authorities.len(), 3, "one authority per actor");
-    assert!(
-        authorities[0] != authorities[1]
-            && authorities[1] != authorities[2]
-            && authorities[0] != authorities[2]
-    );
+    let authorities = BTreeSet::from_iter(config.actors.iter().flat_map(|actor| actor.authorities.iter()));
+    assert_eq!(authorities.len(), 6, "each actor has two of its own");
     let in_force = made.genesis.in_force();
     let at = i64::try_from(now().unix_timestamp_nanos()).unwrap();
     let mut ends = BTreeSet::new();
     for actor in ACTORS {
         let home = root.join("actors").join(actor);
         let authority = Authority::load(actor, &home.join("ca")).unwrap();
-        assert_eq!(
-            *config.actor(actor).unwrap().authorities,
-            [authority.certificate_der()]
-        );
+        let known = &config.actor(actor).unwrap().authorities;
+        assert_eq!(known[0], authority.certificate_der());
+        let enrolment = Authority::among(actor, known, &home.join("peer/enrolment.key"))
+            .unwrap()
+            .unwrap();
+        for role in [
+            Role::Collector,
+            Role::Peer,
+            Role::Admin,
+            Role::Client,
+            Role::Auditor,
+        ] {
+            let issued = enrolment
+                .issue(NETWORK, &member(actor, role, "new"), valid(), &[])
+                .unwrap();
+            let is_good = identity(&issued).certificate().check(&in_force, at).is_ok();
+            assert_eq!(is_good, role == Role::Collector, "{role}");
+        }
         let mut members = vec![
             (Role::Peer, "peer"),
             (Role::Admin, "admin"),
@@ -118,8 +132,8 @@ fn keys_are_for_their_owner_only_and_one_that_is_not_is_not_used() {
         .iter()
         .filter(|(path, ..)| path.extension().is_some_and(|end| end == "key"))
         .collect();
-    // Three authorities, nine members, two collectors, three signing keys.
-    assert_eq!(keys.len(), 17);
+    // Six authorities, nine members, two collectors, three signing keys.
+    assert_eq!(keys.len(), 20);
     for (path, mode, content) in &files {
         let secret = String::from_utf8_lossy(content).contains("PRIVATE KEY");
         let expected = if secret { 0o600 } else { 0o644 };
@@ -134,10 +148,10 @@ fn keys_are_for_their_owner_only_and_one_that_is_not_is_not_used() {
 
     let home = root.join("actors/user/admin");
     let key = home.join("admin.key");
-    std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o640)).unwrap();
+    std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o644)).unwrap();
     let error = load(&home, Role::Admin).err().unwrap();
     assert!(
-        matches!(error, IdentityError::KeyIsPublic { mode: 0o640, .. }),
+        matches!(error, IdentityError::KeyIsPublic { mode: 0o644, .. }),
         "{error:?}"
     );
     let told = format!("run `chmod 600 {}`", key.display());
@@ -173,9 +187,9 @@ fn a_plan_that_cannot_be_carried_out_leaves_nothing_behind() {
     let bad_name = |plan: &mut NetworkPlan| plan.actors[1].name = "Developer".to_owned();
     let twice = |plan: &mut NetworkPlan| plan.actors[1].name = "provider".to_owned();
     let nobody = |plan: &mut NetworkPlan| plan.actors.clear();
-    let policy = |plan: &mut NetworkPlan| plan.finality = Policy::AtLeast(2);
-    let lifecycle = |plan: &mut NetworkPlan| plan.lifecycle = Policy::AtLeast(5);
-    let limit = |plan: &mut NetworkPlan| plan.limits.batch_max_bytes = 1;
+    let policy = |plan: &mut NetworkPlan| plan.terms.finality = Policy::AtLeast(2);
+    let lifecycle = |plan: &mut NetworkPlan| plan.terms.lifecycle = Policy::AtLeast(5);
+    let limit = |plan: &mut NetworkPlan| plan.terms.limits.batch_max_bytes = 1;
     let cases: [(&str, Spoil); 6] = [
         ("`Developer` holds other characters", bad_name),
         ("provider", twice),
@@ -258,7 +272,7 @@ fn a_signing_key_is_never_written_over_and_must_be_a_secret_ed25519_key() {
 
     std::fs::write(&path, rcgen::KeyPair::generate().unwrap().serialize_pem()).unwrap();
     assert!(refusal().contains("is not an Ed25519 key"), "{}", refusal());
-    std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o640)).unwrap();
+    std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o644)).unwrap();
     assert!(refusal().contains("chmod 600"), "{}", refusal());
 }
 

@@ -3,7 +3,7 @@
 
 use crate::hash::{Digest, Domain};
 use crate::in_force::InForce;
-use crate::member::{InvalidName, Member};
+use crate::member::{InvalidName, Member, Role};
 use crate::signature::Algorithm;
 use crate::x509::X509;
 use std::cell::RefCell;
@@ -289,6 +289,11 @@ pub(crate) fn check_authority(der: &[u8]) -> Result<(), &'static str> {
     X509::parse(der)?.check_authority()
 }
 
+/// Whether this authority (DER) can issue only collectors' certificates. Its subject says so: `OU=collectors only`.
+pub fn is_enrolment_authority(der: &[u8]) -> bool {
+    X509::parse(der).is_ok_and(|authority| authority.is_enrolment_authority())
+}
+
 /// Certificates that are remembered, per thread.
 const REMEMBERED: usize = 256;
 
@@ -333,8 +338,11 @@ fn has_issued(digest: &Digest, authority: &[u8], certificate: &Certificate) -> b
     if let Some(verdict) = lock().get(&pair) {
         return *verdict;
     }
+    let is_collector = certificate.member().role == Role::Collector;
     let verdict = match (X509::parse(certificate.der()), X509::parse(authority)) {
-        (Ok(certificate), Ok(authority)) => certificate.is_issued_by(&authority),
+        (Ok(certificate), Ok(authority)) => {
+            (is_collector || !authority.is_enrolment_authority()) && certificate.is_issued_by(&authority)
+        }
         _ => false,
     };
     let mut verdicts = lock();

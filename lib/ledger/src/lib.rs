@@ -44,7 +44,7 @@ pub use admission::{Refused, SenderHead, check_envelope, check_signature};
 pub use batch::{BatchHeader, Call, SignedBatch, TransactionIds};
 pub use block::{Block, EnvelopeOutcome, Header, TransactionResult, failures, transactions_root};
 pub use canonical::{Canonical, DecodeError};
-pub use certificate::{Certificate, CertificateError};
+pub use certificate::{Certificate, CertificateError, is_enrolment_authority};
 pub use code::ValidationCode;
 pub use collector_code::{COLLECTOR, RECORD, ReplacedCollector, check_code};
 pub use config::{

@@ -75,6 +75,8 @@ const P256_KEY: &[u8] = &[
 
 /// 2.5.4.3, commonName.
 const COMMON_NAME: &[u8] = &[0x55, 0x04, 0x03];
+/// 2.5.4.11, organizationalUnitName, and the UTF8String that marks an enrolment authority.
+const COLLECTORS_ONLY: &[u8] = b"\x06\x03\x55\x04\x0b\x0c\x0fcollectors only";
 /// 2.5.29.15, keyUsage.
 const KEY_USAGE: &[u8] = &[0x55, 0x1d, 0x0f];
 /// 2.5.29.17, subjectAltName.
@@ -250,6 +252,12 @@ impl<'a> X509<'a> {
             return Err("it has name constraints, which nobody here would heed");
         }
         Ok(())
+    }
+
+    /// Whether its subject limits it to issuing collectors' certificates.
+    pub(crate) fn is_enrolment_authority(&self) -> bool {
+        let mut windows = self.subject.windows(COLLECTORS_ONLY.len());
+        windows.any(|window| window == COLLECTORS_ONLY)
     }
 
     /// Whether an authority has issued it.

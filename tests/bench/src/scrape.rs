@@ -10,18 +10,18 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// Longest answer, bytes.
 const MOST: u64 = 1 << 20;
 /// Times a peer has made its databases' logs durable.
-pub const SYNCS: &str = "e2l_peer_syncs";
+pub const SYNCS: &str = "e2l_peer_syncs_total";
 
 /// A number from the metrics at an address; `None` if nobody answers or that is not counted.
 pub async fn scrape(address: &str, name: &str) -> Option<u64> {
     let [value] = scrape_all(address, [name]).await?;
-    Some(value)
+    Some(value as u64)
 }
 
 /// Several numbers of one moment; `None` if nobody answers or one of them is not counted.
-pub async fn scrape_all<const N: usize>(address: &str, names: [&str; N]) -> Option<[u64; N]> {
+pub async fn scrape_all<const N: usize>(address: &str, names: [&str; N]) -> Option<[f64; N]> {
     let text = timeout(PATIENCE, get(address)).await.ok()?.ok()?;
-    let mut values = [0; N];
+    let mut values = [0.0; N];
     for (value_of, name) in values.iter_mut().zip(names) {
         *value_of = value(&text, name)?;
     }
@@ -37,11 +37,10 @@ async fn get(address: &str) -> std::io::Result<String> {
     Ok(answer)
 }
 
-/// The value on the line that begins with the name; a counter's line adds `_total`.
-fn value(text: &str, name: &str) -> Option<u64> {
+/// The value on the line that begins with the name.
+fn value(text: &str, name: &str) -> Option<f64> {
     let of_line = |line: &str| {
         let (found, value) = line.split_once(' ')?;
-        let found = found.strip_suffix("_total").unwrap_or(found);
         (found == name).then(|| value.trim().parse().ok()).flatten()
     };
     text.lines().find_map(of_line)
@@ -53,10 +52,8 @@ mod tests {
 
     #[test]
     fn a_value_is_found_by_its_whole_name() {
-        let text =
-            "HTTP/1.1 200 OK\r\n\r\n# HELP e2l_peer_syncs x\ne2l_peer_syncs_more 4\ne2l_peer_syncs 17\n";
-        assert_eq!(value(text, SYNCS), Some(17));
-        assert_eq!(value("e2l_peer_syncs_total 5\n", SYNCS), Some(5));
+        let text = "HTTP/1.1 200 OK\r\n\r\n# HELP e2l_peer_syncs_total x\ne2l_peer_syncs 4\ne2l_peer_syncs_total 17\n";
+        assert_eq!(value(text, SYNCS), Some(17.0));
         assert_eq!(value(text, "e2l_peer"), None);
     }
 }

@@ -5,14 +5,14 @@ use crate::disk::DiskUse;
 use e2l_cli::collector_file::{CollectorFile, SyntheticFile};
 use e2l_cli::contract_file::ContractFile;
 use e2l_cli::daemon::{Daemon, DaemonSpec, Paused};
-use e2l_cli::deploy::{NetworkOptions, create};
+use e2l_cli::deploy::{NetworkOptions, TermsOptions, create};
 use e2l_cli::error::{CliError, CliResult};
 use e2l_cli::network_dir::{NetworkDir, write_toml};
 use e2l_cli::output::Format;
 use e2l_cli::ports::free_addresses;
 use e2l_cli::session::Session;
 use e2l_cli::settings::{Place, Settings};
-use e2l_ledger::{Limits, Policy, Role};
+use e2l_ledger::Role;
 use nix::sys::statfs::{TMPFS_MAGIC, statfs};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -258,20 +258,14 @@ fn new_network(directory: &Path, count: u32) -> CliResult<(NetworkDir, Vec<Strin
     }
     let mut addresses = free_addresses(2 * ACTORS.len())?;
     let metrics = addresses.split_off(ACTORS.len());
+    let mut terms = TermsOptions::new("bench", vec![ContractFile::find(None)?]);
+    // A benchmark writes as much in minutes as others do in weeks.
+    terms.limits.actor_daily_bytes = 1 << 50;
     let options = NetworkOptions {
-        labels: Default::default(),
-        name: "bench".to_owned(),
+        terms,
         actors: ACTORS.map(str::to_owned).into(),
         addresses,
         collectors,
-        finality: Policy::TwoThirds,
-        lifecycle: Policy::All,
-        // A benchmark writes as much in minutes as others do in weeks.
-        limits: Limits {
-            actor_daily_bytes: 1 << 50,
-            ..Limits::default()
-        },
-        chaincode: Some(ContractFile::find(None)?),
         is_demo: false,
     };
     let network = create(directory, &options)?;

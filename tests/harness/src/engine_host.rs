@@ -138,6 +138,38 @@ impl EngineHost {
         command
     }
 
+    /// `bash` on this host. Its engine's socket is at the usual place there. What it starts ends with the engine.
+    pub fn shell(&self, script: &str) -> Command {
+        let mut command = system("nsenter");
+        command.args([
+            "--target",
+            &self.engine_processes()[0].to_string(),
+            "--net",
+            "--mount",
+            "--uts",
+            "--pid",
+        ]);
+        let (own, usual) = (self.socket(), "/var/run/docker.sock");
+        let own = own.display();
+        command.args([
+            "bash",
+            "-c",
+            &format!("[ {own} -ef {usual} ] || mount --bind {own} {usual}\n{script}"),
+        ]);
+        command
+    }
+
+    /// The engine's process, unless it has ended.
+    fn engine_processes(&self) -> Vec<i32> {
+        let id = self.engine.as_ref().map_or(0, Child::id);
+        let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children"));
+        children
+            .unwrap_or_default()
+            .split_whitespace()
+            .flat_map(str::parse)
+            .collect()
+    }
+
     /// Runs `docker` on its engine, however that ends.
     fn docker(&self, arguments: &[&str]) -> Output {
         let docker = self.command();
@@ -184,13 +216,8 @@ impl EngineHost {
 
     /// Asks the engine to end with its containers, so that it cleans up behind them.
     pub(crate) fn ask_to_end(&self) {
-        let Some(engine) = &self.engine else { return };
-        let id = engine.id();
-        let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children"));
-        for child in children.unwrap_or_default().split_whitespace() {
-            if let Ok(child) = child.parse() {
-                let _ = kill(Pid::from_raw(child), Signal::SIGTERM);
-            }
+        for engine in self.engine_processes() {
+            let _ = kill(Pid::from_raw(engine), Signal::SIGTERM);
         }
     }
 }

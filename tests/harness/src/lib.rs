@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod announce;
+mod background;
 mod binaries;
 mod collector;
 mod collector_process;
@@ -42,6 +43,7 @@ mod tls_engine;
 mod workload_api;
 
 pub use announce::announce;
+pub use background::Background;
 pub use binaries::{
     billing_component, binary, collector_component, component, endless_component,
     failing_collector_component, next_component, repository, strict_collector_component,
@@ -70,7 +72,7 @@ pub use recording::Recording;
 pub use refusing_peer::RefusingPeer;
 pub use relay::{Line, Relay};
 pub use resume::ResumeFiles;
-pub use said::said;
+pub use said::{said, succeed};
 pub use small_disk::SmallDisk;
 pub use steady_load::SteadyLoad;
 pub use swarm::Swarm;

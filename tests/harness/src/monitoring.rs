@@ -24,7 +24,7 @@ pub fn http_get(address: &str, path: &str) -> (u16, String) {
 ///
 /// # Panics
 /// It is not there.
-pub fn metric(text: &str, name: &str) -> i64 {
+pub fn metric(text: &str, name: &str) -> f64 {
     let lines = text
         .lines()
         .filter(|line| line.split([' ', '{']).next() == Some(name));
@@ -32,7 +32,7 @@ pub fn metric(text: &str, name: &str) -> i64 {
         let value = line
             .rsplit(' ')
             .next()
-            .and_then(|value| value.parse::<i64>().ok());
+            .and_then(|value| value.parse::<f64>().ok());
         value.unwrap_or_else(|| panic!("no number: {line}"))
     });
     values

@@ -250,7 +250,7 @@ impl Network {
         next.join(e2l_identity::SIGNING_KEY_FILE)
     }
 
-    /// Completes the next peer's directory, as docs/how-to/governance.md says, and puts it in the place of the replaced peer's.
+    /// Completes the next peer's directory, as docs/how-to/restore.md says, and puts it in the place of the replaced peer's.
     pub fn replace_peer_files(&self, actor: &str, name: &str) {
         let home = self.root().join("actors").join(actor);
         let (old, new) = (home.join("peer"), home.join("next-peer"));

@@ -2,6 +2,7 @@
 
 use crate::binaries::{binary, component};
 use crate::network::{Network, free_ports};
+use e2l_ledger::governance::NewActor;
 use serde_json::Value;
 use std::fs::File;
 use std::path::PathBuf;
@@ -20,18 +21,18 @@ impl Newcomer {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let [port] = free_ports();
         let made = Command::new(binary("e2l"))
-            .args(["network", "join"])
+            .args(["network", "prepare"])
             .arg(directory.path().join("network"))
             .arg("--genesis")
             .arg(network.root().join("genesis.json"))
-            .args(["--name", name, "--address", &format!("127.0.0.1:{port}")])
+            .args(["--actor", name, "--address", &format!("127.0.0.1:{port}")])
             .arg("--chaincode")
             .arg(component())
             .args(arguments)
             .output()
             .expect("e2l runs");
         let said = String::from_utf8_lossy(&made.stderr);
-        assert!(made.status.success(), "e2l network join: {said}");
+        assert!(made.status.success(), "e2l network prepare: {said}");
         Self {
             name: name.to_owned(),
             directory,
@@ -45,7 +46,24 @@ impl Newcomer {
 
     /// What the network's actors have to agree to.
     pub fn file(&self) -> String {
-        self.home().join("actor.json").to_string_lossy().into_owned()
+        let file = format!("network/{}.actor.json", self.name);
+        self.directory.path().join(file).to_string_lossy().into_owned()
+    }
+
+    /// The actor in that file.
+    pub fn actor(&self) -> NewActor {
+        serde_json::from_value(self.content()["actor"].take()).expect("an actor")
+    }
+
+    /// Puts another one there.
+    pub fn set_actor(&self, actor: &NewActor) {
+        let mut content = self.content();
+        content["actor"] = serde_json::to_value(actor).expect("JSON");
+        std::fs::write(self.file(), content.to_string()).expect("it can be written");
+    }
+
+    fn content(&self) -> Value {
+        serde_json::from_slice(&std::fs::read(self.file()).expect("a file")).expect("JSON")
     }
 
     /// Starts its peer, which may wait for a long time before it serves.

@@ -18,7 +18,7 @@ pub struct Swarm {
     hosts: Vec<EngineHost>,
     _bridge: Bridge,
     image: String,
-    _directory: tempfile::TempDir,
+    directory: tempfile::TempDir,
     _one: MutexGuard<'static, ()>,
 }
 
@@ -31,7 +31,7 @@ impl Swarm {
         let one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
         match why_not().map_or_else(|| Self::hosts(one), Err) {
             Ok(swarm) => {
-                swarm.join();
+                swarm.form();
                 Some(swarm)
             }
             Err(reason) => {
@@ -43,23 +43,15 @@ impl Swarm {
 
     fn hosts(one: MutexGuard<'static, ()>) -> Result<Self, String> {
         let directory = tempfile::tempdir().map_err(|error| error.to_string())?;
-        // At most 11 letters: a network interface's name has 15.
-        let name = format!("e2l{}", std::process::id());
         let mut swarm = Self {
             hosts: Vec::new(),
-            _bridge: Bridge::new(&format!("{name}b"))?,
+            _bridge: Bridge::new(&format!("{}b", name()))?,
             image: format!("e2l-swarm-{}:1", std::process::id()),
-            _directory: directory,
+            directory,
             _one: one,
         };
-        for number in 1..=3 {
-            let host = EngineHost::start(
-                &format!("{name}n{number}"),
-                &format!("{name}b"),
-                &format!("192.0.2.{number}/24"),
-                &swarm._directory.path().join(number.to_string()),
-            )?;
-            swarm.hosts.push(host);
+        for _ in 0..3 {
+            swarm.start_host()?;
         }
         for host in &mut swarm.hosts {
             host.wait_until_it_serves()?;
@@ -67,15 +59,44 @@ impl Swarm {
         Ok(swarm)
     }
 
-    fn join(&self) {
-        for host in &self.hosts {
-            host.import(&self.image);
-        }
+    fn start_host(&mut self) -> Result<(), String> {
+        let (name, number) = (name(), self.hosts.len() + 1);
+        self.hosts.push(EngineHost::start(
+            &format!("{name}n{number}"),
+            &format!("{name}b"),
+            &format!("192.0.2.{number}/24"),
+            &self.directory.path().join(number.to_string()),
+        )?);
+        Ok(())
+    }
+
+    /// Starts one more host, has it prepared, and lets it join as a worker.
+    ///
+    /// # Panics
+    /// Its engine does not start.
+    pub fn grow(&mut self, prepare: impl FnOnce(&EngineHost)) {
+        let first = self.hosts.len();
+        self.start_host()
+            .and_then(|()| self.hosts[first].wait_until_it_serves())
+            .expect("another engine");
+        prepare(&self.hosts[first]);
+        self.join(first);
+    }
+
+    fn form(&self) {
         let manager = self.manager();
+        manager.import(&self.image);
         manager.run(&["swarm", "init", "--advertise-addr", manager.address()]);
+        self.join(1);
+    }
+
+    /// The hosts from this index on join as workers.
+    fn join(&self, first: usize) {
+        let manager = self.manager();
         let token = manager.run(&["swarm", "join-token", "-q", "worker"]);
         let address = format!("{}:2377", manager.address());
-        for worker in &self.hosts[1..] {
+        for worker in &self.hosts[first..] {
+            worker.import(&self.image);
             worker.run(&["swarm", "join", "--token", &token, &address]);
         }
         wait_until("all nodes are ready", Duration::from_secs(60), || {
@@ -105,6 +126,11 @@ impl Drop for Swarm {
         // All at once; each is waited for when it is dropped.
         self.hosts.iter().for_each(EngineHost::ask_to_end);
     }
+}
+
+/// What the names of the bridge and the hosts begin with. At most 11 letters: a network interface's name has 15.
+fn name() -> String {
+    format!("e2l{}", std::process::id())
 }
 
 /// A bridge that carries frames and has no address: another one with the same network is no neighbour.

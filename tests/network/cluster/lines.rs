@@ -227,7 +227,7 @@ fn a_peer_that_the_others_cannot_call_does_not_keep_the_lead_and_still_takes_wor
     assert_eq!(http_get(&metrics, "/healthz").0, 200, "{text}");
     wait_until("one cause has one alarm", PATIENCE, || {
         let (_, text) = http_get(&metrics, "/metrics");
-        (metric(&text, "e2l_peer_alarms") == 1).then_some(())
+        (metric(&text, "e2l_peer_alarms") == 1.0).then_some(())
     });
 }
 

@@ -56,9 +56,9 @@ async fn a_proposer_cannot_slip_its_own_authority_to_another_actor() {
     let foreign_digest = Domain::Certificate.hash(&foreign).to_string();
 
     let newcomer = Newcomer::of(&network, "fourth", &[]);
-    let mut actor: NewActor = serde_json::from_slice(&std::fs::read(newcomer.file()).unwrap()).unwrap();
+    let mut actor = newcomer.actor();
     actor.authorities.push(foreign);
-    std::fs::write(newcomer.file(), serde_json::to_vec(&actor).unwrap()).unwrap();
+    newcomer.set_actor(&actor);
     let why = refused(&network, "developer", &["peer", "join", &newcomer.file()]);
     assert!(why.contains("more than one"), "{why}");
     let joining = propose_unchecked(&members, &[Change::AddActor(actor)]).await;
@@ -174,13 +174,14 @@ fn a_contract_whose_component_nobody_shows_is_not_approved() {
 #[test]
 fn a_removed_actor_returns_only_with_a_new_peer_name() {
     let network = Network::start(1);
+    let config = Members::of(&network).unwrap().config().clone();
     let removal = network.run("provider", &["peer", "remove", "developer"]);
     network.run("user", &["proposal", "approve", &removal]);
     let file = network.root().join("actor.json");
     let name_peer = |name: &str| {
         let actor = NewActor {
             name: "developer".to_owned(),
-            authorities: vec![read_certificate(&authority_file(&network, "developer")).unwrap()],
+            authorities: config.actor("developer").unwrap().authorities.to_vec(),
             peer: Some(e2l_ledger::PeerPlace {
                 name: name.to_owned(),
                 address: "127.0.0.1:1".to_owned(),
@@ -188,7 +189,9 @@ fn a_removed_actor_returns_only_with_a_new_peer_name() {
             }),
             votes: true,
         };
-        std::fs::write(&file, serde_json::to_vec(&actor).unwrap()).unwrap();
+        let json =
+            serde_json::json!({ "version": 1, "network": config.network, "prepared": 0, "actor": actor });
+        std::fs::write(&file, json.to_string()).unwrap();
     };
     let join = ["peer", "join", text(&file)];
     name_peer("peer");

@@ -1,7 +1,6 @@
 //! A peer moves to another address, and the other programs find it there.
 
 use super::{other, proposed, status};
-use e2l_ledger::governance::NewActor;
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Approval, Canonical, GenesisFile, Role};
 use e2l_tests::{
@@ -313,13 +312,13 @@ fn a_move_to_loopback_is_refused_if_another_peer_is_elsewhere() {
 async fn a_newcomer_gets_its_vote_only_when_most_can_call_it() {
     let network = Network::start(1);
     let mut newcomer = Newcomer::of(&network, "fourth", &[]);
-    let mut actor: NewActor = serde_json::from_slice(&std::fs::read(newcomer.file()).unwrap()).unwrap();
+    let mut actor = newcomer.actor();
     let address = &mut actor.peer.as_mut().unwrap().address;
     let firewall = Relay::to(address.clone(), Line::SHORT).await;
     // One voter can call the newcomer. That is not enough, because a liar would say the same.
     firewall.admit_only(Some(network.peer_process("developer")));
     address.clone_from(&firewall.address);
-    std::fs::write(newcomer.file(), serde_json::to_vec(&actor).unwrap()).unwrap();
+    newcomer.set_actor(&actor);
     network.decide(&["peer", "join", &newcomer.file()]);
     newcomer.start_peer();
     wait_until("the newcomer is told why it has no vote", PATIENCE, || {

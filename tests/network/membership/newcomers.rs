@@ -2,9 +2,7 @@
 
 use super::moves::tell_provider_where;
 use super::{approved, other, proposed, status};
-use e2l_ledger::governance::{
-    Change, GOVERNANCE, GovernanceProposal, NewActor, ProposedChange, Proposing, function,
-};
+use e2l_ledger::governance::{Change, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function};
 use e2l_ledger::{Call, Canonical, Envelope, PeerPlace, Role, SignedRequest};
 use e2l_tests::{Members, Network, Newcomer, PATIENCE, said, wait_until};
 
@@ -16,7 +14,7 @@ fn wait_for_vote(network: &Network) {
 
 /// Tells the provider's peer where the newcomer's is.
 fn name_in_moved(network: &Network, newcomer: &Newcomer, height: &serde_json::Value) {
-    let actor: NewActor = serde_json::from_slice(&std::fs::read(newcomer.file()).unwrap()).unwrap();
+    let actor = newcomer.actor();
     tell_provider_where(network, &actor.name, &actor.peer.unwrap().address, height);
 }
 

@@ -70,7 +70,7 @@ impl Stage {
         copy_dir(&data, &directory.path().join("pristine"));
 
         let home = network.root().join("actors").join(VICTIM).join("peer");
-        let mut options = PeerOptions::load(&home.join("peer.toml")).unwrap();
+        let mut options = PeerOptions::load(Some(&home.join("peer.toml"))).unwrap();
         options.data_dir = directory.path().join("scratch");
         let older = records_of(&directory, "older", "ledger", &Intruder::COLUMNS);
         let stage = Self {

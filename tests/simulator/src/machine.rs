@@ -147,7 +147,7 @@ impl Machine {
     fn boot(&self, random: &mut Rng) -> Result<(Process, Task)> {
         let (number, network) = (self.number, self.network.clone());
         let identity = members::identity(number, Role::Peer, &members::peer(number, self.generation).name)?;
-        let options = PeerOptions::load(&self.home().join("peer.toml"))?;
+        let options = PeerOptions::load(Some(&self.home().join("peer.toml")))?;
         let platform = Simulated {
             number,
             network: network.clone(),

@@ -143,7 +143,7 @@ impl Tool {
             // What cannot be read is not shown.
             let _ = errors.read_to_string(&mut said);
         }
-        let said = said.trim().trim_start_matches("Error: ");
+        let said = said.trim().trim_start_matches("error: ");
         Finding::Unreachable(if said.is_empty() {
             "e2l-peer ended without a word".to_owned()
         } else {

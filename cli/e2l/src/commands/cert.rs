@@ -44,6 +44,9 @@ pub struct AuthorityArgs {
     /// Directory for ca.pem and ca.key (mode 0600); files that are there are never overwritten
     #[arg(long, value_name = "DIR")]
     pub out: PathBuf,
+    /// An enrolment authority, for the actor's peer: enrolment.pem and enrolment.key. The ledger accepts only collectors from it
+    #[arg(long)]
+    pub enrolment: bool,
     /// How long it holds, days
     #[arg(long, value_name = "DAYS", default_value_t = 3650, value_parser = clap::value_parser!(i64).range(1..=36500))]
     pub days: i64,
@@ -52,7 +55,7 @@ pub struct AuthorityArgs {
 /// What is revoked.
 #[derive(Debug, Clone, clap::Args)]
 pub struct RevokeArgs {
-    /// Certificates (PEM files), their digests if they are on the ledger, or the digest of a key as key:DIGEST
+    /// Certificates (PEM files), their digests if they are on the ledger, collectors as ACTOR/NAME, or the digest of a key as key:DIGEST
     #[arg(required = true, value_name = "CERTIFICATE")]
     pub certificates: Vec<String>,
     #[command(flatten)]
@@ -193,17 +196,18 @@ fn make_authority(args: &AuthorityArgs, settings: &Settings) -> CliResult<()> {
     let actor = network(settings)?.actor(settings.actor.as_deref())?;
     let validity = Validity::days(OffsetDateTime::now_utc(), args.days);
     let refused = |error| refuse(error, &args.out);
-    let authority = Authority::create(actor, validity).map_err(refused)?;
-    authority.save(&args.out).map_err(refused)?;
+    let (authority, stem) = match args.enrolment {
+        true => (Authority::create_for_enrolment(actor, validity), "enrolment"),
+        false => (Authority::create(actor, validity), "ca"),
+    };
+    let (authority, file) = (authority.map_err(refused)?, |ending| {
+        args.out.join(stem).with_extension(ending)
+    });
+    authority.save_as(&file("pem"), &file("key")).map_err(refused)?;
     let digest = super::proposal::authority_digest(authority.certificate_der());
     crate::say!("the other actors compare this digest before they approve it:\n{digest}");
     let mut table = MadeTable::default();
-    table.push(
-        format!("{actor} authority"),
-        args.out.join("ca.pem"),
-        args.out.join("ca.key"),
-        args.days,
-    );
+    table.push(format!("{actor} authority"), file("pem"), file("key"), args.days);
     table.print_one(settings.format)
 }
 
@@ -291,7 +295,7 @@ fn add_context(out: &Path, home: &Home, member: &Member) -> CliResult<()> {
     if !genesis.exists() {
         std::fs::copy(&home.genesis, &genesis).map_err(|error| CliError::file("write", &genesis, &error))?;
     }
-    // A new peer takes over the peer.toml of the one that it replaces.
+    // A peer's defaults name these files.
     if role == Role::Peer {
         return Ok(());
     }

@@ -6,28 +6,34 @@ use crate::output::{Style, Terminal};
 use crate::read_limit;
 use crate::say;
 use crate::session::Session;
+use e2l_client::CaughtSignal;
+use std::net::SocketAddr;
+use tokio::signal::unix::SignalKind;
 
 /// How the console is served.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ConsoleArgs {
-    /// The port on this machine's loopback address [default: 7700, or a free one if that is taken]
-    #[arg(long, value_name = "PORT")]
-    port: Option<u16>,
+    /// Where it listens. It speaks plain HTTP: put TLS before any address but loopback [default: 127.0.0.1:7700, or a free port]
+    #[arg(long, value_name = "ADDRESS:PORT", env = "E2L_CONSOLE_LISTEN")]
+    listen: Option<SocketAddr>,
     /// Serve the interface for scripts, without the page
     #[arg(long)]
     api_only: bool,
 }
 
-/// Serves until Ctrl-C.
+/// Serves until SIGINT or SIGTERM.
 ///
 /// # Errors
 /// The port is taken.
 pub async fn run(session: &Session, args: &ConsoleArgs) -> CliResult<()> {
+    session.wait_for_peers().await;
     // Better now than on the page: who cannot be reached, and what is not proven.
     session.current_config().await?;
     session.last_checkpoint()?;
     read_limit::check_actors(session, None)?;
-    let listener = listen(args.port).await?;
+    // A container's first process does not end by a signal that it does not catch.
+    let mut terminate = CaughtSignal::new(SignalKind::terminate())?;
+    let listener = listen(args.listen).await?;
     let console = Console::new(session.clone(), &listener, !args.api_only)?;
     let address = Terminal::stderr().paint(Style::Accent, &console.address());
     match args.api_only {
@@ -41,8 +47,10 @@ pub async fn run(session: &Session, args: &ConsoleArgs) -> CliResult<()> {
         ),
     }
     let stop = async {
-        // Without the signal the process ends by it.
-        let _ = tokio::signal::ctrl_c().await;
+        tokio::select! {
+            _ = tokio::signal::ctrl_c() => {}
+            () = terminate.recv() => {}
+        }
     };
     serve(listener, console, stop).await;
     Ok(())

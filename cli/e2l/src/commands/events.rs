@@ -131,6 +131,9 @@ impl EventsArgs {
 /// # Errors
 /// No peer answers, or the request makes no sense.
 pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
+    if args.follow {
+        session.wait_for_peers().await;
+    }
     args.check()?;
     // How long events may be under way, and how many actors vote, may be other than in the genesis.
     let config = session.current_config().await?;

@@ -1,33 +1,39 @@
-//! `e2l network init`: from names to a network that is ready to start; `e2l network join`: an actor that is to join one.
+//! `e2l network`: founding a network, joining one, and making one for a trial.
 
+pub mod found;
 pub mod resume;
 
-use crate::commands::proposal::{authority_digest, parse_finality, parse_policy};
+use crate::commands::proposal::{parse_finality, parse_policy};
 use crate::contract_file::ContractFile;
-use crate::deploy::{JoinOptions, NetworkOptions, create, prepare_to_join};
+use crate::deploy::{NetworkOptions, TermsOptions, create};
 use crate::error::{CliError, CliResult};
 use crate::limits::{parse_setting, with_settings};
-use crate::network_dir::{NEW_ACTOR_FILE, NetworkDir, read_genesis};
-use crate::output::{Cell, Column, Format, Listing, Style, Table, shell_quote};
+use crate::network_dir::NetworkDir;
+use crate::output::{Cell, Column, Format, Listing, Style, Table};
 use crate::peer_address::peer_address;
 use crate::say;
 use e2l_ledger::{Limits, NetworkConfig, Policy, validate_name};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Write;
 use std::path::PathBuf;
 
 /// What to do with networks.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum NetworkCommand {
-    /// Make keys, certificates, a genesis that every actor's admin signs, and each process's configuration
-    Init(InitArgs),
-    /// Prepare an actor that is to join a network: its keys, certificates and configurations
+    /// Founding, step 1: make the keys of --actor, and a public file for the other actors
     ///
-    /// Its admin runs this, on its own machine. The file actor.json that it makes holds nothing secret: an actor of the
-    /// network proposes it with `e2l peer join`, and the others approve. The new peer can be started at once: it waits to be
-    /// admitted, fetches and executes the whole ledger, and votes when it has caught up.
-    Join(JoinArgs),
+    /// Each actor runs this on its own machine. With --genesis the actor joins a network that exists, and needs no further step.
+    Prepare(found::PrepareArgs),
+    /// Founding, step 2: show the genesis of all actors' files, and sign it
+    ///
+    /// It reads every *.actor.json in the directory. All actors must have the same files, and give the same options.
+    Assemble(found::AssembleArgs),
+    /// Founding, step 3: check that all have signed the same genesis, and install it
+    ///
+    /// It reads every *.signed.json in the directory.
+    Finish(found::FinishArgs),
+    /// For trials only: make a whole network, with every actor's keys, on this machine
+    Init(InitArgs),
     /// Go on after a fork, a lying peer or lost disks: two thirds of the voting actors sign together
     ///
     /// Each administrator stops its peer, and runs the three steps on that machine. The files that they exchange hold nothing secret.
@@ -35,35 +41,10 @@ pub enum NetworkCommand {
     Resume(resume::ResumeArgs),
 }
 
-/// An actor that is to join.
-#[derive(Debug, Clone, clap::Args)]
-pub struct JoinArgs {
-    /// Directory to make; must be empty or not exist
-    pub dir: PathBuf,
-    /// The network's genesis, from one of its actors: compare its hash with others
-    #[arg(long, value_name = "FILE")]
-    pub genesis: PathBuf,
-    /// Name of the new actor (not --actor, which says as whom a command is run)
-    #[arg(long, value_name = "NAME", value_parser = name)]
-    pub name: String,
-    /// Its peer's address, host:port
-    #[arg(long, value_name = "ADDRESS", value_parser = peer_address)]
-    pub address: String,
-    /// How many collectors it gets
-    #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u32).range(..=100))]
-    pub collectors: u32,
-    /// An auditor: sees and verifies everything, and has no vote
-    #[arg(long)]
-    pub observer: bool,
-    /// Components of the contracts that the genesis names [default: as for `e2l network init`]
-    #[arg(long, value_name = "FILE")]
-    pub chaincode: Vec<PathBuf>,
-}
-
 /// A new network.
 #[derive(Debug, Clone, clap::Args)]
 pub struct InitArgs {
-    /// Directory to make; must be empty or not exist
+    /// Directory to make; one that has this very network stays as it is
     pub dir: PathBuf,
     /// Organisations, each with its own certificate authority and peer; the first is the default of --actor
     #[arg(long, value_name = "NAMES", value_delimiter = ',', required = true, value_parser = name)]
@@ -82,6 +63,19 @@ pub struct InitArgs {
     /// The peers' addresses, host:port, one per actor in their order
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', value_parser = peer_address)]
     pub addresses: Vec<String>,
+    #[command(flatten)]
+    pub terms: TermsArgs,
+    /// No contract in the genesis: the actors deploy their first with `e2l chaincode propose`
+    #[arg(long, conflicts_with = "chaincode")]
+    pub without_chaincode: bool,
+    /// Name of the network
+    #[arg(long, value_name = "NAME", default_value = "event2ledger", value_parser = name)]
+    pub name: String,
+}
+
+/// What founders agree on.
+#[derive(Debug, Clone, clap::Args)]
+pub struct TermsArgs {
     /// Voters whose signatures make a block final: two-thirds, majority or all
     ///
     /// A larger quorum needs more liars to fork the ledger, and lets fewer peers be down. With all, a peer that is gone for good stops
@@ -91,21 +85,29 @@ pub struct InitArgs {
     /// Approvals that change contracts and configuration: all, two-thirds, majority, or a number of actors
     #[arg(long, value_name = "POLICY", value_parser = parse_policy, default_value = "all")]
     pub lifecycle: Policy,
-    /// Chaincode component that is active from the first block on [default: $E2L_CHAINCODE, else the events contract that e2l brings]
-    #[arg(long, value_name = "FILE")]
-    pub chaincode: Option<PathBuf>,
-    /// No chaincode in the genesis: the actors deploy their first with `e2l chaincode propose`
-    #[arg(long, conflicts_with = "chaincode")]
-    pub without_chaincode: bool,
     /// Set a limit, as in actor_daily_bytes=2GiB; the names are those of `limits` in the genesis
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_setting)]
     pub limit: Vec<(String, u64)>,
     /// A label's key by which containers are to be found: tariffs can select by what is agreed on from the beginning
     #[arg(long, value_name = "KEY")]
     pub label: Vec<String>,
-    /// Name of the network
-    #[arg(long, value_name = "NAME", default_value = "event2ledger", value_parser = name)]
-    pub name: String,
+    /// A contract of the first block, in place of the two that e2l brings for events and billing
+    #[arg(long, value_name = "FILE")]
+    pub chaincode: Vec<PathBuf>,
+}
+
+impl TermsArgs {
+    fn options(&self, name: &str, voters: usize) -> CliResult<TermsOptions> {
+        check_lifecycle(self.lifecycle, voters)?;
+        Ok(TermsOptions {
+            name: name.to_owned(),
+            finality: self.finality,
+            lifecycle: self.lifecycle,
+            limits: with_settings(&Limits::default(), &self.limit)?,
+            labels: self.label.iter().cloned().collect(),
+            chaincodes: ContractFile::of_genesis(&self.chaincode)?,
+        })
+    }
 }
 
 fn name(text: &str) -> Result<String, String> {
@@ -140,43 +142,31 @@ struct Made {
 /// # Errors
 /// The names make no sense together, the directory is in use, or no component is found.
 pub fn init(args: &InitArgs, format: Format) -> CliResult<()> {
-    print(&create(&args.dir, &options(args)?)?, format)
+    let options = options(args)?;
+    let network = match NetworkDir::open(&args.dir) {
+        Ok(network) if is_made_by(&network, &options) => network,
+        _ => create(&args.dir, &options)?,
+    };
+    print(&network, format)
 }
 
-/// Runs `e2l network join`.
-///
-/// # Errors
-/// The genesis cannot be trusted, the directory is in use, or a component is missing.
-pub fn join(args: &JoinArgs) -> CliResult<()> {
-    let genesis = read_genesis(&args.genesis)?;
-    let named = !args.chaincode.is_empty() || genesis.genesis.config.chaincodes.is_empty();
-    let chaincodes = match named {
-        true => args.chaincode.iter().cloned().map(ContractFile::Named).collect(),
-        false => vec![ContractFile::find(None)?],
+/// Whether a directory has what these options would make. A newer release's contracts and engine do not make it another network.
+fn is_made_by(network: &NetworkDir, options: &NetworkOptions) -> bool {
+    let (config, terms) = (&network.genesis().genesis.config, &options.terms);
+    let has = |(actor, address): (&String, &String)| {
+        let peer = config.actor(actor).and_then(|actor| actor.peer.as_ref());
+        let collectors = options.collectors.get(actor).map_or(0, |count| *count as usize);
+        peer.is_some_and(|peer| peer.address == *address)
+            && network
+                .collector_dirs(actor)
+                .is_ok_and(|found| found.len() == collectors)
     };
-    let hash = genesis.genesis.digest();
-    let options = JoinOptions {
-        actor: args.name.clone(),
-        address: args.address.clone(),
-        collectors: args.collectors,
-        votes: !args.observer,
-        chaincodes,
-    };
-    let (network, actor) = prepare_to_join(&args.dir, genesis, &options)?;
-    let home = network.actor_dir(&args.name);
-    writeln!(std::io::stdout(), "{}", home.join(NEW_ACTOR_FILE).display())?;
-    say!("\ngenesis {hash}: compare it with what the network's actors say");
-    say!("Give that file to an actor of the network, who proposes it: e2l peer join {NEW_ACTOR_FILE}");
-    say!("Tell every actor yourself which authority `e2l proposal show` must name:");
-    for der in actor.authorities.iter() {
-        say!("  {}", authority_digest(der));
-    }
-    if let Some(peer) = &actor.peer {
-        say!("and which signing key:\n  {}", peer.signing_key);
-    }
-    say!("Start the peer; it waits until it is admitted:");
-    say!("  e2l-peer --config {}", shell_quote(home.join("peer/peer.toml")));
-    Ok(())
+    network.actors() == options.actors
+        && options.actors.iter().zip(&options.addresses).all(has)
+        && (&config.network, config.finality, config.lifecycle)
+            == (&terms.name, terms.finality, terms.lifecycle)
+        && (&config.limits, &*config.labels) == (&terms.limits, &terms.labels)
+        && config.chaincodes.len() == terms.chaincodes.len()
 }
 
 fn options(args: &InitArgs) -> CliResult<NetworkOptions> {
@@ -190,20 +180,15 @@ fn options(args: &InitArgs) -> CliResult<NetworkOptions> {
             format!("use one of: {}", args.actors.join(", ")),
         ));
     }
-    check_lifecycle(args.lifecycle, args.actors.len())?;
+    let mut terms = args.terms.options(&args.name, args.actors.len())?;
+    if args.without_chaincode {
+        terms.chaincodes.clear();
+    }
     Ok(NetworkOptions {
-        labels: args.label.iter().cloned().collect(),
-        name: args.name.clone(),
+        terms,
         addresses: addresses(args)?,
         actors: args.actors.clone(),
         collectors,
-        finality: args.finality,
-        lifecycle: args.lifecycle,
-        limits: with_settings(&Limits::default(), &args.limit)?,
-        chaincode: match args.without_chaincode {
-            true => None,
-            false => Some(ContractFile::find(args.chaincode.as_deref())?),
-        },
         is_demo: false,
     })
 }
@@ -215,7 +200,7 @@ fn check_lifecycle(policy: Policy, actors: usize) -> CliResult<()> {
         return Ok(());
     }
     Err(CliError::usage(
-        format!("--lifecycle wants {required} actors, and --actors names {actors}"),
+        format!("--lifecycle wants {required} actors, and only {actors} vote"),
         format!("give all, two-thirds, majority, or a number from 1 to {actors}"),
     ))
 }
@@ -298,9 +283,10 @@ fn print(network: &NetworkDir, format: Format) -> CliResult<()> {
         network.genesis().genesis.digest()
     );
     say!("{}", tolerance(config));
-    say!("Give each actor its directory (ca.key stays offline).\nEach starts its own processes:");
+    say!("For trials only: whoever has this directory can sign for every actor.");
+    say!("Found a real network with `e2l network prepare`.\nStart the processes:");
     say!("  e2l-peer --config DIRECTORY/peer/peer.toml");
     say!("  e2l-collector --config DIRECTORY/collector-1/collector.toml");
-    say!("and reads with: e2l events --profile DIRECTORY/client/profile.toml");
+    say!("and read with: e2l events --profile DIRECTORY/client/profile.toml");
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! `e2l peer`: what a peer knows of itself and of the others, and which peers the network has.
 
+mod backup;
 mod relocate;
 mod replace;
 mod status;
@@ -10,6 +11,7 @@ pub use status::objects;
 
 use crate::commands::proposal::{AbsentVoters, Lifetime, authority_digest, propose, propose_removal};
 use crate::error::{CliError, CliResult};
+use crate::network_dir::ActorFile;
 use crate::peer_address::peer_address;
 use crate::session::Session;
 use crate::settings::{Place, Settings};
@@ -29,11 +31,11 @@ pub enum PeerCommand {
         #[arg(long)]
         all: bool,
     },
-    /// Propose that an actor joins, with its peer: the file is what `e2l network join` made there
+    /// Propose that an actor joins, with its peer: the file is what `e2l network prepare --genesis` made there
     ///
     /// Proposing counts as your approval, so take the file from the new actor itself, and not through another actor.
     Join {
-        /// The new actor's actor.json
+        /// The new actor's ACTOR.actor.json
         #[arg(value_name = "FILE")]
         file: PathBuf,
         #[command(flatten)]
@@ -60,7 +62,7 @@ pub enum PeerCommand {
     /// Replace the actor's own peer by a new one with an empty disk and a new signing key; needs no other actor's approval
     ///
     /// First issue the new peer's certificate under another name: `e2l cert issue --role peer`. If the old peer still runs, let it
-    /// stop by itself. Revoke its key when the new peer has caught up. The steps are in docs/how-to/governance.md.
+    /// stop by itself. Revoke its key when the new peer has caught up. The steps are in docs/how-to/restore.md.
     Replace {
         /// Name in the new peer's certificate
         #[arg(long, value_name = "NAME")]
@@ -73,6 +75,11 @@ pub enum PeerCommand {
         signing_key: PathBuf,
         #[command(flatten)]
         life: Lifetime,
+    },
+    /// Copy the ledger of the actor's own peer while it runs; see docs/how-to/back-up.md
+    Backup {
+        /// Directory to make
+        dir: PathBuf,
     },
     /// Announce a new address of the actor's own peer; needs no other actor's approval
     Move {
@@ -107,7 +114,7 @@ impl PeerCommand {
     /// The role in which it is run.
     pub fn role(&self) -> Role {
         match self {
-            Self::Status { .. } => Role::Client,
+            Self::Status { .. } | Self::Backup { .. } => Role::Client,
             _ => Role::Admin,
         }
     }
@@ -122,7 +129,7 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
         PeerCommand::Status { all: false } => status::one(session).await,
         PeerCommand::Status { all: true } => status::every(session).await,
         PeerCommand::Join { file, life } => {
-            let actor = new_actor(file)?;
+            let actor = new_actor(session, file)?;
             session.note(&actor.to_string());
             for der in actor.authorities.iter() {
                 session.note(&format!("authority {}", authority_digest(der)));
@@ -144,6 +151,7 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
             signing_key,
             life,
         } => replace::run(session, name, address, signing_key, life).await,
+        PeerCommand::Backup { dir } => backup::run(session, dir).await,
         PeerCommand::Move { address, force, life } => relocate::run(session, address, *force, life).await,
     }
 }
@@ -152,17 +160,13 @@ fn own_actor(session: &Session) -> String {
     session.signer().certificate().member().actor.clone()
 }
 
-fn new_actor(path: &Path) -> CliResult<NewActor> {
-    let text = std::fs::read_to_string(path).map_err(|error| CliError::file("read", path, &error))?;
-    let refuse = |why: &dyn std::fmt::Display| {
-        CliError::usage(
-            format!("{} does not say who is to join: {why}", path.display()),
-            "name the actor.json that `e2l network join` made on the new actor's machine",
-        )
-    };
-    let actor: NewActor = serde_json::from_str(&text).map_err(|error| refuse(&error))?;
-    if let Some(peer) = &actor.peer {
-        peer_address(&peer.address).map_err(|why| refuse(&why))?;
+fn new_actor(session: &Session, path: &Path) -> CliResult<NewActor> {
+    let (file, config) = (ActorFile::read(path)?, session.config());
+    if file.network == config.network {
+        return Ok(file.actor);
     }
-    Ok(actor)
+    Err(CliError::usage(
+        format!("{} is not for the network `{}`", path.display(), config.network),
+        "have that actor run `e2l network prepare` with this network's --genesis",
+    ))
 }

@@ -78,18 +78,25 @@ fn refusal(console: &Console, request: &Request) -> Option<Response> {
 }
 
 fn is_host(console: &Console, headers: &HeaderMap) -> bool {
-    let port = console.0.port;
-    let host = headers.get(HOST).and_then(|host| host.to_str().ok());
-    host.is_some_and(|host| {
-        ["127.0.0.1", "localhost"]
-            .iter()
-            .any(|name| host == format!("{name}:{port}"))
-    })
+    let address = console.0.address;
+    let host = headers
+        .get(HOST)
+        .and_then(|host| host.to_str().ok())
+        .unwrap_or_default();
+    !address.ip().is_loopback()
+        || host == address.to_string()
+        || host == format!("localhost:{}", address.port())
+}
+
+/// Compares in constant time.
+#[expect(clippy::disallowed_methods, reason = "the hashes are only compared")]
+fn is_key(console: &Console, text: &str) -> bool {
+    blake3::hash(text.as_bytes()) == blake3::hash(console.key().as_bytes())
 }
 
 /// Serves the page, which saves the key and removes it from its address.
 fn enter(console: &Console, key: &str) -> Response {
-    if key != console.key() {
+    if !is_key(console, key) {
         let why = "this key is of an earlier console: open the address that `e2l console` has printed last";
         return (StatusCode::FORBIDDEN, why).into_response();
     }
@@ -103,5 +110,13 @@ fn has_key(console: &Console, request: &Request) -> bool {
         .get(AUTHORIZATION)
         .and_then(|value| value.to_str().ok());
     let bearer = header.and_then(|value| value.strip_prefix("Bearer "));
-    bearer == Some(console.key()) || request.uri().path().starts_with(&console.keyed_path())
+    let in_path = request
+        .uri()
+        .path()
+        .strip_prefix("/key/")
+        .and_then(|rest| rest.split('/').next());
+    bearer
+        .into_iter()
+        .chain(in_path)
+        .any(|text| is_key(console, text))
 }

@@ -1,7 +1,7 @@
 //! The console's local server: the page with its verifier, what peers send for it to verify, and an interface for scripts.
 //!
-//! It listens on loopback with the caller's own certificate towards the peers. Any web page that the caller visits may send it requests, so it
-//! answers only those with the right host and with its own key.
+//! It uses the caller's own certificate towards the peers. Any web page that the caller visits may send it requests, so it serves data only
+//! for its own key. On loopback it also checks the host; behind a published port it cannot know its name.
 
 mod api;
 mod files;
@@ -15,6 +15,7 @@ use axum::Router;
 use axum::middleware::from_fn_with_state;
 use e2l_client::serve_http;
 use rand::Rng;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use tokio::net::TcpListener;
 
@@ -24,7 +25,7 @@ pub struct Console(Arc<Shared>);
 
 struct Shared {
     session: Session,
-    port: u16,
+    address: SocketAddr,
     /// Secret that every request for data must carry: the page sends it in the path, scripts in the header `Authorization`.
     key: String,
     has_page: bool,
@@ -38,13 +39,12 @@ impl Console {
     /// The listener has no address.
     pub fn new(session: Session, listener: &TcpListener, has_page: bool) -> CliResult<Self> {
         let address = listener.local_addr();
-        let port = address
-            .map_err(|error| CliError::usage(format!("the listener has no address: {error}"), "try again"))?
-            .port();
+        let address = address
+            .map_err(|error| CliError::usage(format!("the listener has no address: {error}"), "try again"))?;
         let key: [u8; 24] = rand::rng().random();
         Ok(Self(Arc::new(Shared {
             session,
-            port,
+            address,
             key: hex::encode(key),
             has_page,
             today: today::TodayCache::default(),
@@ -53,7 +53,10 @@ impl Console {
 
     /// Where it is.
     pub fn address(&self) -> String {
-        format!("http://127.0.0.1:{}", self.0.port)
+        match self.0.address.ip().is_unspecified() {
+            true => format!("http://127.0.0.1:{}", self.0.address.port()),
+            false => format!("http://{}", self.0.address),
+        }
     }
 
     /// Where a browser gets its key. The addresses of views do not have it.
@@ -79,23 +82,21 @@ impl Console {
 /// Where it listens if nothing else is named.
 const PORT: u16 = 7700;
 
-/// A listener on loopback: nobody else reaches it.
+/// A listener at this address, or else on loopback.
 ///
 /// # Errors
-/// The port is taken.
-pub async fn listen(port: Option<u16>) -> CliResult<TcpListener> {
-    let bind = |port: u16| TcpListener::bind(("127.0.0.1", port));
-    let bound = match port {
-        Some(port) => bind(port).await,
-        None => match bind(PORT).await {
-            Ok(listener) => Ok(listener),
-            Err(_) => bind(0).await,
-        },
+/// The port is taken, or the address is not this machine's.
+pub async fn listen(address: Option<SocketAddr>) -> CliResult<TcpListener> {
+    let bound = match address {
+        Some(address) => TcpListener::bind(address).await,
+        None => {
+            TcpListener::bind(&[PORT, 0].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)))[..]).await
+        }
     };
     bound.map_err(|error| {
         CliError::usage(
-            format!("cannot listen on 127.0.0.1: {error}"),
-            "name another port with --port",
+            format!("the console cannot listen: {error}"),
+            "name another address with --listen",
         )
     })
 }

@@ -7,7 +7,7 @@ use crate::demo::fleet::Fleet;
 use crate::demo::live::StopSignal;
 use crate::demo::source::{ChosenSource, choose};
 use crate::demo::watch::{look, watch};
-use crate::deploy::{NetworkOptions, create};
+use crate::deploy::{NetworkOptions, TermsOptions, create};
 use crate::error::{CliError, CliResult};
 use crate::network_dir::NetworkDir;
 use crate::ports::free_addresses;
@@ -15,7 +15,7 @@ use crate::say;
 use crate::session::Session;
 use crate::settings::{Global, Place, Settings, Surroundings};
 use e2l_client::wire::StatusReply;
-use e2l_ledger::{Limits, Policy, Role};
+use e2l_ledger::Role;
 use std::fs::{File, TryLockError};
 use std::net::TcpListener;
 use std::path::Path;
@@ -123,16 +123,11 @@ fn open_or_create(directory: &Path, again: bool) -> CliResult<(NetworkDir, File)
     );
     let actors: Vec<String> = ACTORS.map(str::to_owned).into();
     let options = NetworkOptions {
-        labels: Default::default(),
-        name: "demo".to_owned(),
+        // The actors deploy the contracts together, as they would any other.
+        terms: TermsOptions::new("demo", Vec::new()),
         addresses: free_addresses(actors.len())?,
         collectors: [(ACTORS[0].to_owned(), 1)].into(),
         actors,
-        finality: Policy::TwoThirds,
-        lifecycle: Policy::All,
-        limits: Limits::default(),
-        // The actors deploy it together, as they would any other.
-        chaincode: None,
         is_demo: true,
     };
     let network = create(directory, &options)?;

@@ -82,6 +82,18 @@ impl Source for ContainerdSource {
         format!("containerd at unix://{}", self.socket.display())
     }
 
+    fn probe(&self) -> BoxFuture<'_, Result<Option<String>, SourceError>> {
+        Box::pin(async {
+            let connected = tokio::net::UnixStream::connect(&self.socket).await;
+            connected
+                .map(|_| host::own_host().name)
+                .map_err(|source| SourceError::Unreachable {
+                    address: self.socket.display().to_string(),
+                    source,
+                })
+        })
+    }
+
     fn repeats(&self) -> bool {
         // A shim may tell again what containerd did not confirm.
         true

@@ -116,6 +116,21 @@ impl Source for DockerSource {
         format!("{} at {}", self.family, self.address.url)
     }
 
+    fn probe(&self) -> BoxFuture<'_, Result<Option<String>, SourceError>> {
+        Box::pin(async {
+            let endpoint = Endpoint::open(&self.address)?;
+            endpoint
+                .connect()
+                .await
+                .map_err(|source| SourceError::Unreachable {
+                    address: self.address.url.clone(),
+                    source,
+                })?;
+            let info = async { endpoint.client().ok()?.info().await.ok() };
+            Ok(info.await.and_then(|info| info.name))
+        })
+    }
+
     fn repeats(&self) -> bool {
         true
     }

@@ -18,6 +18,8 @@ pub enum Action {
     Ask,
     /// Takes part in ordering and endorsing.
     Peer,
+    /// Manages enrolment tokens.
+    Administer,
 }
 
 impl Action {
@@ -26,6 +28,7 @@ impl Action {
             Self::Submit => matches!(role, Role::Collector | Role::Admin),
             Self::Read => matches!(role, Role::Client | Role::Admin | Role::Auditor | Role::Peer),
             Self::Ask => true,
+            Self::Administer => role == Role::Admin,
             Self::Peer => role == Role::Peer,
         }
     }
@@ -35,6 +38,7 @@ impl Action {
             Self::Submit => "collectors and admins may submit",
             Self::Read => "clients, admins, auditors and peers may read the ledger",
             Self::Ask => "members may ask",
+            Self::Administer => "admins may manage tokens",
             Self::Peer => "the network's peers may call this",
         }
     }

@@ -248,7 +248,7 @@ impl Ledger for LedgerApi {
         };
         // Looked up first: what is not there any more is on the ledger that is looked at then.
         let waiting = waiting_batch(&self.intake, &sender);
-        // Nobody has endorsed the genesis, and nothing stands on it.
+        // Nothing stands on an empty ledger.
         if prove && self.chain.newest().header.height > 0 {
             let proven = prove_sender_head(&self.reader, sender).await;
             let proven = proven.map_err(|error| unsound(&self.integrity, error.into()))?;

@@ -1,10 +1,11 @@
-//! `peer.toml`.
+//! A peer's settings: `peer.toml`, and the variables `E2L_PEER_*`.
 
 use super::engine::Engine;
-use anyhow::Context;
-use e2l_client::{IncomingLimits, MetricsOptions};
-use e2l_identity::{Identity, IdentityOrigin, WorkloadOptions};
-use e2l_ledger::{Genesis, GenesisFile};
+use e2l_client::{IncomingLimits, MetricsOptions, SettingsError, load_settings};
+use e2l_identity::{
+    ENROLMENT_KEY_FILE, Identity, IdentityError, IdentityOrigin, SIGNING_KEY_FILE, WorkloadOptions,
+};
+use e2l_ledger::Genesis;
 use e2l_store::StoreOptions;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -12,54 +13,44 @@ use std::sync::Arc;
 
 /// Settings of a peer. Relative paths start at the directory of the file.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct PeerOptions {
     /// The network's genesis.
     pub genesis: PathBuf,
     /// This peer's certificate. A new one that is put in its place is taken while the peer runs.
-    #[serde(default)]
-    pub certificate: Option<PathBuf>,
-    /// Its key; mode 0600.
-    #[serde(default)]
-    pub key: Option<PathBuf>,
+    pub certificate: PathBuf,
+    /// Its key.
+    pub key: PathBuf,
     /// Instead of both: a SPIFFE Workload API.
-    #[serde(default)]
     pub identity: Option<WorkloadOptions>,
-    /// The key with which this peer signs blocks; mode 0600. It never changes.
+    /// The key with which this peer signs blocks. It never changes.
     pub signing_key: PathBuf,
+    /// The key of the actor's enrolment authority. It is read at each use; without it no collector can enrol or renew.
+    pub enrolment_key: PathBuf,
     /// Components of chaincodes, each `<digest>.wasm`.
     pub chaincode_dir: PathBuf,
     /// Ledger, Raft log and signer file.
     pub data_dir: PathBuf,
     /// Other releases of `e2l-peer` that are installed beside this one. One of them takes over where the network has agreed on an engine that
     /// it has, and this one does not.
-    #[serde(default)]
     pub releases: Vec<PathBuf>,
     /// Where other actors' peers are now, for a peer whose ledger does not have their moves yet.
-    #[serde(default)]
     pub moved: Vec<MovedPeer>,
     /// `host:port` to listen on.
     pub listen: String,
     /// Log filter, as `RUST_LOG` has it.
-    #[serde(default = "default_log")]
     pub log: String,
     /// Ordering.
-    #[serde(default)]
     pub raft: RaftSettings,
     /// The background check of the whole ledger.
-    #[serde(default)]
     pub scrub: ScrubOptions,
     /// Metrics and health for monitoring.
-    #[serde(default)]
     pub metrics: MetricsOptions,
     /// Bounds of the pool.
-    #[serde(default)]
     pub pool: PoolOptions,
     /// Bounds on connections.
-    #[serde(default)]
     pub connections: ConnectionOptions,
     /// Memory and threads of the ledger's database.
-    #[serde(default)]
     pub store: StoreSettings,
     /// What this program executes contracts with: no setting.
     #[serde(skip)]
@@ -67,6 +58,34 @@ pub struct PeerOptions {
     /// `--accept-time`: blocks dated up to this time are accepted, whatever the clocks show. Nanoseconds since the Unix epoch.
     #[serde(skip)]
     pub accept_time_nano: Option<i64>,
+}
+
+impl Default for PeerOptions {
+    fn default() -> Self {
+        Self {
+            genesis: "genesis.json".into(),
+            certificate: "peer.pem".into(),
+            key: "peer.key".into(),
+            identity: None,
+            signing_key: SIGNING_KEY_FILE.into(),
+            enrolment_key: ENROLMENT_KEY_FILE.into(),
+            chaincode_dir: "chaincode".into(),
+            data_dir: "data".into(),
+            releases: Vec::new(),
+            moved: Vec::new(),
+            listen: "0.0.0.0:7051".to_owned(),
+            // openraft logs errors at every normal start and change of the configuration. The peer itself logs what needs attention.
+            log: "info,openraft=off".to_owned(),
+            raft: RaftSettings::default(),
+            scrub: ScrubOptions::default(),
+            metrics: MetricsOptions::default(),
+            pool: PoolOptions::default(),
+            connections: ConnectionOptions::default(),
+            store: StoreSettings::default(),
+            engine: Arc::default(),
+            accept_time_nano: None,
+        }
+    }
 }
 
 /// Bounds of the pool.
@@ -183,11 +202,6 @@ impl StoreSettings {
     }
 }
 
-/// openraft logs errors at every normal start and change of the configuration. The peer itself logs what needs attention.
-fn default_log() -> String {
-    "info,openraft=off".to_owned()
-}
-
 /// Settings of Raft; times in milliseconds.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -217,27 +231,6 @@ impl Default for RaftSettings {
     }
 }
 
-/// Why the options cannot be used.
-#[derive(Debug, thiserror::Error)]
-pub enum OptionsError {
-    /// The file cannot be read.
-    #[error("cannot read {path}: {source}")]
-    Read {
-        /// The file.
-        path: PathBuf,
-        /// Why.
-        source: std::io::Error,
-    },
-    /// It is not what is expected.
-    #[error("{path} is not a peer configuration: {message}")]
-    Parse {
-        /// The file.
-        path: PathBuf,
-        /// Where and why.
-        message: String,
-    },
-}
-
 /// Another actor's peer that has moved, was replaced, or has joined later. This peer calls it there until it has caught up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -253,63 +246,38 @@ pub struct MovedPeer {
 }
 
 impl PeerOptions {
-    /// Reads a file and resolves its paths.
+    /// Reads the named file, or else `peer.toml` if there is one, and the environment. Resolves the paths.
     ///
     /// # Errors
-    /// It cannot be read, is not TOML, or holds a field that is not known.
-    pub fn load(path: &Path) -> Result<Self, OptionsError> {
-        let text = std::fs::read_to_string(path).map_err(|source| OptionsError::Read {
-            path: path.to_owned(),
-            source,
-        })?;
-        let mut options: Self = toml::from_str(&text).map_err(|error| OptionsError::Parse {
-            path: path.to_owned(),
-            message: error.to_string(),
-        })?;
-        let base = path.parent().unwrap_or(Path::new("."));
-        for field in [
+    /// As [`load_settings`].
+    pub fn load(file: Option<&Path>) -> Result<Self, SettingsError> {
+        let (mut options, base) = load_settings::<Self>("peer", file)?;
+        let paths = [
             &mut options.genesis,
+            &mut options.certificate,
+            &mut options.key,
             &mut options.signing_key,
+            &mut options.enrolment_key,
             &mut options.chaincode_dir,
             &mut options.data_dir,
-        ] {
-            *field = base.join(&field);
+        ];
+        for path in paths.into_iter().chain(&mut options.releases) {
+            *path = base.join(&path);
         }
-        for release in &mut options.releases {
-            *release = base.join(&release);
-        }
-        for field in [&mut options.certificate, &mut options.key] {
-            *field = field.take().map(|path| base.join(path));
-        }
-        let origin = options.identity_origin();
-        origin.map_err(|message| OptionsError::Parse {
-            path: path.to_owned(),
-            message: message.to_owned(),
-        })?;
         Ok(options)
     }
 
     /// Where this peer's identity comes from.
-    ///
-    /// # Errors
-    /// It names none, or two.
-    pub fn identity_origin(&self) -> Result<IdentityOrigin, &'static str> {
-        IdentityOrigin::of(
-            self.certificate.as_ref(),
-            self.key.as_ref(),
-            self.identity.as_ref(),
-        )
+    pub fn identity_origin(&self) -> IdentityOrigin {
+        IdentityOrigin::of(&self.certificate, &self.key, self.identity.as_ref())
     }
 
     /// The identity in this peer's files.
     ///
     /// # Errors
-    /// It is not in files, or they do not hold it.
-    pub fn identity_in_files(&self) -> anyhow::Result<Identity> {
-        match (&self.certificate, &self.key) {
-            (Some(certificate), Some(key)) => Ok(Identity::load(certificate, key)?),
-            _ => anyhow::bail!("this peer's identity is not in files"),
-        }
+    /// They do not hold one.
+    pub fn identity_in_files(&self) -> Result<Identity, IdentityError> {
+        Identity::load(&self.certificate, &self.key)
     }
 }
 
@@ -318,10 +286,5 @@ impl PeerOptions {
 /// # Errors
 /// The file cannot be read, or an approval is missing.
 pub fn read_genesis(path: &Path) -> anyhow::Result<Genesis> {
-    let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
-    let file: GenesisFile =
-        serde_json::from_str(&text).with_context(|| format!("{} is not a genesis file", path.display()))?;
-    file.check()
-        .with_context(|| format!("{} cannot be trusted", path.display()))?;
-    Ok(file.genesis)
+    Ok(e2l_identity::read_genesis(path)?.genesis)
 }

@@ -113,6 +113,9 @@ pub fn not_proven(height: u64, error: &ProofError) -> NoProof {
 /// # Errors
 /// See [`NoProof`].
 pub fn final_header(chain: &Chain, height: u64) -> Result<FinalHeaderProof, NoProof> {
+    if height == 0 {
+        return Ok(FinalHeaderProof::of_genesis(&chain.anchor));
+    }
     let view = chain.newest().view;
     let find = |counts| stored_proof(&chain.store, &view, &chain.anchor, height, counts);
     let proof = find(|_| true)?.ok_or(NoProof::NotEndorsed(height))?;

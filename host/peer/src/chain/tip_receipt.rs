@@ -26,7 +26,13 @@ fn receipt_digest(header: &Header) -> Digest {
 /// The store cannot be read.
 pub fn unendorsed(chain: &Chain) -> Result<Option<String>, StoreError> {
     let header = chain.newest().header;
-    if header.height == 0 || has_receipt(chain, &header)? || is_proven(chain, &header)? {
+    // A new key that starts from a backup has signed no receipt. Its peer serves nothing until it has the block that admits the key, which
+    // commits to this header.
+    let (config, key) = (chain.config(), chain.agreement.key().public_key());
+    let is_admitted = config
+        .peer_of(chain.me.member())
+        .is_some_and(|(_, peer)| peer.signing_key == key);
+    if header.height == 0 || !is_admitted || has_receipt(chain, &header)? || is_proven(chain, &header)? {
         return Ok(None);
     }
     Ok(Some(format!(

@@ -9,6 +9,7 @@
 //! Only proven damage is damage: a record that cannot be read now stays as it is. Nothing damaged is served, and nothing is
 //! deleted. A [resume](resume) replaces a ledger in the same way, on the administrators' word.
 
+mod backup;
 mod damage;
 mod incident;
 mod incident_log;
@@ -20,6 +21,7 @@ mod restore;
 mod resume;
 mod scrubber;
 
+pub use backup::Backups;
 pub use damage::{Damage, Damaged};
 pub use incident::{Incident, readable_incidents, report_records};
 pub use open_ledger::{OpenLedger, Opening};

@@ -4,11 +4,8 @@ use super::Monitor;
 use super::status::status;
 use crate::base::{ConnectionOptions, Kind, PoolOptions};
 use crate::integrity::readable_incidents;
-use e2l_client::{Monitored, OpenConnections};
-use prometheus_client::encoding::text::encode;
-use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
-use prometheus_client::registry::Registry;
+use e2l_client::wire::PeerStatus;
+use e2l_client::{Metrics, Monitored, OpenConnections};
 use std::sync::Arc;
 use tokio::time::Instant;
 
@@ -65,162 +62,78 @@ fn or_none(text: &str) -> &str {
     if text.is_empty() { "none" } else { text }
 }
 
-type OfActor = Family<[(&'static str, String); 1], Gauge>;
-
 fn gather(watched: &Watched) -> Result<String, String> {
-    let status = status(&watched.monitor);
-    let store = &watched.monitor.chain.store;
+    let (monitor, (connections, pool)) = (&watched.monitor, &watched.limits);
+    let (status, store) = (status(monitor), &monitor.chain.store);
     let kept = store.incidents_before(None, usize::MAX);
-    let incidents = readable_incidents(
-        &watched.monitor.integrity,
-        kept.map_err(|error| error.to_string())?,
-    );
-    let evidence = store.evidence().map_err(|error| error.to_string())?;
+    let incidents = readable_incidents(&monitor.integrity, kept.map_err(|error| error.to_string())?);
     let open = incidents
         .iter()
         .filter(|incident| incident.repaired_nano.is_none());
-    let mut registry = Registry::with_prefix("e2l_peer");
-    let mut gauge = |name: &str, help: &str, value: u64| {
-        let gauge = Gauge::<i64>::default();
-        gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
-        registry.register(name, help, gauge);
-    };
-    gauge("applied_height", "Newest executed height", status.applied_height);
-    gauge("final_height", "Newest final height", status.final_height);
-    gauge(
-        "sealed_height",
-        "Height that every voting actor has endorsed",
-        status.sealed_height,
-    );
-    gauge("transactions", "Final transactions", status.transactions);
-    gauge(
-        "syncs",
-        "Times that a database's write-ahead log was made durable, since the start",
-        e2l_store::syncs(),
-    );
-    gauge("raft_term", "Raft term", status.raft_term);
-    gauge(
-        "leads",
-        "1 if this peer leads",
-        u64::from(status.raft_role == "leader"),
-    );
-    gauge(
-        "healthy",
-        "1 if it takes part and can bring work to the ledger: what /healthz says",
-        u64::from(watched.health().is_ok()),
-    );
-    gauge(
-        "standstill_seconds",
-        "How long work has waited beyond block_timeout_ms without a block becoming final; 0 while the ledger moves or has nothing to do",
-        watched.monitor.situation.lock().waits(Instant::now()).as_secs(),
-    );
-    gauge(
-        "certificate_expires_seconds",
-        "When this peer's certificate ends, Unix time",
-        u64::try_from(status.certificate_expires).unwrap_or(0),
-    );
-    let votes = watched.monitor.ordering.running().is_some();
-    gauge("votes", "1 if this peer votes in elections", u64::from(votes));
-    gauge(
-        "pool_envelopes",
-        "Envelopes that wait to be ordered",
-        status.pool_envelopes,
-    );
-    gauge(
-        "pool_bytes",
-        "Bytes of envelopes that wait to be ordered",
-        status.pool_bytes,
-    );
-    let (connections, pool) = &watched.limits;
-    gauge(
-        "pool_max_bytes",
-        "Bytes of envelopes at which submissions are answered with BUSY",
-        pool.max_bytes as u64,
-    );
-    gauge(
-        "connections",
-        "Established connections",
-        watched.connections.count() as u64,
-    );
-    gauge(
-        "connections_max",
-        "Connections at which no more are taken",
-        connections.total as u64,
-    );
+    let evidence = store.evidence().map_err(|error| error.to_string())?;
     let memory = store.memory().map_err(|error| error.to_string())?;
-    gauge(
-        "store_buffer_bytes",
-        "Bytes of new records of the ledger in memory",
-        memory.buffers,
-    );
-    gauge(
-        "store_cache_bytes",
-        "Bytes of the ledger kept in memory for reading",
-        memory.cache,
-    );
-    gauge(
-        "store_file_bytes",
-        "Bytes of the ledger's table files",
-        memory.files,
-    );
-    gauge(
-        "scrub_height",
-        "Height that the background check has reached",
-        status.scrubbed_height,
-    );
-    let passed = u64::try_from(status.scrub_pass_nano / 1_000_000_000).unwrap_or(0);
-    gauge(
-        "scrub_pass_seconds",
-        "When the last full check ended, Unix time; 0 for never",
-        passed,
-    );
-
-    gauge(
-        "incidents",
-        "Damage found: see e2l incidents",
-        incidents.len() as u64,
-    );
-    gauge(
-        "incidents_open",
-        "Damage found and not repaired yet",
-        open.count() as u64,
-    );
-    gauge(
-        "evidence",
-        "Contradictions of others: see e2l evidence",
-        evidence.len() as u64,
-    );
-    let alarms = Family::<[(&str, &str); 2], Gauge>::default();
-    for kind in Kind::ALL {
+    let standstill = monitor.situation.lock().waits(Instant::now());
+    let unsigned = |seconds: i64| u64::try_from(seconds).unwrap_or(0);
+    let mut metrics = Metrics::new("e2l_peer");
+    #[rustfmt::skip]
+    let gauges = [
+        ("healthy", "1 if /healthz answers 200", u64::from(watched.health().is_ok())),
+        ("applied_height", "Newest executed block", status.applied_height),
+        ("final_height", "Newest final block", status.final_height),
+        ("sealed_height", "Newest block that every voter has endorsed", status.sealed_height),
+        ("standstill_seconds", "How long work has waited beyond block_timeout_ms without a final block", standstill.as_secs()),
+        ("raft_term", "Raft term", status.raft_term),
+        ("leads", "1 if this peer leads", u64::from(status.raft_role == "leader")),
+        ("votes", "1 if this peer votes in elections", u64::from(monitor.ordering.running().is_some())),
+        ("certificate_expiry_timestamp_seconds", "End of this peer's certificate", unsigned(status.certificate_expires)),
+        ("pool_envelopes", "Envelopes that wait for a block", status.pool_envelopes),
+        ("pool_bytes", "Size of those envelopes", status.pool_bytes),
+        ("pool_max_bytes", "Size at which senders get BUSY", pool.max_bytes as u64),
+        ("connections", "Established connections", watched.connections.count() as u64),
+        ("connections_max", "Limit of connections", connections.total as u64),
+        ("store_buffer_bytes", "The ledger's write buffers", memory.buffers),
+        ("store_cache_bytes", "The ledger's block cache", memory.cache),
+        ("store_file_bytes", "The ledger's table files", memory.files),
+        ("scrub_height", "Block that the integrity check has reached", status.scrubbed_height),
+        ("scrub_pass_timestamp_seconds", "End of the last full check; 0 for never", unsigned(status.scrub_pass_nano / 1_000_000_000)),
+        ("incidents", "Damage found: see e2l incidents", incidents.len() as u64),
+        ("incidents_open", "Damage that is not repaired yet", open.count() as u64),
+        ("evidence", "Proven contradictions: see e2l evidence", evidence.len() as u64),
+    ];
+    for (name, help, value) in gauges {
+        metrics.gauge(name, help, value as f64);
+    }
+    metrics.counter("transactions_total", "Final transactions", status.transactions);
+    metrics.counter("syncs_total", "Syncs of write-ahead logs", e2l_store::syncs());
+    let alarms = Kind::ALL.map(|kind| {
         let active = status.alarms.iter().filter(|alarm| alarm.code == kind.code());
-        let labels = [("code", kind.code()), ("severity", kind.severity())];
-        alarms
-            .get_or_create(&labels)
-            .set(i64::try_from(active.count()).unwrap_or(i64::MAX));
-    }
-    registry.register("alarms", "Active alarms: see e2l peer status", alarms);
-    let (reachable, endorsed, leader) = (OfActor::default(), OfActor::default(), OfActor::default());
-    if !status.leader.is_empty() {
-        leader.get_or_create(&[("actor", status.leader.clone())]).set(1);
-    }
-    for peer in &status.peers {
-        let label = [("actor", peer.actor.clone())];
-        reachable.get_or_create(&label).set(i64::from(peer.reachable));
-        let height = i64::try_from(peer.endorsed_height).unwrap_or(i64::MAX);
-        endorsed.get_or_create(&label).set(height);
-    }
-    registry.register(
-        "leader",
-        "1 for the actor whose peer leads, as this one knows",
-        leader,
+        (
+            [kind.code(), kind.severity()].map(str::to_owned),
+            active.count() as f64,
+        )
+    });
+    metrics.gauges(
+        "alarms",
+        "Active alarms: see e2l peer status",
+        ["code", "severity"],
+        alarms,
     );
-    registry.register("linked", "1 if the actor's peer answers", reachable);
-    registry.register(
+    let leader = (!status.leader.is_empty()).then(|| ([status.leader.clone()], 1.0));
+    metrics.gauges("leader", "1 for the actor whose peer leads", ["actor"], leader);
+    let of_peers = |value: fn(&PeerStatus) -> f64| {
+        status
+            .peers
+            .iter()
+            .map(move |peer| ([peer.actor.clone()], value(peer)))
+    };
+    let linked = of_peers(|peer| peer.reachable.into());
+    metrics.gauges("linked", "1 if the actor's peer answers", ["actor"], linked);
+    let endorsed = of_peers(|peer| peer.endorsed_height as f64);
+    metrics.gauges(
         "endorsed_height",
-        "Height that the actor's peer has endorsed",
+        "Block that the actor's peer has endorsed",
+        ["actor"],
         endorsed,
     );
-    let mut text = String::new();
-    encode(&mut text, &registry).map_err(|error| error.to_string())?;
-    Ok(text)
+    metrics.text()
 }

@@ -54,6 +54,7 @@ pub fn status(monitor: &Monitor) -> StatusReply {
             .unwrap_or_default()
             .to_owned(),
         peers: peers.collect(),
+        clock_nano: chain.process.now_nano(),
         pool_envelopes,
         pool_bytes,
         scrubbed_height: monitor.integrity.progress.height(),

@@ -9,8 +9,8 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 /// What a verifier trusts: a genesis that every actor has approved, and the first changes of its configuration, without a gap.
 #[derive(Debug)]
 pub struct Anchor {
-    network: Digest,
-    created_nano: i64,
+    /// The header of block 0.
+    genesis: Header,
     /// Ordered by height. The first is that of the genesis.
     versions: RwLock<Vec<ConfigVersion>>,
     /// How many versions resumes have dropped.
@@ -39,14 +39,18 @@ impl Anchor {
 
     /// Time of the genesis, nanoseconds since the Unix epoch.
     pub fn created_nano(&self) -> i64 {
-        self.created_nano
+        self.genesis.time_nano
+    }
+
+    /// The header of block 0.
+    pub fn genesis_header(&self) -> &Header {
+        &self.genesis
     }
 
     /// Trusts a genesis that the caller has checked.
     pub fn checked(genesis: &Genesis) -> Self {
         Self {
-            network: genesis.digest(),
-            created_nano: genesis.created_nano,
+            genesis: genesis.header(),
             versions: RwLock::new(vec![ConfigVersion::new(0, genesis.in_force(), None)]),
             dropped: AtomicUsize::default(),
             last_verified: Mutex::default(),
@@ -61,8 +65,7 @@ impl Anchor {
     /// A copy that knows only the configurations that begin at this height or below.
     pub fn up_to(&self, height: u64) -> Self {
         Self {
-            network: self.network,
-            created_nano: self.created_nano,
+            genesis: self.genesis.clone(),
             versions: RwLock::new(self.read(|versions| begun_by(versions, height).to_vec())),
             dropped: AtomicUsize::default(),
             last_verified: Mutex::default(),
@@ -71,7 +74,7 @@ impl Anchor {
 
     /// Hash of the genesis: what every signature names.
     pub fn network(&self) -> &Digest {
-        &self.network
+        &self.genesis.network
     }
 
     /// Every configuration that is known, in order.
@@ -162,12 +165,12 @@ impl Anchor {
     }
 
     pub(super) fn check_network(&self, header: &Header) -> Result<(), ProofError> {
-        if header.network == self.network {
+        if header.network == self.genesis.network {
             return Ok(());
         }
         Err(ProofError::OtherNetwork {
             found: header.network,
-            expected: self.network,
+            expected: self.genesis.network,
         })
     }
 
@@ -190,7 +193,7 @@ impl Anchor {
 
     /// Learns what another anchor of the same genesis knows, up to the first contradiction.
     pub fn learn_all(&self, other: &Self) {
-        if self.network == other.network {
+        if self.network() == other.network() {
             let versions = other.versions();
             let mut pairs = versions.iter().zip(versions.iter().skip(1));
             pairs.all(|(before, version)| self.append(&before.root, version.clone()));

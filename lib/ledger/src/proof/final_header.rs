@@ -66,6 +66,15 @@ impl FinalHeaderProof {
         }
     }
 
+    /// The proof of block 0. It needs no signature, because every founder has approved the genesis.
+    pub fn of_genesis(anchor: &Anchor) -> Self {
+        Self {
+            header: anchor.genesis_header().clone(),
+            descendants: Vec::new(),
+            signatures: BTreeMap::new(),
+        }
+    }
+
     /// All its headers, the lowest first.
     pub fn headers(&self) -> impl Iterator<Item = &Header> {
         std::iter::once(&self.header).chain(&self.descendants)
@@ -96,6 +105,14 @@ impl FinalHeaderProof {
 
     fn check(&self, anchor: &Anchor) -> Result<FinalHeader, ProofError> {
         anchor.check_network(&self.header)?;
+        if *self == Self::of_genesis(anchor) {
+            let founders = Vec::from_iter(anchor.config_at(0).voters().map(|(actor, _)| actor.name.clone()));
+            return Ok(FinalHeader {
+                header: self.header.clone(),
+                voters: founders.len(),
+                endorsed_by: founders,
+            });
+        }
         let certified = self.certified_header();
         self.check_chain(anchor.resumes_at(certified.height))?;
         self.headers()

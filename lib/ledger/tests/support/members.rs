@@ -151,6 +151,11 @@ impl Authority {
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.distinguished_name = rcgen::DistinguishedName::new();
         params.distinguished_name.push(DnType::CommonName, actor);
+        if actor == ENROLMENT {
+            params
+                .distinguished_name
+                .push(DnType::OrganizationalUnitName, "collectors only");
+        }
         params.not_before = rcgen::date_time_ymd(2025, 1, 1);
         params.not_after = rcgen::date_time_ymd(2125, 1, 1);
         let der = certificates.get(format!("authority of {actor}"), || {
@@ -210,6 +215,19 @@ pub fn authority(name: &str) -> Vec<u8> {
 pub fn issued_by(authority: &str, member: Member, year: i32) -> Identity {
     let none = Certificates::default();
     Authority::new(authority, &none).issue(member, year, &none)
+}
+
+/// The name of an authority that can issue only collectors' certificates.
+const ENROLMENT: &str = "enrolment";
+
+impl Members {
+    /// That authority, and a member of the provider from it.
+    pub fn enrolled(&self, role: Role, name: &str) -> (Vec<u8>, Identity) {
+        let authority = Authority::new(ENROLMENT, &self.certificates);
+        let (actor, name) = ("provider".to_owned(), name.to_owned());
+        let identity = authority.issue(Member { actor, role, name }, 2124, &self.certificates);
+        (authority.der, identity)
+    }
 }
 
 /// Three actors with an authority each.

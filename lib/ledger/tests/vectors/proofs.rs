@@ -156,6 +156,7 @@ pub fn compute(known: &Value) -> Value {
     vectors.order_of_changes();
     vectors.replaced_peer();
     vectors.resumes();
+    vectors.enrolment();
     let certificates = vectors.ledger.members.certificates.all();
     let certificates = certificates
         .iter()
@@ -475,6 +476,15 @@ impl Vectors {
 
     /// Two thirds of four and of five voters, and one signature less.
     fn quorums(&mut self) {
+        let mut genesis = FinalHeaderProof::of_genesis(&Anchor::new(&self.ledger.members.genesis).unwrap());
+        self.holds("final_header", "the genesis", &genesis);
+        genesis.header.state_root = Digest([9; 32]);
+        self.fails(
+            "final_header",
+            "the genesis with another state",
+            &genesis,
+            "TooFewEndorsements",
+        );
         const KIND: &str = "final_header";
         for (newcomers, quorum) in [(&["auditor"][..], 3), (&["auditor", "bank"], 4)] {
             let (mut ledger, founders) = (self.empty_ledger(), self.peers());
@@ -913,6 +923,41 @@ impl Vectors {
             "votes on one chain, with an invented header",
             &evidence(&chain[0], &invented),
             "Chain",
+        );
+    }
+
+    /// The provider gets an enrolment authority, and signs contradictions with certificates from it.
+    fn enrolment(&mut self) {
+        let (authority, collector) = self.ledger.members.enrolled(Role::Collector, "collector");
+        let (_, peer) = self.ledger.members.enrolled(Role::Peer, "peer");
+        let [developer, _, user] = self.peers();
+        let change = self.empty_ledger().change(&[&developer, &user], |next| {
+            next.actors[1].authorities.push(authority)
+        });
+        let [web, db] = ["web", "db"].map(|container| {
+            let header = self.ledger.batch(&[container]).header;
+            signed(header.clone(), header.digest(), &collector)
+        });
+        let [one, other] = [0, 1].map(|later| {
+            let mut header = self.ledger.blocks[0].proposal.header.clone();
+            header.leader = peer.certificate().member().clone();
+            header.time_nano += later;
+            signed(header.clone(), header.digest(), &peer)
+        });
+        let (batches, proposals) = (Evidence::Batches(web, db), Evidence::Proposals(one, other));
+        self.after(
+            &[&change],
+            "evidence",
+            "an enrolment authority's collector",
+            &batches,
+            "none",
+        );
+        self.after(
+            &[&change],
+            "evidence",
+            "an enrolment authority's peer",
+            &proposals,
+            "Certificate",
         );
     }
 

@@ -6,10 +6,10 @@ use serde::Serialize;
 
 /// Their names in its metrics.
 const NAMES: [&str; 4] = [
-    "e2l_collector_events",
-    "e2l_collector_batches",
-    "e2l_collector_latency_p50_microseconds",
-    "e2l_collector_latency_p99_microseconds",
+    "e2l_collector_final_events_total",
+    "e2l_collector_final_batches_total",
+    "e2l_collector_latency_p50_seconds",
+    "e2l_collector_latency_p99_seconds",
 ];
 
 /// Counts since its start.
@@ -44,13 +44,12 @@ impl Counted {
                 "run it again with --dir DIR, and see DIR/logs/collector-1.log",
             )
         })?;
-        let milliseconds = |micros: u64| micros as f64 / 1e3;
         Ok(Self {
-            events,
-            batches,
+            events: events as u64,
+            batches: batches as u64,
             latency_ms: Latency {
-                p50: milliseconds(p50),
-                p99: milliseconds(p99),
+                p50: p50 * 1e3,
+                p99: p99 * 1e3,
             },
         })
     }

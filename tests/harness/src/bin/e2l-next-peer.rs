@@ -3,7 +3,7 @@
 use e2l_ledger::EngineProfile;
 use e2l_peer::Engine;
 
-fn main() -> anyhow::Result<()> {
+fn main() -> std::process::ExitCode {
     let mut profile: EngineProfile = Engine::default().profile().clone();
     profile.engine.push_str(" of the next release");
     e2l_peer::program(Engine::new(profile))

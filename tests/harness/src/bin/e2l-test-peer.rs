@@ -8,7 +8,7 @@ use e2l_runtime::Runtime;
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-fn main() -> anyhow::Result<()> {
+fn main() -> std::process::ExitCode {
     e2l_peer::program(Engine::default().with_runtime(|| {
         let directory = std::env::var_os("E2L_TEST_CODE_CACHE").unwrap_or_default();
         Runtime::with_test_cache(directory.as_ref())

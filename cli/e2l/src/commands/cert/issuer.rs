@@ -68,6 +68,16 @@ fn sole_authority(home: &Path, in_use: Option<&Certificate>) -> CliResult<PathBu
             "name the directory of an authority that the network trusts: --authority DIR",
         )
     };
+    if found.is_empty() {
+        let what = format!(
+            "{} has no directory with ca.pem and ca.key; nothing was written",
+            home.display()
+        );
+        return Err(CliError::usage(
+            what,
+            "bring `ca/` back from offline storage, and name it: --authority DIR",
+        ));
+    }
     let [directory] = found.as_slice() else {
         return Err(doubt(format!(
             "{} holds {} authorities",

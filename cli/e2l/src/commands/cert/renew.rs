@@ -13,7 +13,7 @@ use time::OffsetDateTime;
 /// Certificates that get a successor.
 #[derive(Debug, Clone, clap::Args)]
 pub struct RenewArgs {
-    /// Certificates (PEM files), each with its key beside it under the same name, ending in `.key`. Files named ca.pem are skipped
+    /// Certificates (PEM files), each with its key beside it under the same name, ending in `.key`. Authorities are skipped
     #[arg(required = true, value_name = "CERTIFICATE")]
     pub certificates: Vec<PathBuf>,
     /// How long they hold, days [default: as long as the old ones did]
@@ -41,7 +41,10 @@ struct Renewal<'a> {
 /// Replaces each certificate and its key. All are issued before the first file is replaced.
 pub(super) fn run(args: &RenewArgs, settings: &Settings) -> CliResult<()> {
     // A pattern such as `actors/NAME/*/*.pem` also matches the authorities.
-    let members = args.certificates.iter().filter(|path| !path.ends_with("ca.pem"));
+    let members = args
+        .certificates
+        .iter()
+        .filter(|path| !path.ends_with("ca.pem") && !path.ends_with("enrolment.pem"));
     let renewals = members.map(|path| issue(path, args, settings));
     let renewals = renewals.collect::<CliResult<Vec<_>>>()?;
     if renewals.is_empty() {

@@ -2,7 +2,7 @@
 
 use crate::cache_dir::cache_dir;
 use crate::component::Component;
-use crate::contract_file::BILLING_CONTRACT;
+use crate::contract_file::ContractFile;
 use crate::error::{CliError, CliResult};
 use e2l_chaincode_builder::{Built, Package, SourceTree, build_tree};
 use e2l_ledger::validate_name;
@@ -81,7 +81,7 @@ pub fn kept() -> Option<PathBuf> {
 pub fn load_contract(path: &Path) -> CliResult<(Component, Option<Package>)> {
     // A directory may well have that name: this repository has one.
     if path == Path::new(e2l_billing::CHAINCODE) && !path.is_file() {
-        let component = Component::admit(BILLING_CONTRACT.to_vec(), "the billing contract of this release")?;
+        let component = ContractFile::Billing.load()?;
         return Ok((component, None));
     }
     let bytes = std::fs::read(path).map_err(|error| CliError::file("read", path, &error))?;

@@ -211,7 +211,7 @@ fn run_peer(step: &str, config: &Path, input: &[u8]) -> CliResult<Vec<u8>> {
         return Ok(output.stdout);
     }
     let said = String::from_utf8_lossy(&output.stderr);
-    let why = match said.trim().trim_start_matches("Error: ") {
+    let why = match said.trim().trim_start_matches("error: ") {
         "" => format!("e2l-peer has ended with {}", output.status),
         why => why.to_owned(),
     };

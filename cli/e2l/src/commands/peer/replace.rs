@@ -50,7 +50,7 @@ pub(super) async fn run(
     };
     propose(session, Change::ReplacePeer { actor, peer }, Vec::new(), life).await?;
     note_moved(session, &client)?;
-    session.note("next: start the new peer, and let the old one end by itself. See \"Replacing a peer\" in docs/how-to/governance.md");
+    session.note("next: start the new peer, and let the old one end by itself. See docs/how-to/restore.md");
     Ok(())
 }
 

@@ -6,11 +6,11 @@ use crate::error::{CliError, CliResult};
 use crate::peer_name::check_peer_name;
 use crate::session::Session;
 use e2l_ledger::governance::Change;
-use e2l_ledger::{Digest, Domain, InForce, Member};
+use e2l_ledger::{Digest, Domain, InForce, Member, is_enrolment_authority};
 use std::path::Path;
 
-/// Most authorities that an actor may have after it gets a new one: a former, a present and a next one.
-const MAX_APPROVED: usize = 3;
+/// Most authorities that an actor may have after it gets a new one: a present and a next one of each kind.
+const MAX_APPROVED: usize = 4;
 /// Largest new authority, in bytes of DER. Usual ones have less than 700.
 const MAX_APPROVED_BYTES: usize = 2048;
 
@@ -23,6 +23,22 @@ pub(super) fn read_certificate(path: &Path) -> CliResult<Vec<u8>> {
 /// The digest by which people compare an authority's certificate (DER).
 pub(crate) fn authority_digest(der: &[u8]) -> Digest {
     Domain::Certificate.hash(der)
+}
+
+/// Adds the actor's main or enrolment authorities, if `named` has none of that kind. The main ones come first.
+pub(super) fn with_other_kind(mut named: Vec<Vec<u8>>, actor: &str, config: &InForce) -> Vec<Vec<u8>> {
+    let kinds = Vec::from_iter(named.iter().map(|der| is_enrolment_authority(der)));
+    let present = config
+        .actor(actor)
+        .into_iter()
+        .flat_map(|actor| actor.authorities.iter());
+    named.extend(
+        present
+            .filter(|der| !kinds.contains(&is_enrolment_authority(der)))
+            .cloned(),
+    );
+    named.sort_by_key(|der| is_enrolment_authority(der));
+    named
 }
 
 /// Lines that show an actor's proposed authorities: the new ones, those that it keeps from `before`, and those that it loses.
@@ -43,7 +59,12 @@ pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForc
         ),
     ] {
         for der in group {
-            lines.extend([heading.clone(), authority_digest(der).to_string()]);
+            let kind = if is_enrolment_authority(der) {
+                "enrolment "
+            } else {
+                ""
+            };
+            lines.extend([format!("{kind}{heading}"), authority_digest(der).to_string()]);
         }
     }
     lines
@@ -100,7 +121,7 @@ pub(super) async fn check_cost(session: &Session, change: &Change) -> CliResult<
     }
 }
 
-/// Checks that a new actor gets only one authority. A second one could be the proposer's, and the new actor would not notice.
+/// Checks that a new actor gets only one main authority, and for its peer one enrolment authority. Another one could be the proposer's, and the new actor would not notice.
 /// A former actor may return with several authorities, but its peer needs a new name.
 ///
 /// # Errors
@@ -114,18 +135,27 @@ pub(super) async fn check_newcomer(session: &Session, change: &Change) -> CliRes
         && session.current_config().await?.actor(&newcomer.name).is_none()
     {
         check_peer_name(session, &Member::peer(&newcomer.name, &peer.name))
-            .map_err(|error| error.and_next("Then put that name into actor.json"))?;
+            .map_err(|error| error.and_next("Then put that name into the actor's file"))?;
     }
-    if newcomer.authorities.len() <= 1 || returns(session, &newcomer.name).await? {
+    let enrolling = newcomer
+        .authorities
+        .iter()
+        .filter(|der| is_enrolment_authority(der))
+        .count();
+    let is_usual =
+        enrolling <= usize::from(newcomer.peer.is_some()) && newcomer.authorities.len() <= enrolling + 1;
+    if is_usual || returns(session, &newcomer.name).await? {
         return Ok(());
     }
     let name = &newcomer.name;
     Err(CliError::refused(
         format!(
-            "the new actor `{name}` would get more than one certificate authority, so somebody else could sign in its name; \
+            "the new actor `{name}` would get more than one certificate authority of a kind, so somebody else could sign in its name; \
              nothing was approved"
         ),
-        format!("get actor.json from `{name}` itself, and propose it unchanged: e2l peer join actor.json"),
+        format!(
+            "get the file from `{name}` itself, and propose it unchanged: e2l peer join {name}.actor.json"
+        ),
     ))
 }
 

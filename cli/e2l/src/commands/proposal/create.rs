@@ -7,6 +7,7 @@ use super::labels::DroppedLabels;
 use super::quorum::AbsentVoters;
 use super::read::newest;
 use super::readable::{only_removes, sole_change};
+use crate::collector_name::collector_name;
 use crate::component::engine;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
@@ -39,7 +40,7 @@ pub enum CreateCommand {
     /// A key stays revoked, whatever certificate it gets: whoever had it needs a certificate with a new key, as `e2l cert
     /// renew` makes. A peer's signing key has no certificate: `e2l peer replace` retires it.
     Revoke {
-        /// Certificates (PEM files), their digests if they are on the ledger, or the digest of a key as key:DIGEST
+        /// Certificates (PEM files), their digests if they are on the ledger, collectors as ACTOR/NAME, or the digest of a key as key:DIGEST
         #[arg(required = true, value_name = "CERTIFICATE")]
         certificates: Vec<String>,
         #[command(flatten)]
@@ -48,11 +49,12 @@ pub enum CreateCommand {
     /// Set an actor's certificate authorities
     ///
     /// To rotate one, set the old and the new one together, renew the actor's certificates, and then set the new one
-    /// alone: what only the old one has issued is not trusted any more from then on.
+    /// alone: what only the old one has issued is not trusted any more from then on. The main authorities and
+    /// the enrolment authorities each stay as they are, unless you name one of their kind.
     Authorities {
         /// The actor
         of: String,
-        /// Certificates of all its authorities (PEM files)
+        /// Certificates of its authorities (PEM files), the newest last
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
         #[command(flatten)]
@@ -192,6 +194,7 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
                 .iter()
                 .map(|file| read_certificate(file))
                 .collect::<CliResult<Vec<_>>>()?;
+            let authorities = authorities::with_other_kind(authorities, of, &config);
             authorities::note_changes(session, of, &authorities, &config);
             let actor = of.clone();
             (Change::Authorities { actor, authorities }, life)
@@ -390,9 +393,9 @@ async fn key(session: &Session, text: &str) -> CliResult<(Digest, Option<Certifi
     if let Some(Ok(key)) = text.strip_prefix("key:").map(str::parse) {
         return Ok((key, None));
     }
-    let der = match text.parse() {
-        Err(_) => read_certificate(Path::new(text))?,
-        Ok(digest) => {
+    let der = match text.parse().ok().or(last_certificate_of(session, text).await?) {
+        None => read_certificate(Path::new(text))?,
+        Some(digest) => {
             let known = session
                 .verifier()?
                 .state_value(&StateKey::certificate(&digest))
@@ -415,6 +418,25 @@ async fn key(session: &Session, text: &str) -> CliResult<(Digest, Option<Certifi
         )
     })?;
     Ok((certificate.key_digest(), Some(certificate)))
+}
+
+/// The digest of the certificate with which the collector of this name has signed its last batch. `None` if the text names none, or a file.
+async fn last_certificate_of(session: &Session, text: &str) -> CliResult<Option<Digest>> {
+    let Ok(short) = collector_name(text);
+    let Some((actor, name)) = short.split_once('/').filter(|_| !Path::new(text).exists()) else {
+        return Ok(None);
+    };
+    let (member, listed) = (
+        format!("{actor}/collector/{name}"),
+        session.client().collectors().await?.collectors,
+    );
+    let Some(collector) = listed.iter().find(|collector| collector.member == member) else {
+        return Ok(None);
+    };
+    let (block, _) = session.verifier()?.block(collector.last_height).await?;
+    let mut envelopes = block.proposal.envelopes.iter();
+    let last = envelopes.rfind(|envelope| envelope.sender().to_string() == member);
+    Ok(last.map(|envelope| envelope.signature().certificate))
 }
 
 /// A program's digest, as `b3sum` prints it.

@@ -231,11 +231,7 @@ fn own_part(resume: &Resume, key: PublicKey) -> Result<&ResumeSigner> {
 
 /// Writes a file whole or not at all. Durable on return.
 fn replace_file(path: &Path, content: &[u8]) -> Result<()> {
-    let temporary = path.with_added_extension("new");
-    let written =
-        File::create(&temporary).and_then(|mut file| file.write_all(content).and_then(|()| file.sync_all()));
-    written.with_context(|| format!("cannot write {}", temporary.display()))?;
-    rename(&temporary, path)
+    Ok(e2l_identity::replace_file(path, content, 0o600)?)
 }
 
 fn rename(from: &Path, to: &Path) -> Result<()> {

@@ -4,7 +4,7 @@ use super::draft::Draft;
 use super::files::{self, Hex, ReportFile, SignedFile, VERSION, approve};
 use super::summary;
 use crate::error::CliResult;
-use e2l_identity::{ActorPlan, Identity, NetworkPlan, create_network, read_signing_key};
+use e2l_identity::{ActorPlan, Identity, Terms, create_network, read_signing_key};
 use e2l_ledger::proof::{ConfigChange, FinalHeaderProof, REPORTED_HEADERS, Report};
 use e2l_ledger::{
     Digest, EngineProfile, Genesis, Header, InForce, Limits, Policy, SignedVote, Signer, SigningKey, Vote,
@@ -26,25 +26,30 @@ impl Network {
         let directory = tempfile::tempdir().unwrap();
         let actors = ACTORS.iter().zip(7051..).map(|(name, port)| ActorPlan {
             name: (*name).to_owned(),
-            peer_address: format!("127.0.0.1:{port}"),
+            peer_address: Some(format!("127.0.0.1:{port}")),
+            votes: true,
             collectors: 0,
         });
-        let plan = NetworkPlan {
+        let terms = Terms {
             network: "test".to_owned(),
-            actors: actors.collect(),
             limits: Limits::default(),
             finality: Policy::TwoThirds,
             lifecycle: Policy::All,
             labels: BTreeSet::new(),
-            chaincode: None,
+            chaincodes: Vec::new(),
             engine: EngineProfile {
                 engine: "none".to_owned(),
                 architecture: "none".to_owned(),
                 configuration: Digest::ZERO,
             },
-            now: time::OffsetDateTime::now_utc(),
         };
-        let file = create_network(&directory.path().join("net"), &plan).unwrap();
+        let file = create_network(
+            &directory.path().join("net"),
+            &terms,
+            &Vec::from_iter(actors),
+            time::OffsetDateTime::now_utc(),
+        )
+        .unwrap();
         Self {
             directory,
             genesis: file.genesis,

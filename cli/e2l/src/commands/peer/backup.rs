@@ -1,0 +1,104 @@
+//! `e2l peer backup`. The directory is laid out as a peer's, and appears whole or not at all.
+
+use crate::error::{CliError, CliResult};
+use crate::session::Session;
+use futures::TryStreamExt;
+use std::fs::File;
+use std::io::{self, Write};
+use std::path::Path;
+
+/// The directories of a backup, the inner ones first.
+const DIRECTORIES: [&str; 4] = ["data/ledger", "data", "chaincode", ""];
+
+/// Writes a backup of the own actor's peer into a new directory.
+///
+/// # Errors
+/// The directory exists or cannot be written, or the peer does not send a whole backup.
+pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
+    if directory.exists() {
+        return Err(CliError::usage(
+            format!("{} exists", directory.display()),
+            "name a new directory",
+        ));
+    }
+    let failed = |error: io::Error| CliError::file("write", directory, &error);
+    let absolute = std::path::absolute(directory).map_err(failed)?;
+    let parent = absolute.parent().unwrap_or(&absolute);
+    std::fs::create_dir_all(parent).map_err(failed)?;
+    let mut unfinished = tempfile::Builder::new()
+        .prefix(".unfinished-backup-")
+        .tempdir_in(parent)
+        .map_err(failed)?;
+    let root = unfinished.path();
+    for name in DIRECTORIES {
+        std::fs::create_dir_all(root.join(name)).map_err(failed)?;
+    }
+    let peer = session.own_peer().await?;
+    let mut pieces = std::pin::pin!(peer.backup().await?);
+    let (mut height, mut bytes, mut names) = (0, 0, Vec::new());
+    while let Some(piece) = pieces.try_next().await? {
+        if !is_in_backup(&piece.path) {
+            return Err(CliError::refused(
+                "the peer sends a file that no backup has",
+                "compare the releases of e2l and the peer",
+            ));
+        }
+        let file = File::options()
+            .create(true)
+            .append(true)
+            .open(root.join(&piece.path));
+        file.and_then(|mut file| file.write_all(&piece.piece))
+            .map_err(failed)?;
+        (height, bytes) = (piece.height, bytes + piece.piece.len());
+        names.push(piece.path);
+        names.dedup();
+    }
+    for name in names.iter().map(String::as_str).chain(DIRECTORIES) {
+        File::open(root.join(name))
+            .and_then(|file| file.sync_all())
+            .map_err(failed)?;
+    }
+    std::fs::rename(root, directory).map_err(failed)?;
+    unfinished.disable_cleanup(true);
+    File::open(parent)
+        .and_then(|parent| parent.sync_all())
+        .map_err(failed)?;
+    let megabytes = bytes as f64 / 1e6;
+    Ok(writeln!(
+        io::stdout(),
+        "{}: the ledger up to height {height}, {megabytes:.1} MB",
+        directory.display()
+    )?)
+}
+
+/// Whether a path is that of a file in one of the backup's directories.
+fn is_in_backup(path: &str) -> bool {
+    match path.rsplit_once('/') {
+        Some((directory, name)) => {
+            ["data/ledger", "chaincode"].contains(&directory) && !["", ".", ".."].contains(&name)
+        }
+        None => path == "genesis.json",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_peer_cannot_write_outside_the_backup() {
+        assert!(
+            ["genesis.json", "data/ledger/000012.sst", "chaincode/a.wasm"]
+                .into_iter()
+                .all(super::is_in_backup)
+        );
+        let outside = [
+            "/etc/passwd",
+            "../a",
+            "chaincode/../../a",
+            "data/ledger/..",
+            "data/signer",
+            "peer.toml",
+            "",
+        ];
+        assert!(!outside.into_iter().any(super::is_in_backup));
+    }
+}

@@ -1,0 +1,247 @@
+//! The rules of tokens, and which key has enrolled under which name. Times are seconds since the Unix epoch.
+
+use e2l_ledger::{Digest, validate_name};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+const VERSION: u32 = 1;
+/// Most tokens that are valid at once.
+const MAX_TOKENS: usize = 1000;
+
+/// Why a peer does not enrol a collector, or change a token.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    /// No token, or several, have an id that begins so.
+    #[error("that is the id of {0} tokens, and must be of one: see `e2l token list`")]
+    Unknown(usize),
+    /// The pattern is not a name with stars.
+    #[error("`{0}` is no pattern of names: use lower-case letters, digits, hyphens and `*`")]
+    Pattern(String),
+    /// The token has expired already, or there are too many.
+    #[error(
+        "the token would have expired already, or {MAX_TOKENS} are valid: compare the clocks, or withdraw some"
+    )]
+    NotAdded,
+    /// The name does not match the token's pattern.
+    #[error(
+        "the token enrols `{names}`, and not `{name}`: set the collector's `name`, or run `e2l token create --names {name}`"
+    )]
+    OtherName {
+        /// The pattern.
+        names: String,
+        /// The collector's name.
+        name: String,
+    },
+    /// The token has no use left.
+    #[error("the token is used up: make another with `e2l token create`")]
+    UsedUp,
+    /// Another key has the name.
+    #[error(
+        "another collector is named `{0}`: set another `name`, or replace that collector with a token from `e2l token create --names {0}`"
+    )]
+    NameTaken(String),
+    /// The collector's key is revoked.
+    #[error("the collector's key is revoked: delete its key and certificate, and enrol it again")]
+    RevokedKey,
+    /// The caller is neither a token's holder nor an enrolled collector.
+    #[error(
+        "only a token, or an enrolled collector with its own key, gets a certificate: use `e2l token create`"
+    )]
+    NotEnrolled,
+    /// The peer lacks the authority's key.
+    #[error("this peer has no enrolment authority: {0} (docs/how-to/renew.md)")]
+    NoAuthority(String),
+    /// The peer's files fail.
+    #[error("the peer cannot enrol now: {0}")]
+    Broken(String),
+}
+
+impl Refusal {
+    /// For `map_err`.
+    pub fn broken(error: impl ToString) -> Self {
+        Self::Broken(error.to_string())
+    }
+}
+
+/// What a peer keeps of a token.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct TokenRecord {
+    /// Names that it can enrol; `*` stands for any characters.
+    pub names: String,
+    /// Last second of its validity.
+    pub expires: i64,
+    /// How many more collectors it can enrol.
+    pub uses: u32,
+    /// Names that it has enrolled.
+    pub enrolled: Vec<String>,
+}
+
+/// A collector that wants to enrol.
+pub struct Request<'a> {
+    /// The id of a valid token.
+    pub token: Digest,
+    /// Its name.
+    pub name: &'a str,
+    /// The digest of its key.
+    pub key: Digest,
+    /// Whether an authority of the actor has ever issued a certificate for this name and key.
+    pub has_had_name: bool,
+    /// Whether the ledger has batches of a collector of that name.
+    pub is_on_ledger: bool,
+}
+
+/// Tokens by id, and keys' digests by collector's name.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Register {
+    version: u32,
+    tokens: BTreeMap<Digest, TokenRecord>,
+    collectors: BTreeMap<String, Digest>,
+}
+
+impl Default for Register {
+    fn default() -> Self {
+        Self {
+            version: VERSION,
+            tokens: BTreeMap::new(),
+            collectors: BTreeMap::new(),
+        }
+    }
+}
+
+impl Register {
+    /// Reads its JSON.
+    pub fn parse(json: &[u8]) -> anyhow::Result<Self> {
+        let register: Self = serde_json::from_slice(json)?;
+        anyhow::ensure!(register.version == VERSION, "another release has written it");
+        Ok(register)
+    }
+
+    /// Whether it has this token, which has not expired.
+    pub fn is_valid(&self, id: &Digest, now: i64) -> bool {
+        self.tokens.get(id).is_some_and(|token| now <= token.expires)
+    }
+
+    /// The valid tokens.
+    pub fn tokens(&self, now: i64) -> Vec<(Digest, TokenRecord)> {
+        let valid = self.tokens.iter().filter(|(id, _)| self.is_valid(id, now));
+        valid.map(|(id, token)| (*id, token.clone())).collect()
+    }
+
+    /// Adds a token, and forgets the expired ones.
+    pub fn add(&mut self, id: Digest, token: TokenRecord, now: i64) -> Result<(), Refusal> {
+        if validate_name(&token.names.replace('*', "x")).is_err() || glob::Pattern::new(&token.names).is_err()
+        {
+            return Err(Refusal::Pattern(token.names));
+        }
+        self.tokens.retain(|_, token| now <= token.expires);
+        if token.expires < now || self.tokens.len() >= MAX_TOKENS {
+            return Err(Refusal::NotAdded);
+        }
+        self.tokens.entry(id).or_insert(token);
+        Ok(())
+    }
+
+    /// Removes the one token whose hexadecimal id begins so.
+    pub fn withdraw(&mut self, start: &str) -> Result<(Digest, TokenRecord), Refusal> {
+        let ids = self
+            .tokens
+            .keys()
+            .filter(|id| !start.is_empty() && id.to_string().starts_with(start));
+        match Vec::from_iter(ids.copied())[..] {
+            [id] => self.tokens.remove_entry(&id).ok_or(Refusal::Unknown(0)),
+            ref ids => Err(Refusal::Unknown(ids.len())),
+        }
+    }
+
+    /// Binds a name to a key, for one use of the token. Asking again with the same key is free, so a lost answer costs nothing.
+    ///
+    /// A name stays with its key. Otherwise any host with a cluster's token could take over another host's history. Only a token for exactly
+    /// that name gives it to a new key.
+    pub fn enrol(&mut self, request: &Request<'_>) -> Result<(), Refusal> {
+        let name = request.name.to_owned();
+        let token = self.tokens.get_mut(&request.token).ok_or(Refusal::NotEnrolled)?;
+        if !glob::Pattern::new(&token.names).is_ok_and(|pattern| pattern.matches(&name)) {
+            let names = token.names.clone();
+            return Err(Refusal::OtherName { names, name });
+        }
+        let holder = self.collectors.get(&name);
+        if holder.map_or(request.has_had_name, |holder| *holder == request.key) {
+            return Ok(());
+        }
+        if (holder.is_some() || request.is_on_ledger) && token.names != name {
+            return Err(Refusal::NameTaken(name));
+        }
+        token.uses = token.uses.checked_sub(1).ok_or(Refusal::UsedUp)?;
+        token.enrolled.push(name.clone());
+        self.collectors.insert(name, request.key);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn add(register: &mut Register, id: u8, names: &str, uses: u32) -> Result<(), Refusal> {
+        let token = TokenRecord {
+            names: names.to_owned(),
+            expires: 100,
+            uses,
+            enrolled: Vec::new(),
+        };
+        register.add(Digest([id; 32]), token, 0)
+    }
+
+    fn enrol(register: &mut Register, token: u8, name: &str, key: u8) -> Result<(), Refusal> {
+        register.enrol(&Request {
+            token: Digest([token; 32]),
+            name,
+            key: Digest([key; 32]),
+            has_had_name: false,
+            is_on_ledger: name == "node-old",
+        })
+    }
+
+    #[test]
+    fn a_token_is_limited_in_time_number_and_names() {
+        let register = &mut Register::default();
+        for pattern in ["", "Node", "a?", "[a]", "a**"] {
+            assert_eq!(
+                add(register, 1, pattern, 1),
+                Err(Refusal::Pattern(pattern.to_owned()))
+            );
+        }
+        add(register, 1, "node-*", 2).unwrap();
+        assert!(register.is_valid(&Digest([1; 32]), 100) && !register.is_valid(&Digest([1; 32]), 101));
+        assert!(matches!(
+            enrol(register, 1, "db", 1),
+            Err(Refusal::OtherName { .. })
+        ));
+        for (name, key) in [("node-1", 1), ("node-1", 1), ("node-2", 2), ("node-1", 1)] {
+            enrol(register, 1, name, key).unwrap();
+        }
+        assert_eq!(enrol(register, 1, "node-3", 3), Err(Refusal::UsedUp));
+        assert_eq!(register.withdraw("02").unwrap_err(), Refusal::Unknown(0));
+        assert_eq!(
+            register.withdraw("0101").unwrap().1.enrolled,
+            ["node-1", "node-2"]
+        );
+        assert_eq!(enrol(register, 1, "node-1", 1), Err(Refusal::NotEnrolled));
+    }
+
+    #[test]
+    fn only_a_token_for_exactly_its_name_replaces_a_collector() {
+        let register = &mut Register::default();
+        add(register, 1, "*", 9).unwrap();
+        enrol(register, 1, "node-1", 1).unwrap();
+        for (id, name) in [(2, "node-1"), (3, "node-old")] {
+            assert_eq!(
+                enrol(register, 1, name, id),
+                Err(Refusal::NameTaken(name.to_owned()))
+            );
+            add(register, id, name, 1).unwrap();
+            enrol(register, id, name, id).unwrap();
+        }
+        assert!(enrol(register, 1, "node-1", 1).is_err());
+    }
+}

@@ -1,0 +1,109 @@
+//! A backup of a running peer: a RocksDB checkpoint of its ledger, with the genesis and the components that the genesis names.
+//!
+//! It has no key, Raft log or signer file. So nobody can start the old peer from it, only a new one.
+
+use crate::base::PeerOptions;
+use crate::chain::Chain;
+use anyhow::{Context, Result};
+use e2l_client::wire::BackupReply;
+use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use tokio::io::AsyncReadExt;
+use tokio::sync::{Mutex, OwnedMutexGuard};
+
+/// Most bytes of a file in one message.
+const PIECE_BYTES: u64 = 256 << 10;
+
+/// Makes one backup at a time.
+pub struct Backups {
+    chain: Arc<Chain>,
+    options: PeerOptions,
+    turn: Arc<Mutex<()>>,
+}
+
+/// A checkpoint's directory. Dropping it removes that: its links keep compacted files on the disk.
+struct Checkpoint {
+    directory: PathBuf,
+    _turn: OwnedMutexGuard<()>,
+}
+
+impl Drop for Checkpoint {
+    fn drop(&mut self) {
+        // The next backup tries again.
+        let _ = std::fs::remove_dir_all(&self.directory);
+    }
+}
+
+impl Backups {
+    /// Also removes the checkpoint that a crash has left.
+    pub fn new(chain: Arc<Chain>, options: &PeerOptions) -> Self {
+        let _ = std::fs::remove_dir_all(options.data_dir.join("checkpoint"));
+        Self {
+            chain,
+            options: options.clone(),
+            turn: Arc::default(),
+        }
+    }
+
+    /// Takes a checkpoint, and returns the backup's files in pieces. `None` while another backup is under way.
+    ///
+    /// # Errors
+    /// The checkpoint cannot be written, or a directory cannot be read.
+    pub async fn start(&self) -> Result<Option<BoxStream<'static, io::Result<BackupReply>>>> {
+        let Ok(turn) = self.turn.clone().try_lock_owned() else {
+            return Ok(None);
+        };
+        let checkpoint = Checkpoint {
+            directory: self.options.data_dir.join("checkpoint"),
+            _turn: turn,
+        };
+        let (store, height) = (self.chain.store.clone(), self.chain.store.tip()?.height);
+        let take = move || {
+            std::fs::create_dir(&checkpoint.directory)?;
+            store.checkpoint(&checkpoint.directory.join("ledger"))?;
+            anyhow::Ok(checkpoint)
+        };
+        let checkpoint = self.chain.process.blocking(take).await??;
+        let mut files = vec![("genesis.json".to_owned(), self.options.genesis.clone())];
+        if self.options.chaincode_dir.exists() {
+            files.extend(files_in(&self.options.chaincode_dir, "chaincode")?);
+        }
+        files.extend(files_in(&checkpoint.directory.join("ledger"), "data/ledger")?);
+        let pieces = stream::iter(files).flat_map(move |(name, path)| {
+            // The stream owns the checkpoint.
+            let _ = &checkpoint;
+            pieces_of(path).map_ok(move |piece| BackupReply {
+                path: name.clone(),
+                piece: piece.into(),
+                height,
+            })
+        });
+        Ok(Some(pieces.boxed()))
+    }
+}
+
+/// The files of a directory, each with its path in the backup.
+fn files_in(directory: &Path, prefix: &str) -> Result<Vec<(String, PathBuf)>> {
+    let entries = std::fs::read_dir(directory).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+    let entries = entries.with_context(|| format!("cannot read {}", directory.display()))?;
+    let named = entries
+        .iter()
+        .map(|entry| (format!("{prefix}/{}", entry.file_name().display()), entry.path()));
+    Ok(named.filter(|(_, path)| path.is_file()).collect())
+}
+
+/// A file's content. The last piece is short, and may be empty.
+fn pieces_of(path: PathBuf) -> impl stream::Stream<Item = io::Result<Vec<u8>>> {
+    let opened = stream::once(tokio::fs::File::open(path));
+    let pieces = opened.map_ok(|file| {
+        stream::try_unfold(Some(file), |file| async {
+            let Some(mut file) = file else { return Ok(None) };
+            let mut piece = Vec::new();
+            let length = (&mut file).take(PIECE_BYTES).read_to_end(&mut piece).await?;
+            io::Result::Ok(Some((piece, (length as u64 == PIECE_BYTES).then_some(file))))
+        })
+    });
+    pieces.try_flatten()
+}

@@ -1,0 +1,106 @@
+//! A client of the `Administration` service. Only the own actor's peer offers it, so there is no failover.
+
+use crate::channel::{Channel, connect_lazy};
+use crate::error::ClientError;
+use crate::status::status_error;
+use crate::target::Target;
+use crate::wire::{self, administration_client};
+use e2l_ledger::Certificate;
+use futures::stream::{self, Stream};
+use std::time::Duration;
+use tonic::{Response, Status};
+
+/// Longest wait for an answer, or for a backup's next piece. A peer flushes its database before the first piece.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Connects at the first call. Every call fails with what [`ClientError`] says.
+pub struct AdministrationClient {
+    target: Target,
+    stub: administration_client::AdministrationClient<Channel>,
+}
+
+impl AdministrationClient {
+    /// A client of this peer. Inside a Tokio runtime only.
+    pub fn new(target: Target) -> Self {
+        Self {
+            stub: administration_client::AdministrationClient::new(connect_lazy(&target)),
+            target,
+        }
+    }
+
+    /// Whether the peer has refused this side's certificate in the last handshake.
+    pub fn is_refused(&self) -> bool {
+        self.target.refusal().is_some()
+    }
+
+    /// Asks for a collector's certificate for an Ed25519 public key. `previous` shows that this key has had the name before.
+    pub async fn enrol(
+        &self,
+        key: &[u8],
+        previous: Option<&Certificate>,
+    ) -> Result<wire::EnrolReply, ClientError> {
+        let request = wire::EnrolRequest {
+            key: key.to_vec().into(),
+            previous: previous.map_or(&[][..], Certificate::der).to_vec().into(),
+        };
+        self.call("enrol", self.stub.clone().enrol(request)).await
+    }
+
+    /// Makes a token usable. Returns the enrolment authority, DER.
+    pub async fn create_token(&self, token: wire::Token) -> Result<Vec<u8>, ClientError> {
+        let reply = self
+            .call("create a token", self.stub.clone().create_token(token))
+            .await?;
+        Ok(reply.authority.into())
+    }
+
+    /// The tokens that have not expired.
+    pub async fn tokens(&self) -> Result<Vec<wire::Token>, ClientError> {
+        let request = wire::ListTokensRequest {};
+        Ok(self
+            .call("list tokens", self.stub.clone().list_tokens(request))
+            .await?
+            .tokens)
+    }
+
+    /// Ends the token whose hexadecimal id begins so, and returns it.
+    pub async fn withdraw_token(&self, id: &str) -> Result<Vec<wire::Token>, ClientError> {
+        let request = wire::WithdrawTokenRequest { id: id.to_owned() };
+        Ok(self
+            .call("withdraw a token", self.stub.clone().withdraw_token(request))
+            .await?
+            .tokens)
+    }
+
+    /// The pieces of a backup. It is whole if the stream ends without an error.
+    pub async fn backup(
+        &self,
+    ) -> Result<impl Stream<Item = Result<wire::BackupReply, ClientError>>, ClientError> {
+        let pieces = self
+            .call("backup", self.stub.clone().backup(wire::BackupRequest {}))
+            .await?;
+        Ok(stream::try_unfold(pieces, async |mut pieces| {
+            let next = self
+                .call("backup", async { pieces.message().await.map(Response::new) })
+                .await?;
+            Ok(next.map(|piece| (piece, pieces)))
+        }))
+    }
+
+    async fn call<T>(
+        &self,
+        call: &'static str,
+        answer: impl Future<Output = Result<Response<T>, Status>>,
+    ) -> Result<T, ClientError> {
+        let address = self.target.address();
+        match tokio::time::timeout(TIMEOUT, answer).await {
+            Ok(Ok(response)) => Ok(response.into_inner()),
+            Ok(Err(status)) => Err(status_error(address, &status, self.target.trouble().get())),
+            Err(_) => Err(ClientError::Timeout {
+                address: address.to_owned(),
+                call,
+                after: TIMEOUT,
+            }),
+        }
+    }
+}
