@@ -10,7 +10,7 @@ use e2l_identity::{
     introduction_config, read_genesis, read_signing_key, replace_file, unix_now,
 };
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{Certificate, GenesisFile, Member, Signer, is_enrolment_authority};
+use e2l_ledger::{Certificate, GenesisFile, Member, Signer};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -221,11 +221,7 @@ async fn renew_if_due(
     file: &Path,
 ) -> Result<(), EnrolmentError> {
     let (config, actor) = (anchor.newest(), &own.member().actor);
-    let authorities = config
-        .actor(actor)
-        .into_iter()
-        .flat_map(|actor| actor.authorities.iter());
-    let enrolling = Vec::from_iter(authorities.filter(|der| is_enrolment_authority(der)));
+    let enrolling = config.enrolment_authorities(actor);
     let Some(issuer) = enrolling.iter().position(|der| own.is_issued_by(der)) else {
         return Ok(());
     };
@@ -235,7 +231,7 @@ async fn renew_if_due(
         return Ok(());
     };
     let reply = peer.enrol(own.key(), None).await?;
-    let is_trusted = enrolling.iter().any(|der| **der == reply.authority);
+    let is_trusted = enrolling.iter().any(|der| *der == reply.authority);
     if !is_trusted || !is_issued_for(&reply, own.member(), own.key()) {
         return Err(EnrolmentError::Denied(
             "the peer's answer is no certificate for this collector".to_owned(),

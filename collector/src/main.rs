@@ -42,7 +42,7 @@ struct Arguments {
     compile_into: Option<PathBuf>,
 }
 
-/// What it does besides.
+/// Subcommands of `e2l-collector`.
 #[derive(clap::Subcommand)]
 enum Tool {
     /// Ask the running collector whether it is healthy; needs `metrics.listen`

@@ -105,7 +105,7 @@ impl Stage {
     }
 }
 
-/// What a screen prints before its last command.
+/// Marker in a screen's output, printed before its last command.
 const FOLLOWING: &str = "the screen is at its end";
 
 impl Drop for Stage {

@@ -1,4 +1,4 @@
-//! What an operator meets: settings as orchestrators give them, slips at the first start, `doctor`, and backups.
+//! Operating the daemons: settings from the environment, errors at the first start, `doctor`, and backups.
 
 use e2l_tests::{
     Background, CollectorProcess, HostClock, Network, PATIENCE, binary, copy_dir, free_addresses, said, skip,

@@ -34,7 +34,7 @@ impl ContractFile {
     /// The contracts of a genesis: the named ones, else the events contract as [`find`](Self::find) has it, and the billing contract.
     ///
     /// # Errors
-    /// What is named is no file.
+    /// A path is not a file.
     pub fn of_genesis(named: &[PathBuf]) -> CliResult<Vec<Self>> {
         match named {
             [] => Ok(vec![Self::find(None)?, Self::Billing]),

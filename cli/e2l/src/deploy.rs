@@ -21,7 +21,7 @@ use time::OffsetDateTime;
 /// A peer's data directory, relative to its `peer.toml`.
 const DATA_DIR: &str = "data";
 
-/// What founders agree on, as a command names it.
+/// The terms of a genesis, before its contracts are loaded.
 #[derive(Debug, Clone)]
 pub struct TermsOptions {
     /// The network's name.

@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// Name of an actor's own copy of its [`ActorFile`], in its directory.
 pub const NEW_ACTOR_FILE: &str = "actor.json";
 
-/// What `e2l network prepare` writes for the other actors. It holds no secret.
+/// An actor's public file, written by `e2l network prepare`. It holds no secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ActorFile {

@@ -29,7 +29,6 @@ pub struct Session {
     client: LedgerClient,
     genesis: Arc<GenesisFile>,
     anchor: Arc<Anchor>,
-    network: Digest,
     identity: Arc<Identity>,
     format: Format,
     chaincode_dir: Option<PathBuf>,
@@ -80,7 +79,6 @@ impl Session {
         Ok(Self {
             client: LedgerClient::following(peers, &tls, options, introduction)?,
             anchor,
-            network: material.genesis.genesis.digest(),
             genesis: material.genesis,
             read_limit: settings.read_limit,
             identity: Arc::new(identity),
@@ -183,8 +181,7 @@ impl Session {
 
     /// How much memory each actor's recordings may take. The caller's own actor has no limit, unless the caller has set one.
     pub fn read_limit(&self) -> ReadLimit {
-        self.read_limit_for_all()
-            .trusting(&self.identity.certificate().member().actor)
+        self.read_limit_for_all().trusting(self.actor())
     }
 
     /// Like [`read_limit`](Self::read_limit), but it applies to the caller's own actor too.
@@ -280,7 +277,7 @@ impl Session {
     /// # Errors
     /// No peer answers, or the actor has none.
     pub async fn own_peer(&self) -> CliResult<AdministrationClient> {
-        let actor = &self.identity.certificate().member().actor;
+        let actor = self.actor();
         let is_up = async || {
             let Ok(config) = self.current_config().await else {
                 return false;
@@ -316,6 +313,11 @@ impl Session {
         &self.identity
     }
 
+    /// Name of the caller's actor.
+    pub fn actor(&self) -> &str {
+        &self.identity.certificate().member().actor
+    }
+
     /// File of the last checkpoint, if one is named.
     pub fn checkpoint(&self) -> Option<&Path> {
         self.checkpoint.as_deref()
@@ -323,7 +325,7 @@ impl Session {
 
     /// Header of the genesis.
     pub fn genesis_header(&self) -> Header {
-        self.genesis.genesis.header()
+        self.anchor.genesis_header().clone()
     }
 
     /// The newest configuration that was proven so far; the genesis's at first.
@@ -333,7 +335,7 @@ impl Session {
 
     /// Hash of the genesis.
     pub fn network(&self) -> Digest {
-        self.network
+        *self.anchor.network()
     }
 
     /// Number of voting actors.
@@ -396,10 +398,12 @@ impl Material {
         let config = &material.genesis.genesis.config;
         let has_joined = |actor: &str| material.joined.as_ref().is_some_and(|peer| peer.actor == actor);
         // An actor without a peer may have joined, too.
-        let own = read_certificate(&material.certificate)
-            .ok()
-            .and_then(|der| Certificate::parse(&der).ok());
-        let is_own = |actor: &str| own.as_ref().is_some_and(|own| own.member().actor == actor);
+        let is_own = |actor: &str| {
+            let own = read_certificate(&material.certificate)
+                .ok()
+                .and_then(|der| Certificate::parse(&der).ok());
+            own.is_some_and(|own| own.member().actor == actor)
+        };
         let is_unknown =
             |actor: &&String| config.actor(actor).is_none() && !has_joined(actor) && !is_own(actor);
         match material.prefer.iter().find(is_unknown) {

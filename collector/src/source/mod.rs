@@ -172,7 +172,7 @@ pub enum SourceError {
     Unreachable {
         /// Its address.
         address: String,
-        /// Why.
+        /// The I/O error.
         source: std::io::Error,
     },
     /// A recording cannot be read.

@@ -1,4 +1,4 @@
-//! What `doctor` checks in every program, and how it reports: one finding for each topic, and what to do about it.
+//! Diagnostic checks that the `doctor` commands share. The report has one finding for each topic, with its next step.
 
 use crate::{ClientError, ClientOptions, Introduction, LedgerClient, PeerAddress};
 use e2l_identity::{EndsIn, ExpectedPeer, Expiry, Identity, client_config, introduction_config, unix_now};

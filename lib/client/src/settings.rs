@@ -17,7 +17,7 @@ pub enum SettingsError {
     Read {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: std::io::Error,
     },
     /// A setting is unknown, or its value makes no sense.
@@ -25,7 +25,7 @@ pub enum SettingsError {
     Invalid {
         /// The file, or the variable.
         place: String,
-        /// What is wrong.
+        /// The error message.
         message: String,
     },
 }

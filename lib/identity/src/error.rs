@@ -28,7 +28,7 @@ pub enum IdentityError {
     Genesis {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// The error message.
         why: String,
     },
     /// A genesis and a certificate do not belong together.

@@ -53,7 +53,7 @@ pub struct ChaincodePlan {
     pub component: Vec<u8>,
 }
 
-/// What the founders agree on, besides who they are.
+/// The terms of a genesis: its configuration without the actors.
 #[derive(Debug, Clone)]
 pub struct Terms {
     /// The network's name: the trust domain of every certificate.
@@ -68,7 +68,7 @@ pub struct Terms {
     pub labels: BTreeSet<String>,
     /// Contracts that are active from the first block on.
     pub chaincodes: Vec<ChaincodePlan>,
-    /// What executes them.
+    /// Profile of the WebAssembly engine that executes the contracts.
     pub engine: EngineProfile,
 }
 

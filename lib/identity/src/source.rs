@@ -27,7 +27,7 @@ pub enum IdentityOrigin {
 }
 
 impl IdentityOrigin {
-    /// What a daemon's settings name: the agent if there is one, else the files.
+    /// A daemon's identity source: the SPIFFE agent if one is configured, else the files.
     pub fn of(certificate: &Path, key: &Path, agent: Option<&WorkloadOptions>) -> Self {
         match agent {
             Some(agent) => Self::Workload(agent.clone()),

@@ -1,7 +1,7 @@
 //! An enrolment token: with it a collector finds its actor's peer, recognises the network, and gets its first certificate.
 //!
 //! ```text
-//!   NETWORK.ACTOR.PIN.SECRET@HOST:PORT
+//!   e2l1.NETWORK.ACTOR.PIN.SECRET@HOST:PORT
 //! ```
 //!
 //! The secret is the seed of an Ed25519 key, which the collector proves in the TLS handshake. So the secret is never sent, and the peer
@@ -16,7 +16,7 @@ use std::str::FromStr;
 use time::OffsetDateTime;
 use zeroize::Zeroizing;
 
-/// What precedes the seed in an Ed25519 key of PKCS #8 (RFC 8410, section 7).
+/// DER prefix of the seed in an Ed25519 key of PKCS #8 (RFC 8410, section 7).
 const PKCS8_PREFIX: &[u8] = b"\x30\x2e\x02\x01\x00\x30\x05\x06\x03\x2b\x65\x70\x04\x22\x04\x20";
 /// Names the form of a token's text.
 const VERSION: &str = "e2l1";
@@ -54,7 +54,7 @@ impl Token {
         Ok(self.identity("any")?.certificate().key_digest())
     }
 
-    /// What a collector shows to enrol under this name: the token's key, in a certificate that nobody trusts.
+    /// The TLS client identity for enrolling under `name`: the token's key, in a certificate from a throwaway CA.
     ///
     /// # Errors
     /// The name cannot be used, or there is no randomness.

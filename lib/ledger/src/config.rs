@@ -2,7 +2,7 @@
 
 use crate::address::InvalidAddress;
 use crate::canonical::Canonical;
-use crate::certificate::check_authority;
+use crate::certificate::{check_authority, is_enrolment_authority};
 use crate::collector_code::ReplacedCollector;
 use crate::governance::{GOVERNANCE, PROPOSAL_MAX_BYTES};
 use crate::hash::{Digest, Domain};
@@ -336,6 +336,18 @@ impl NetworkConfig {
     /// An actor by name.
     pub fn actor(&self, name: &str) -> Option<&ActorConfig> {
         self.actors.iter().find(|actor| actor.name == name)
+    }
+
+    /// An actor's enrolment authorities (DER), in the order of its `authorities`. Empty for an unknown actor.
+    pub fn enrolment_authorities(&self, actor: &str) -> Vec<Vec<u8>> {
+        let authorities = self
+            .actor(actor)
+            .into_iter()
+            .flat_map(|actor| actor.authorities.iter());
+        authorities
+            .filter(|der| is_enrolment_authority(der))
+            .cloned()
+            .collect()
     }
 
     /// An active chaincode by name.

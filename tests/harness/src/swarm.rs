@@ -128,7 +128,7 @@ impl Drop for Swarm {
     }
 }
 
-/// What the names of the bridge and the hosts begin with. At most 11 letters: a network interface's name has 15.
+/// Name prefix of the bridge and the hosts. At most 11 letters: a network interface's name has 15.
 fn name() -> String {
     format!("e2l{}", std::process::id())
 }

@@ -1,4 +1,4 @@
-//! What `make dist` and `make images` make.
+//! The release artefacts of `make dist` and `make images`.
 
 use super::{IMAGES, Stage, VERSION};
 use e2l_ledger::Domain;

@@ -76,7 +76,7 @@ pub async fn corrected<S: Source>(
 
 /// The caller's actor.
 pub fn caller(session: &Session) -> String {
-    session.signer().certificate().member().actor.clone()
+    session.actor().to_owned()
 }
 
 /// Which tariff is meant.

@@ -13,7 +13,7 @@ use std::process::Command;
 /// Where the Debian packages keep each daemon's directory.
 const INSTALLED: [&str; 2] = ["/var/lib/e2l/peer", "/var/lib/e2l/collector"];
 
-/// What is checked.
+/// Arguments of `e2l doctor`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct DoctorArgs {
     /// Directories of peers and collectors [default: those of the packages, in /var/lib/e2l]

@@ -73,7 +73,7 @@ pub struct InitArgs {
     pub name: String,
 }
 
-/// What founders agree on.
+/// Options that set the terms of a genesis.
 #[derive(Debug, Clone, clap::Args)]
 pub struct TermsArgs {
     /// Voters whose signatures make a block final: two-thirds, majority or all

@@ -156,10 +156,6 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
     }
 }
 
-fn own_actor(session: &Session) -> String {
-    session.signer().certificate().member().actor.clone()
-}
-
 fn new_actor(session: &Session, path: &Path) -> CliResult<NewActor> {
     let (file, config) = (ActorFile::read(path)?, session.config());
     if file.network == config.network {

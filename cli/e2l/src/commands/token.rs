@@ -14,7 +14,7 @@ use std::time::Duration;
 /// Hexadecimal digits of a token's id that are shown.
 const ID_DIGITS: usize = 8;
 
-/// What to do with tokens.
+/// Subcommands of `e2l token`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum TokenCommand {
     /// Print a new token, with which collectors get their certificates from your peer. It is a secret
@@ -67,11 +67,11 @@ pub async fn run(session: &Session, command: &TokenCommand) -> CliResult<()> {
 
 async fn create(session: &Session, names: &str, uses: u32, ttl: Duration) -> CliResult<()> {
     let peer = session.own_peer().await?;
-    let (config, actor) = (session.config(), &session.signer().certificate().member().actor);
+    let (config, actor) = (session.config(), session.actor());
     let own = config.actor(actor).and_then(|actor| actor.peer.as_ref());
     let mut token = Token {
         network: config.network.clone(),
-        actor: actor.clone(),
+        actor: actor.to_owned(),
         address: own.map(|peer| peer.address.clone()).unwrap_or_default(),
         pin: Digest::ZERO,
         secret: rand::rng().random::<[u8; 32]>().into(),

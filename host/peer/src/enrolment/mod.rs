@@ -14,7 +14,7 @@ use crate::chain::Chain;
 use anyhow::{Context, Result};
 use e2l_client::wire::EnrolReply;
 use e2l_identity::{Authority, Trust, Validity, replace_file};
-use e2l_ledger::{Certificate, Digest, InForce, Member, Role, is_enrolment_authority};
+use e2l_ledger::{Certificate, Digest, InForce, Member, Role};
 use parking_lot::{Mutex, RwLock};
 use register::{Register, Request};
 use std::io::ErrorKind;
@@ -149,7 +149,8 @@ impl Enrolment {
     fn may_renew(&self, caller: &Certificate, config: &InForce) -> bool {
         self.is_own_collector(caller.member())
             && caller.check(config, self.chain.process.now_nano()).is_ok()
-            && enrolment_authorities(config, &caller.member().actor)
+            && config
+                .enrolment_authorities(&caller.member().actor)
                 .iter()
                 .any(|der| caller.is_issued_by(der))
     }
@@ -199,19 +200,8 @@ impl Trust for Enrolment {
 /// # Errors
 /// The file cannot be used, or the configuration has no such authority.
 pub fn load_authority(config: &InForce, actor: &str, key: &Path) -> Result<Authority, Refusal> {
-    let loaded = Authority::among(actor, &enrolment_authorities(config, actor), key);
+    let loaded = Authority::among(actor, &config.enrolment_authorities(actor), key);
     let untrusted = || format!("{} is not the key of one that the network trusts", key.display());
     let found = loaded.map_err(|error| Refusal::NoAuthority(error.to_string()))?;
     found.ok_or_else(|| Refusal::NoAuthority(untrusted()))
-}
-
-fn enrolment_authorities(config: &InForce, actor: &str) -> Vec<Vec<u8>> {
-    let authorities = config
-        .actor(actor)
-        .into_iter()
-        .flat_map(|actor| actor.authorities.iter());
-    authorities
-        .filter(|der| is_enrolment_authority(der))
-        .cloned()
-        .collect()
 }

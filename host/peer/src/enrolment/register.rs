@@ -63,7 +63,7 @@ impl Refusal {
     }
 }
 
-/// What a peer keeps of a token.
+/// The stored record of an enrolment token. It holds no secret.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TokenRecord {
     /// Names that it can enrol; `*` stands for any characters.
@@ -86,7 +86,7 @@ pub struct Request<'a> {
     pub key: Digest,
     /// Whether an authority of the actor has ever issued a certificate for this name and key.
     pub has_had_name: bool,
-    /// Whether the ledger has batches of a collector of that name.
+    /// The ledger has a committed batch under the requested collector name.
     pub is_on_ledger: bool,
 }
 

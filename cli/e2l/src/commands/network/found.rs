@@ -189,6 +189,7 @@ pub fn assemble(args: &AssembleArgs) -> CliResult<()> {
     for line in summary(&signed.genesis) {
         say!("{}", wrapped(&sanitise(&line), 80, "    "));
     }
+    say!("Hash {}", signed.genesis.digest());
     say!("\nnext: compare that hash with every founder, by phone or in person.");
     say!("      If you agree to all this, send them this file, put theirs beside it,");
     say!("      and run `e2l network finish {}`:", shell_quote(&args.dir));
@@ -301,7 +302,7 @@ fn read_signed(path: &Path) -> CliResult<GenesisFile> {
     })
 }
 
-/// What is wrong with another founder's file, and the next step.
+/// Checks the network name and the timestamp of a founder's file. The error is a message and a next step.
 fn check_founder(file: &ActorFile, own: &ActorFile) -> Result<(), (String, String)> {
     let name = &file.actor.name;
     if file.network != own.network {
@@ -352,8 +353,7 @@ fn check_together(actors: &[e2l_ledger::governance::NewActor], directory: &Path)
 }
 
 fn disagreement(path: &Path, own: &Genesis, other: &Genesis) -> CliError {
-    let [own, other] =
-        [own, other].map(|genesis| Vec::from_iter(summary(genesis).into_iter().rev().skip(1).rev()));
+    let (own, other) = (summary(own), summary(other));
     let only = |whose: &str, lines: &[String], others: &[String]| {
         let missing = lines.iter().filter(|line| !others.contains(line));
         String::from_iter(missing.map(|line| format!("\n{whose} {}", sanitise(line.trim()))))
@@ -369,7 +369,7 @@ fn disagreement(path: &Path, own: &Genesis, other: &Genesis) -> CliError {
     )
 }
 
-/// Everything that a founder agrees to. The last line has the hash.
+/// The genesis as lines of text, for a founder to read before signing.
 fn summary(genesis: &Genesis) -> Vec<String> {
     let config = &genesis.config;
     let mut lines = vec![format!(
@@ -422,7 +422,6 @@ fn summary(genesis: &Genesis) -> Vec<String> {
         "Limits: {}",
         list(changed_limits(&config.limits), "the defaults")
     ));
-    lines.push(format!("Hash {}", genesis.digest()));
     lines
 }
 

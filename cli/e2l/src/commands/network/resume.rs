@@ -132,7 +132,7 @@ fn report(session: &Session, peer: &Path, address: Option<String>, out: &Path) -
         .map_err(|error| CliError::usage(error, "install e2l and e2l-peer of the same release"))?;
     let file = ReportFile {
         version: VERSION,
-        actor: own_actor(session).to_owned(),
+        actor: session.actor().to_owned(),
         address,
         report: Hex(report),
     };
@@ -166,15 +166,11 @@ fn sign(session: &Session, peer: &Path, draft: &Draft, out: &Path) -> CliResult<
 }
 
 fn finish(session: &Session, peer: &Path, signed: &[SignedFile]) -> CliResult<()> {
-    let approved = files::approve(&session.genesis_file().genesis, own_actor(session), signed)?;
+    let approved = files::approve(&session.genesis_file().genesis, session.actor(), signed)?;
     run_peer("install", peer, &approved.encode())?;
     say!("The resume is installed. It is in force when the signers' peers run.");
     say!("Start yours:\n  e2l-peer --config {}", shell_quote(peer));
     Ok(())
-}
-
-fn own_actor(session: &Session) -> &str {
-    &session.signer().certificate().member().actor
 }
 
 fn read_all<T>(paths: &[PathBuf], read: fn(&Path) -> CliResult<T>) -> CliResult<Vec<T>> {

@@ -1,6 +1,5 @@
 //! `e2l peer move`: announces a new address of the actor's own peer.
 
-use super::own_actor;
 use crate::commands::proposal::{Lifetime, propose};
 use crate::error::{CliError, CliResult, Exit};
 use crate::session::Session;
@@ -14,7 +13,7 @@ use tokio::time::timeout;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub async fn run(session: &Session, address: &str, force: bool, life: &Lifetime) -> CliResult<()> {
-    let actor = own_actor(session);
+    let actor = session.actor().to_owned();
     if !force {
         let client = session.current_client().await?;
         check(&client, session.config().quorum(), &actor, address).await?;

@@ -1,6 +1,5 @@
 //! `e2l peer replace`, and the slips that it refuses.
 
-use super::own_actor;
 use crate::commands::proposal::{Lifetime, propose};
 use crate::deploy::write_signer_file;
 use crate::error::{CliError, CliResult};
@@ -25,7 +24,7 @@ pub(super) async fn run(
     key_file: &Path,
     life: &Lifetime,
 ) -> CliResult<()> {
-    let (actor, client) = (own_actor(session), session.current_client().await?);
+    let (actor, client) = (session.actor().to_owned(), session.current_client().await?);
     if session.config().voters().all(|(voter, _)| voter.name == actor) {
         return Err(CliError::usage(
             format!("{actor} is the only voter, so a new peer would have nobody to fetch the ledger from"),
@@ -84,7 +83,7 @@ fn new_signing_key(session: &Session, path: &Path) -> CliResult<PublicKey> {
 /// Prints the setting with which the new peer finds the others. It starts with the genesis, which knows no later actor and no later address.
 fn note_moved(session: &Session, client: &LedgerClient) -> CliResult<()> {
     let (own, founders) = (
-        own_actor(session),
+        session.actor(),
         PeerAddress::voters(&session.anchor().config_at(0), None),
     );
     // The block of the newest change is final. The next block may need the new peer.

@@ -25,7 +25,8 @@ pub(crate) fn authority_digest(der: &[u8]) -> Digest {
     Domain::Certificate.hash(der)
 }
 
-/// Adds the actor's main or enrolment authorities, if `named` has none of that kind. The main ones come first.
+/// Completes a list of CA certificates (DER): if it lacks main or enrolment authorities, the actor's current ones are kept.
+/// The result lists the main authorities first.
 pub(super) fn with_other_kind(mut named: Vec<Vec<u8>>, actor: &str, config: &InForce) -> Vec<Vec<u8>> {
     let kinds = Vec::from_iter(named.iter().map(|der| is_enrolment_authority(der)));
     let present = config
@@ -164,7 +165,7 @@ pub(super) async fn check_newcomer(session: &Session, change: &Change) -> CliRes
 /// # Errors
 /// The change gives the actor another authority.
 pub(super) async fn check_own(session: &Session, change: &Change, named: &[Vec<u8>]) -> CliResult<()> {
-    let own = &session.signer().certificate().member().actor;
+    let own = session.actor();
     let proposed = match change {
         Change::Authorities { actor, authorities } if actor == own => authorities,
         _ => return Ok(()),

@@ -375,7 +375,7 @@ async fn check_holder(
         return Ok(());
     };
     let holders = Vec::from_iter(holders.iter().map(Certificate::member));
-    let own = &session.signer().certificate().member().actor;
+    let own = session.actor();
     let Some(holder) = other_holder(&holders, &named.actor, own) else {
         return Ok(());
     };

@@ -114,7 +114,7 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
         _ => return Err(refused()),
     };
     let (record, block) = record(session, id).await?;
-    let own = record.votes.get(&session.signer().certificate().member().actor);
+    let own = record.votes.get(session.actor());
     // Whoever never saw the answer to an approval gives it again, and should learn what became of it.
     if said_before && own.is_none_or(|vote| vote.approves != approves) {
         return Err(refused());

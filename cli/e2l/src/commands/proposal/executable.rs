@@ -76,7 +76,7 @@ pub(super) async fn check_engine(session: &Session, proposed: &EngineProfile) ->
             lacking.push(actor.name.as_str());
         }
     }
-    let own = session.signer().certificate().member().actor.as_str();
+    let own = session.actor();
     let voters = config.voters().count();
     let why = if lacking.contains(&own) {
         format!("the peer of `{own}` could not execute with {proposed}")

@@ -97,10 +97,7 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
             writeln!(out, "warning       {}", indented(&warning))?;
         }
         writeln!(out, "to approve    e2l proposal approve \\\n              {id}")?;
-        if record
-            .proposal
-            .needs_consent_of(&session.signer().certificate().member().actor)
-        {
+        if record.proposal.needs_consent_of(session.actor()) {
             writeln!(
                 out,
                 "              add --authority FILE for each new authority of yours"

@@ -98,7 +98,7 @@ fn first_failure(
     component: &Component,
     name: &str,
 ) -> Result<Option<(&'static str, String)>, TestError> {
-    let actor = &session.signer().certificate().member().actor;
+    let actor = session.actor();
     let contract = Contract {
         name: name.to_owned(),
         version: component.version.clone(),
